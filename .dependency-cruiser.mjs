@@ -54,6 +54,7 @@ const IMPORTERS = {
   'shamir-secret-sharing': ['hsm/pin', 'operator/ceremony/cards'],
   '@noble': ['backup/format', 'client/history/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
+  aws4fetch: ['client/history/server'],
   pg: ['node/server/store'],
   commander: ['cli', '\\w+/cli', '\\w+/exports', 'platform/terminal'],
 };

@@ -51,7 +51,14 @@ async function connectHistory(): Promise<History> {
     writeFileSync(keyFile, await (isFirst ? storeNewKey : recoverKey)(vault), { mode: 0o600, flush: true });
   }
   const key = readFileSync(keyFile, 'utf8');
-  return openHistory({ vault, key, storage: folderStorage(cloud), state: fileStorage(device) });
+  return openHistory({
+    vault,
+    key,
+    storage: folderStorage(cloud),
+    state: fileStorage(device),
+    cache: folderStorage(device),
+    format: 2,
+  });
 }
 
 function open(): DatabaseSync {
@@ -67,17 +74,25 @@ async function backUp(): Promise<void> {
   const database = open();
   await backup(database, copy);
   database.close();
-  const { keyChecked, missing } = await history.backup([fileItem('history.db', copy, { inPlace: true })]);
+  const { keyChecked, missing, isDefault, lockedOut, skipped, checkDue } = await history.backup(
+    [fileItem('history.db', copy, { inPlace: true })],
+    { skipUnreadable: true },
+  );
   rmSync(copy);
   if (!keyChecked) process.stderr.write('No fleet answered, so the key may have been replaced\n');
   if (missing.length > 0) process.stderr.write('The storage has lost earlier backups\n');
+  if (!isDefault) process.stderr.write('Another backup has messages that this device lacks\n');
+  if (lockedOut) process.stderr.write('Your passcode is locked: choose a new one\n');
+  for (const { name, why } of skipped) process.stderr.write(`${name} was not backed up: ${why}\n`);
   await history.prune({ keep: 7 });
+  if (checkDue) await history.check();
 }
 
 async function restore(): Promise<void> {
   if (existsSync(databaseFile)) throw new Error('This device has a history already');
   const history = await connectHistory();
-  const { failed } = await restoreToFolder(await history.open(), device);
+  const { failed, rivals = [] } = await restoreToFolder(await history.open(), device);
+  for (const { id } of rivals) process.stderr.write(`The backup ${id} may have further messages\n`);
   if (failed.length > 0) throw new Error(failed.map(({ name, why }) => `${name}: ${why}`).join('\n'));
 }
 

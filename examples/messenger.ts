@@ -14,12 +14,12 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
   return { key, reminder: nextReminder(nowMs) };
 }
 
-/** Call it each night, with `openHistory({ vault, key, storage, state })`. Only new photos are read. */
+/** Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos. */
 export async function backUp(history: History, database: Uint8Array, photos: ReadonlyMap<string, Blob>) {
   const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
   for (const [id, photo] of photos)
     items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
-  const result = await history.backup(items);
+  const result = await history.backup(items, { skipUnreadable: true });
   await history.prune({ keep: 7 });
   return result;
 }
@@ -28,6 +28,7 @@ export async function backUp(history: History, database: Uint8Array, photos: Rea
 export async function restore(history: History) {
   const snapshot = await history.open();
   return {
+    rivals: snapshot.rivals,
     database: await snapshot.read('messages.db'),
     photo: (id: string) => snapshot.read(`media/${id}`),
   };

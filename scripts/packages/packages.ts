@@ -51,6 +51,7 @@ export const packages: readonly PackagePlan[] = [
       './browser': 'src/client/browser/index.ts',
       './history': 'src/client/history/index.ts',
       './history/node': 'src/client/history/node/index.ts',
+      './history/server': 'src/client/history/server/index.ts',
       './testing': 'src/client/testing/index.ts',
     },
     files: [],

@@ -124,6 +124,7 @@ export {
   PasskeyClient,
   type PasskeyOptions,
 } from './passkeys.ts';
+export { isRetryable } from './retryable.ts';
 export { VaultClient } from './vault-client.ts';
 export type { TextStorage } from './versioned-json.ts';
 export type { Authenticators } from './webauthn.ts';

@@ -115,7 +115,15 @@ it('the command lists a history, and restores what is intact, with the key alone
 
   expect((await restore('--list')).out).toContain(id);
   expect((await restore('--list', '--version', id)).out).toMatch(/^media\/1\n[ -~]+\n$/);
-  expect((await laptop.run(['restore', from, '--list'], { key64: NEW_KEY })).err).toContain('another key');
+  expect((await laptop.run(['restore', from, '--list'], { key64: NEW_KEY })).err).toContain(
+    'give the earlier key',
+  );
+  const rival = await openHistory({ storage: folderStorage(from), key: KEY }).backup([]);
+  expect(await laptop.json(['restore', from, '--to', newFolder()], { key64: KEY })).toMatchObject({
+    genuine: true,
+    isDefault: true,
+    rivals: [{ id: rival.id }],
+  });
   expect((await restore('--to', to, '--only', 'nothing')).err).toContain('holds no nothing');
   rmSync(join(from, 'packs', firstPack));
   expect(await restore('--to', newFolder(), '--only', 'media/2')).toMatchObject({ code: 0 });

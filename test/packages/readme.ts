@@ -68,15 +68,18 @@ console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await
 
 /** The samples of history.md and the messenger's backups, with the fleet in memory. */
 export const historyDocument = (): string => `${codeBlocks('docs/integrate/history.md', 'ts').join('\n')}
-import { readFileSync, writeFileSync } from 'node:fs';
+${codeBlocks('docs/integrate/history-server.md', 'ts').join('\n')}
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { MemoryFleet } from '@holdfast/client/testing';
 import * as messenger from './messenger.js';
 
 const vault = await new MemoryFleet().connect('alice');
-const history = historyOf(vault, (await messenger.signUp(vault, '83120465', 0)).key);
-writeFileSync('copy.db', 'hello'.repeat(9000));
-writeFileSync('17.jpg', 'a cat');
-const told: unknown[] = [await backUp(history, ['17.jpg']), (await restore(history)).failed];
+const history = historyOf(vault, (await messenger.signUp(vault, '83120465', 0)).key, folderStorage('backups'), 'old');
+mkdirSync('old/data/media', { recursive: true });
+writeFileSync('old/copy.db', 'hello'.repeat(9000));
+writeFileSync('old/data/media/17.jpg', 'a cat');
+const { keyChecked, missing } = await backUp(history, 'old', ['17.jpg']);
+const told: unknown[] = [{ keyChecked, missing }, (await restore(history, '.')).failed];
 await messenger.backUp(history, readFileSync('data/messages.db'), new Map([['18', new Blob(['a dog'])]]));
 const { database, photo } = await messenger.restore(history);
 told.push(database.length, readFileSync('data/media/17.jpg', 'utf8'), Buffer.from(await photo('18')).toString());

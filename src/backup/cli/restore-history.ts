@@ -21,14 +21,28 @@ import { openHistoryStorage } from '../storage/open-history.ts';
 import { homeOf, type OpenOptions, progress, warnOfProblems } from './options.ts';
 import { unlockOf } from './unlock.ts';
 
+const PARTLY_OTHER_KEY =
+  'a part of this history has another key, so this one may have been replaced, and there may be newer snapshots';
+const ALL_OTHER_KEY =
+  'all of this history has another key. If you have rotated your key since its last backup, give the earlier key, or restore with the passcode. Otherwise this key was replaced, or is not the right one';
+
 async function withHistory<T>(
   from: string,
   options: OpenOptions,
   work: (history: History) => Promise<T>,
 ): Promise<T> {
   const storage = await openHistoryStorage(from);
-  const run = (key: BackupKey, vault?: HistoryOptions['vault']): Promise<T> =>
-    work(openHistory({ storage, key: key.reveal(), vault, primitives: nodePrimitives })).catch(explain);
+  const run = (key: BackupKey, vault?: HistoryOptions['vault']): Promise<T> => {
+    // The command's own client of S3 retries already.
+    const history = openHistory({
+      storage,
+      key: key.reveal(),
+      vault,
+      primitives: nodePrimitives,
+      retryDelaysMs: [],
+    });
+    return work(history).catch((error) => explain(error, history));
+  };
   if (options.key64 || options.key64Fd !== undefined)
     return run(parseKey64(await askFor('64-digit key', options.key64Fd, '--key64-fd')()));
   return withAccount(homeOf(options), say, async ({ vault }) =>
@@ -37,20 +51,24 @@ async function withHistory<T>(
 }
 
 /** The SDK's messages address an app. */
-function explain(error: unknown): never {
+async function explain(error: unknown, history: History): Promise<never> {
   const next = 'To choose a snapshot, use --list and --version';
-  if (error instanceof HoldfastError && error.code === 'superseded')
-    fail(
-      'not-allowed',
-      `some or all of this history has another key: this one is mistyped, or was replaced. ${next}`,
+  if (error instanceof HoldfastError && error.code === 'superseded') {
+    const opensAny = await history.list().then(
+      ({ length }) => length > 0,
+      () => false,
     );
+    fail('not-allowed', opensAny ? `${PARTLY_OTHER_KEY}. ${next}` : ALL_OTHER_KEY);
+  }
   if (error instanceof HoldfastError && error.code === 'storage-unfaithful')
     fail(error.code, `${error.message}. ${next}`);
   throw error;
 }
 
 async function openSnapshot(from: string, options: OpenOptions): Promise<Snapshot> {
-  const snapshot = await withHistory(from, options, (history) => history.open({ id: options.version }));
+  const snapshot = await withHistory(from, options, (history) =>
+    history.open({ id: options.version, partial: true }),
+  );
   const { status, earlierKey } = snapshot.info;
   if (status === 'untrusted')
     say('warning: this snapshot appeared after its key was replaced. A thief may have made it');
@@ -58,13 +76,31 @@ async function openSnapshot(from: string, options: OpenOptions): Promise<Snapsho
     say(
       'warning: this snapshot has an earlier backup key. If that key was stolen, the thief can have read or made it',
     );
+  if (snapshot.info.mayBeReplaced) say(`warning: ${PARTLY_OTHER_KEY}`);
+  for (const { id, timeMs = 0, items } of snapshot.rivals)
+    say(
+      `warning: the snapshot of ${formatDate(timeMs)} (items: ${items}) may have data that this one lacks: --version ${id}`,
+    );
+  if (unlistedIn(snapshot) > 0) {
+    say(`warning: the list of items is damaged, and lacks ${unlistedIn(snapshot)} of ${snapshot.info.items}`);
+    process.exitCode = EXIT.incomplete;
+  }
   return snapshot;
 }
 
-function cellsOf({ id, status, earlierKey, timeMs, items, bytes = 0 }: SnapshotInfo): string[] {
+const unlistedIn = ({ info, items }: Snapshot): number => (info.items ?? 0) - items.length;
+
+function remarkOf({ status, isDefault, isRival }: SnapshotInfo): string {
+  if (status !== 'ok') return status.toUpperCase();
+  if (isRival) return 'RIVAL';
+  return isDefault ? 'default' : '';
+}
+
+function cellsOf(info: SnapshotInfo): string[] {
+  const { id, earlierKey, timeMs, items, bytes = 0 } = info;
   const facts =
     timeMs === undefined ? ['?', '?', '?'] : [formatDate(timeMs), String(items), formatBytes(bytes)];
-  return [id, ...facts, earlierKey ? 'earlier' : 'current', status === 'ok' ? '' : status.toUpperCase()];
+  return [id, ...facts, earlierKey ? 'earlier' : 'current', remarkOf(info)];
 }
 
 /** Lists the snapshots, or with `--version` the items of one. */
@@ -80,6 +116,7 @@ export async function listHistory(from: string, options: OpenOptions): Promise<v
   if (snapshots.length === 0) fail('missing', `${from} has no snapshot that your key opens`);
   if (snapshots.some(({ status }) => status === 'damaged' || status === 'missing'))
     process.exitCode = EXIT.incomplete;
+  if (snapshots.some(({ mayBeReplaced }) => mayBeReplaced)) say(`warning: ${PARTLY_OTHER_KEY}`);
   if (options.json) return printJson(snapshots);
   printTable(
     ['version', 'date', 'items', 'size', 'key', ''],
@@ -104,7 +141,7 @@ export async function restoreHistory(
       `the snapshot holds no ${absent.map((path) => plainLine(path)).join(', no ')}: list what it holds with --list`,
     );
 
-  const { id, status, earlierKey, timeMs = 0 } = snapshot.info;
+  const { id, status, earlierKey, isDefault, timeMs = 0 } = snapshot.info;
   say(`restoring the snapshot of ${formatDate(timeMs)}`);
   const display = progress();
   display.total?.(
@@ -121,6 +158,20 @@ export async function restoreHistory(
   ];
   warnOfProblems('not restored', notRestored);
   if (notRestored.length > 0) process.exitCode = EXIT.incomplete;
-  if (options.json) return printJson({ version: id, earlierKey, genuine: status === 'ok', notRestored });
-  print(`Restored ${from} to ${to}${notRestored.length > 0 ? ', but INCOMPLETE: see the warnings' : ''}.`);
+  const unlisted = unlistedIn(snapshot);
+  // Whoever stole an earlier key can have made a snapshot under it.
+  const genuine = status === 'ok' && !earlierKey && !snapshot.info.mayBeReplaced;
+  if (options.json)
+    return printJson({
+      version: id,
+      earlierKey,
+      genuine,
+      notRestored,
+      unlisted,
+      isDefault,
+      rivals: snapshot.rivals,
+    });
+  print(
+    `Restored ${from} to ${to}${notRestored.length + unlisted > 0 ? ', but INCOMPLETE: see the warnings' : ''}.`,
+  );
 }

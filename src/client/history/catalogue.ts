@@ -2,12 +2,12 @@
 import { fail, idToBytes, Secret } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
 import { union } from './device-state.ts';
-import { MANIFEST, type Opened, RECORD, readDocument } from './documents.ts';
+import { type Opened, RECORD, readDocument } from './documents.ts';
 import { Epoch, Keyring, keyIdOf, sequenceOf } from './format/epoch.ts';
-import type { Manifest } from './format/manifest.ts';
 import type { SnapshotRecord } from './format/record.ts';
 import { Inventory } from './inventory.ts';
 import { identifyKeys, refuseUnknownKey } from './key-check.ts';
+import { Ancestry } from './lineage/ancestry.ts';
 import { type Listing, type Session, subjectOf, unlessDamaged } from './session.ts';
 import type { SnapshotInfo } from './types.ts';
 
@@ -23,8 +23,6 @@ export interface Entry {
 
 export interface Catalogue {
   readonly keys: Keyring;
-  /** Of all keys under which the storage has something. */
-  readonly keyIds: ReadonlySet<string>;
   readonly mayBeReplaced: boolean;
   /** The newest first. */
   readonly entries: readonly Entry[];
@@ -32,24 +30,31 @@ export interface Catalogue {
   readonly manifests: Listing;
   /** The names of the authentic floors. */
   readonly floors: readonly string[];
+  /** The names of the authentic tombstones, by the id of their snapshot. */
+  readonly tombstones: ReadonlyMap<string, string>;
   readonly inventory: Inventory;
+  readonly ancestry: Ancestry;
+  /** No floor explains the absence of these. */
+  readonly expectedRivals: readonly string[];
+  /** The highest of a snapshot under the current key, also of a deleted one. */
+  readonly sequence: number;
+  isBelowFloor(id: string): boolean;
 }
 
 export const missingIn = ({ entries }: Catalogue): string[] =>
   entries.filter(({ status }) => status === 'missing').map(({ id }) => id);
 
-export function nextSequence({ entries: [newest], keys }: Catalogue): number {
-  return newest !== undefined && keys.isCurrent(newest.id) ? sequenceOf(newest.id) + 1 : 1;
-}
+export const nextSequence = ({ sequence }: Catalogue): number => sequence + 1;
 
 /** Whether a pack or checkpoint may belong to a backup that is running, or will resume. */
 export const isRecent = (catalogue: Catalogue, id: string): boolean =>
   catalogue.keys.isCurrent(id) && sequenceOf(id) + RESUMABLE_SNAPSHOTS > nextSequence(catalogue);
 
-export async function readCatalogue(session: Session): Promise<Catalogue> {
+/** @param known saves the longest listing, for a caller that relies on no pack */
+export async function readCatalogue(session: Session, known?: Inventory): Promise<Catalogue> {
   let suspected: readonly string[] = [];
   for (let readings = 1; ; readings += 1) {
-    const catalogue = await readOnce(session);
+    const catalogue = await readOnce(session, known);
     // Beside a prune, one reading can miss a snapshot although the storage is honest.
     const missing = missingIn(catalogue);
     if (readings === READINGS_MAX || missing.every((id) => suspected.includes(id))) return catalogue;
@@ -58,17 +63,18 @@ export async function readCatalogue(session: Session): Promise<Catalogue> {
 }
 
 /** @throws `superseded` if the storage shows signs of a rotation */
-export async function readCurrentCatalogue(session: Session): Promise<Catalogue> {
-  const catalogue = await readCatalogue(session);
+export async function readCurrentCatalogue(session: Session, known?: Inventory): Promise<Catalogue> {
+  const catalogue = await readCatalogue(session, known);
   return catalogue.mayBeReplaced ? refuseUnknownKey() : catalogue;
 }
 
-async function readOnce(session: Session): Promise<Catalogue> {
+async function readOnce(session: Session, known: Inventory | undefined): Promise<Catalogue> {
   const { state, keys: given } = session.setup;
   const { seen } = await state.read();
   const records = await session.list('snapshots');
-  const [manifests, inventory] = await Promise.all([session.list('manifests'), Inventory.read(session)]);
-  const floorNames = [...(await session.list('floors')).keys()];
+  const manifests = await session.list('manifests');
+  const [inventory, markers] = await Promise.all([known ?? Inventory.read(session), session.list('floors')]);
+  const floorNames = [...markers.keys()];
   const listed = [...records.keys()];
   const keyIds = new Set(
     [...listed, ...manifests.keys(), ...inventory.packs.keys(), ...floorNames].map(keyIdOf),
@@ -79,10 +85,18 @@ async function readOnce(session: Session): Promise<Catalogue> {
   const { keys, mayBeReplaced } = await collectKeys(session, own, keyIds);
   const floors = floorNames.filter((name) => keys.epochOf(name)?.floorAt(subjectOf(name)) === name);
   const [floor] = keys.newestFirst(floors.map(subjectOf));
-  const isPruned = (id: string): boolean => floor !== undefined && keys.isBefore(id, floor);
+  const isBelowFloor = (id: string): boolean => floor !== undefined && keys.isBefore(id, floor);
+  const expectedRivals = rivalsOfNewest(own);
+  const isTombstone = (name: string): boolean => {
+    const id = subjectOf(name);
+    // Attack: with an earlier key, a thief has the owner's prune delete a rival.
+    const signers = expectedRivals.includes(id) ? 1 : keys.epochs.indexOf(keys.epochOf(id) as Epoch) + 1;
+    return keys.epochs.slice(0, signers).some((epoch) => epoch.tombstoneOf(id) === name);
+  };
+  const tombstones = new Map(floorNames.filter(isTombstone).map((name) => [subjectOf(name), name]));
 
   // A prune under a later key leaves a floor that this device cannot verify.
-  const expected = mayBeReplaced ? [] : [...seen, ...floors.map(subjectOf)];
+  const expected = mayBeReplaced ? [] : [...seen, ...floors.map(subjectOf), ...expectedRivals];
   const ids = keys.newestFirst([...listed, ...expected].filter((id) => keys.isAuthentic(id)));
   const ownById = new Map(own.map((entry) => [entry.id, entry]));
   const found = await mapConcurrently(
@@ -90,16 +104,47 @@ async function readOnce(session: Session): Promise<Catalogue> {
     async (id) => ownById.get(id) ?? readEntry(session, keys, records, id),
   );
   const isGone = ({ id, status }: Entry): boolean =>
-    isPruned(id) && (status === 'missing' || !manifests.has(id));
+    tombstones.has(id) ||
+    (isBelowFloor(id) && !expectedRivals.includes(id) && (status === 'missing' || !manifests.has(id)));
   const entries = markUntrusted(found.filter((entry) => !isGone(entry)));
 
-  const trusted = entries.filter(({ status }) => status === 'ok').map(({ id }) => id);
+  const trusted = entries.filter(({ status }) => status === 'ok').reverse();
+  const ancestry = new Ancestry(
+    new Map(trusted.map(({ id, record }) => [id, record?.content as SnapshotRecord])),
+  );
+  const [newest] = keys.newestFirst([...ids, ...tombstones.keys()].filter((id) => keys.isCurrent(id)));
+  const sequence = newest === undefined ? 0 : sequenceOf(newest);
   const earlier = keys.epochs.slice(1).map(({ keyId }) => keyId);
   await state.update((before) => ({
-    seen: union(before.seen, trusted).filter((id) => !isPruned(id)),
+    seen: union(
+      before.seen,
+      trusted.map(({ id }) => id),
+    ).filter((id) => !isBelowFloor(id) && !tombstones.has(id)),
     replaced: union(before.replaced, earlier),
   }));
-  return { keys, keyIds, mayBeReplaced, entries, records, manifests, floors, inventory };
+  return {
+    keys,
+    mayBeReplaced,
+    entries,
+    records,
+    manifests,
+    floors,
+    tombstones,
+    inventory,
+    ancestry,
+    expectedRivals,
+    sequence,
+    isBelowFloor,
+  };
+}
+
+/** @param own the entries under the current key */
+function rivalsOfNewest(own: readonly Entry[]): string[] {
+  const lineages = [...own]
+    .sort((first, second) => (first.id < second.id ? 1 : -1))
+    .map(({ record }) => record?.content.lineage);
+  const continued = new Set(lineages.flatMap((lineage) => lineage?.continues ?? []));
+  return (lineages[0]?.rivals ?? []).filter((id) => !continued.has(id));
 }
 
 async function readEntry(session: Session, keys: Keyring, records: Listing, id: string): Promise<Entry> {
@@ -135,35 +180,51 @@ function markUntrusted(entries: readonly Entry[]): Entry[] {
   );
 }
 
-/** @throws `storage-unfaithful` */
-export async function readManifest(
-  session: Session,
-  { keys, manifests }: Catalogue,
-  { id, status, record }: Entry,
-): Promise<Manifest> {
-  if (record === undefined) return fail('storage-unfaithful', `snapshots/${id} is ${status}`);
-  const manifest = await readDocument(session, keys, MANIFEST, manifests, id);
-  if (manifest?.digest === record.content.manifest) return manifest.content;
-  return fail(
-    'storage-unfaithful',
-    `manifests/${id} ${manifest === undefined ? 'is missing' : 'was replaced'}`,
-  );
-}
+/** A record that does not open may be that of the default. The result is never untrusted. */
+const defaultEntry = ({ entries, ancestry }: Catalogue): Entry | undefined =>
+  entries.find(({ id, record }) => id === ancestry.defaultId || record === undefined) ?? entries[0];
 
-/** @param id by default the newest, which is never untrusted @throws `missing`, `superseded` */
-export function chooseEntry({ entries, mayBeReplaced }: Catalogue, id: string | undefined): Entry {
+/** @throws `missing`, `superseded` */
+export function chooseEntry(catalogue: Catalogue, id: string | undefined): Entry {
+  const { entries, mayBeReplaced } = catalogue;
   if (id !== undefined)
     return (
       entries.find((entry) => entry.id === id) ??
       fail('missing', `there is no snapshot ${id} that this key opens`)
     );
   if (mayBeReplaced) refuseUnknownKey();
-  return entries[0] ?? fail('missing', 'the storage has no snapshot that this key opens');
+  return defaultEntry(catalogue) ?? fail('missing', 'the storage has no snapshot that this key opens');
 }
 
-export function describeEntry({ keys }: Catalogue, { id, status, record }: Entry): SnapshotInfo {
+export function describeEntry(catalogue: Catalogue, { id, status, record }: Entry): SnapshotInfo {
+  const { keys, ancestry, mayBeReplaced } = catalogue;
   const info = { id, status, earlierKey: !keys.isCurrent(id) };
   if (record === undefined) return info;
-  const { timeMs, items, bytes } = record.content;
-  return { ...info, timeMs, items, bytes };
+  const { timeMs, items, bytes, lineage } = record.content;
+  const isChosen = id === defaultEntry(catalogue)?.id;
+  const [parent] = lineage?.continues ?? [];
+  return {
+    ...info,
+    timeMs,
+    items,
+    bytes,
+    isDefault: isChosen && !mayBeReplaced,
+    isRival: !isChosen && ancestry.heads.includes(id),
+    ...(mayBeReplaced && { mayBeReplaced }),
+    ...(lineage && { device: lineage.device }),
+    ...(parent && { parent }),
+  };
+}
+
+/** Drops the copies of what the storage no longer has. */
+export function sweepCache(
+  { setup }: Session,
+  catalogue: Catalogue,
+  hasManifest: (id: string) => boolean,
+): Promise<void> {
+  return setup.cache.keepOnly((kind, id) => {
+    if (kind === 'manifests') return hasManifest(id);
+    if (kind === 'packs') return catalogue.inventory.packs.has(id);
+    return kind === 'indexes' ? isRecent(catalogue, id) : sequenceOf(id) === nextSequence(catalogue);
+  });
 }

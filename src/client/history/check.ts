@@ -1,22 +1,27 @@
 /** Reads snapshots as a restore would, and notes damaged packs, so that the next backup replaces them. */
+
+import { fail } from '#protocol/base';
 import {
   type Catalogue,
   chooseEntry,
+  type Entry,
   isRecent,
   readCatalogue,
   readCurrentCatalogue,
-  readManifest,
 } from './catalogue.ts';
+import { openCheckProgress } from './check-progress.ts';
 import { mapConcurrently } from './concurrency.ts';
 import { type Chunk, ChunkIndex } from './format/chunk-table.ts';
 import { chunksOf, type ItemChunk, type Manifest } from './format/manifest.ts';
 import { loosePacks, offersDamage } from './loose-packs.ts';
+import { ManifestReader } from './manifest-reader.ts';
 import { free } from './memory.ts';
 import { readChunks } from './read-chunks.ts';
-import { isDamage, type Session } from './session.ts';
-import type { Checked, Damage, FailedItem } from './types.ts';
+import { isDamage, type Session, unlessDamaged, unlessFailed } from './session.ts';
+import type { Checked, CheckOptions, Damage, FailedItem } from './types.ts';
 
 const placeOf = ({ pack, offset, length }: Chunk): string => `${pack} ${offset} ${length}`;
+const claimOf = (chunk: ItemChunk): string => `${placeOf(chunk)} ${chunk.plainBytes} ${chunk.hash}`;
 
 /** Downloads a chunk once, however many snapshots have it. */
 class Verifier {
@@ -25,21 +30,42 @@ class Verifier {
   readonly #intact = new ChunkIndex();
   /** By row of `#intact`. Another manifest may claim another size for the same chunk. */
   readonly #plainBytes: number[] = [];
+  readonly #faults = new Map<string, string>();
   readonly #noted: Set<string>;
+  readonly #isChosen: (id: string) => boolean;
+  readonly #reader: ManifestReader;
 
-  constructor(session: Session, catalogue: Catalogue) {
+  /** @param isChosen says which packs and manifests to verify */
+  constructor(session: Session, catalogue: Catalogue, isChosen: (id: string) => boolean) {
+    this.#isChosen = isChosen;
+    this.#reader = new ManifestReader(session, catalogue, (id) => !isChosen(id));
     this.#session = session;
     this.#catalogue = catalogue;
     this.#noted = new Set(catalogue.inventory.damaged.keys());
   }
 
+  async damageOf(entry: Entry): Promise<Damage[]> {
+    const isTrusted = entry.status === 'ok';
+    const damage: Damage[] = [];
+    this.#reader.damagedPacks.clear();
+    const manifest = await this.#reader.read(entry).catch((error) => {
+      if (!isDamage(error)) throw error;
+      damage.push({ snapshot: entry.id, why: error.message });
+      return error.evidence['partial'] ? this.#reader.read(entry, true).catch(unlessDamaged) : undefined;
+    });
+    if (isTrusted) for (const pack of this.#reader.damagedPacks) await this.#note(pack);
+    for (const { name, why } of manifest ? await this.#failedItems(manifest, isTrusted) : [])
+      damage.push({ snapshot: entry.id, item: name, why });
+    return damage;
+  }
+
   /** @param isTrusted a thief's manifest must not get intact packs noted as damaged */
-  async failedItems(manifest: Manifest, isTrusted: boolean): Promise<FailedItem[]> {
-    const faults = new Map<string, string>();
+  async #failedItems(manifest: Manifest, isTrusted: boolean): Promise<FailedItem[]> {
+    const faults = this.#faults;
     const chunks = this.#unverified(manifest);
     for await (const read of readChunks(this.#session, this.#catalogue.keys, chunks, { hashesAll: true })) {
       if (read.content === undefined) {
-        faults.set(placeOf(read.chunk), read.why);
+        faults.set(claimOf(read.chunk), read.why);
         if (isTrusted) await this.#note(read.chunk.pack);
       } else {
         this.#intact.add(read.chunk);
@@ -50,7 +76,7 @@ class Verifier {
     }
     if (faults.size === 0) return [];
     return [...manifest.items.values()].flatMap((item) => {
-      const why = Array.from(chunksOf(manifest, item), (chunk) => faults.get(placeOf(chunk))).find(Boolean);
+      const why = Array.from(chunksOf(manifest, item), (chunk) => faults.get(claimOf(chunk))).find(Boolean);
       return why === undefined ? [] : [{ name: item.name, why }];
     });
   }
@@ -62,7 +88,7 @@ class Verifier {
   async checkLoosePacks(hasBase: boolean): Promise<void> {
     const catalogue = this.#catalogue;
     const packs = loosePacks(catalogue, this.#noted).filter((pack) => !hasBase || isRecent(catalogue, pack));
-    await mapConcurrently(packs, async (pack) => {
+    await mapConcurrently(packs.filter(this.#isChosen), async (pack) => {
       if (await offersDamage(this.#session, catalogue, pack, (chunk) => this.#isVerified(chunk)))
         await this.#note(pack);
     });
@@ -76,6 +102,8 @@ class Verifier {
   *#unverified(manifest: Manifest): Generator<ItemChunk> {
     for (const item of manifest.items.values())
       for (const chunk of chunksOf(manifest, item)) {
+        if (!this.#isChosen(chunk.pack) || (this.#faults.size > 0 && this.#faults.has(claimOf(chunk))))
+          continue;
         const plainBytes = this.#plainBytes[this.#intact.rowOf(chunk.hash)];
         if (plainBytes !== chunk.plainBytes || !this.#isVerified(chunk)) yield chunk;
       }
@@ -84,33 +112,68 @@ class Verifier {
   async #note(pack: string): Promise<void> {
     if (this.#noted.has(pack) || !this.#catalogue.inventory.packs.has(pack)) return;
     this.#noted.add(pack);
-    await this.#session.put('damaged', pack);
+    await this.#session.mark('damaged', pack);
   }
 }
 
-/** @param id by default all snapshots but the untrusted ones */
-export async function check(session: Session, id: string | undefined): Promise<Checked> {
+/** A round goes from the newest object to the oldest, so that new ones cannot keep it from ending. */
+function nextInRound({ keys, inventory, manifests }: Catalogue, last: string, budgetBytes: number) {
+  const sizes = new Map([...inventory.packs, ...manifests].filter(([id]) => keys.epochOf(id)));
+  const left = keys.newestFirst(sizes.keys()).filter((id) => last === '' || keys.isBefore(id, last));
+  let bytes = 0;
+  const end = left.findIndex((id, at) => {
+    bytes += sizes.get(id) ?? 0;
+    return at > 0 && bytes > budgetBytes;
+  });
+  const chosen = new Set(end < 0 ? left : left.slice(0, end));
+  // It costs nothing to find that a pack is missing.
+  return {
+    isChosen: (id: string) => chosen.has(id) || !sizes.has(id),
+    isAll: chosen.size === sizes.size,
+    last: left[end - 1] ?? '',
+  };
+}
+
+export async function check(session: Session, { id, budgetBytes }: CheckOptions = {}): Promise<Checked> {
+  if (budgetBytes !== undefined && !(typeof budgetBytes === 'number' && budgetBytes > 0 && id === undefined))
+    fail('malformed', '"budgetBytes" must be a positive number, and cannot be combined with "id"');
   const catalogue = await (id === undefined ? readCurrentCatalogue : readCatalogue)(session);
+  if (budgetBytes === undefined) {
+    const checked = await verify(session, catalogue, id, () => true);
+    // A device that may only read can still check.
+    if (id === undefined && catalogue.keys.epochs.length > 1)
+      await openCheckProgress(session, catalogue)
+        .then(({ save }) => save({ last: '', hasCoveredAll: true }))
+        .catch(unlessFailed);
+    return checked;
+  }
+  const progress = await openCheckProgress(session, catalogue);
+  const { isChosen, isAll, last } = nextInRound(catalogue, progress.last, budgetBytes);
+  const { intact, damage } = await verify(session, catalogue, undefined, isChosen);
+  // A full quota must not hide what was found.
+  await progress.save({ last, hasCoveredAll: progress.hasCoveredAll || last === '' }).catch(unlessFailed);
+  return { intact: isAll ? intact : [], damage, roundEnded: last === '' };
+}
+
+/** @param id by default all snapshots but the untrusted ones */
+async function verify(
+  session: Session,
+  catalogue: Catalogue,
+  id: string | undefined,
+  isChosen: (id: string) => boolean,
+): Promise<Checked> {
   const entries =
     id === undefined
       ? catalogue.entries.filter(({ status }) => status !== 'untrusted')
       : [chooseEntry(catalogue, id)];
-  const verifier = new Verifier(session, catalogue);
+  const verifier = new Verifier(session, catalogue, isChosen);
   const intact: string[] = [];
   const damage: Damage[] = [];
   session.advance('total', entries.length);
   for (const entry of entries) {
-    try {
-      const failed = await verifier.failedItems(
-        await readManifest(session, catalogue, entry),
-        entry.status === 'ok',
-      );
-      for (const { name, why } of failed) damage.push({ snapshot: entry.id, item: name, why });
-      if (failed.length === 0) intact.push(entry.id);
-    } catch (error) {
-      if (!isDamage(error)) throw error;
-      damage.push({ snapshot: entry.id, why: error.message });
-    }
+    const found = await verifier.damageOf(entry);
+    for (const fault of found) damage.push(fault);
+    if (found.length === 0) intact.push(entry.id);
     session.advance('done', 1);
   }
   const allOpen = damage.every(({ item }) => item !== undefined);

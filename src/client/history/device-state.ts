@@ -1,5 +1,5 @@
 /** What a device remembers of a history, so that the storage cannot take it back. None of it is secret. */
-import { fail } from '#protocol/base';
+import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { inTurn } from '../front/calls.ts';
 import { parseRecord, serialiseRecord, type TextStorage } from '../versioned-json.ts';
@@ -15,39 +15,93 @@ export interface Remembered {
   readonly foreign: readonly string[];
 }
 
+/** A snapshot whose data this device has had. */
+export interface Source {
+  readonly id: string;
+  /** Pairs of a first position and an end, of the items that it has restored. Absent for a snapshot of its own. */
+  readonly ranges?: readonly number[];
+  /** No backup has shown yet whether the app uses what it restored. */
+  readonly isNew: boolean;
+  /** The device has begun to restore it as a whole, and so lacks the other items, even if it had them once. */
+  readonly isRestoring?: boolean;
+}
+
+/** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
+export interface Activity {
+  /** Its random name, or empty before its first backup. */
+  readonly device: string;
+  readonly sources: readonly Source[];
+  /** Packs of unfinished backups that its last, failed backup did not need. */
+  readonly abandoned: readonly string[];
+  /** Whether a backup that compacts packs has begun, and none has finished since. */
+  readonly isCompacting: boolean;
+}
+
 const texts = v.array(v.string());
-const schema: v.Schema<Remembered> = v.strictObject({
+const remembered: v.Schema<Remembered> = v.strictObject({
   seen: texts,
   own: v.string(),
   replaced: texts,
   foreign: texts,
 });
-const NOTHING: Remembered = { seen: [], own: '', replaced: [], foreign: [] };
+const activity: v.Schema<Activity> = v.object({
+  device: v.string(),
+  sources: v.array(
+    v.object({
+      id: v.string(),
+      ranges: v.exactOptional(v.array(v.int(0))),
+      isNew: v.boolean(),
+      isRestoring: v.exactOptional(v.boolean()),
+    }),
+  ),
+  abandoned: texts,
+  isCompacting: v.boolean(),
+});
 
 export const union = (some: readonly string[], more: readonly string[]): string[] => [
   ...new Set([...some, ...more]),
 ];
 
-export class DeviceState {
-  readonly #storage: TextStorage;
-  readonly #name: string;
+export interface DeviceState<T> {
+  read(): Promise<T>;
+  update(change: (before: T) => Partial<T>): Promise<void>;
+}
 
-  constructor(storage: TextStorage, name: string) {
-    if (!/^[a-z0-9]+$/i.test(name)) fail('malformed', '"stateName" must consist of letters and digits');
-    this.#storage = storage;
-    this.#name = `holdfast.history.${name}`;
+function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, nothing: T): DeviceState<T> {
+  async function read(): Promise<T> {
+    const text = await storage.getItem(name);
+    try {
+      return text ? parseRecord(schema, text, `${name} in this device's state`) : nothing;
+    } catch (error) {
+      // A damaged text does not come back, so the device goes on as a new one.
+      if (error instanceof HoldfastError && error.code === 'malformed') return nothing;
+      throw error;
+    }
   }
+  return {
+    read,
+    update: (change) =>
+      inTurn(name, async () => {
+        const before = await read();
+        const text = serialiseRecord(schema, { ...before, ...change(before) });
+        if (text !== serialiseRecord(schema, before)) await storage.setItem(name, text);
+      }),
+  };
+}
 
-  async read(): Promise<Remembered> {
-    const text = await this.#storage.getItem(this.#name);
-    return text ? parseRecord(schema, text, `${this.#name} in this device's state`) : NOTHING;
+/** @param isOptional for calls that only read a history: a full or locked device must still restore */
+export function openState(storage: TextStorage, stateName: string, isOptional: boolean) {
+  if (!/^[a-z0-9]+$/i.test(stateName)) fail('malformed', '"stateName" must consist of letters and digits');
+  function open<T>(suffix: string, schema: v.Schema<T>, nothing: T): DeviceState<T> {
+    const state = stateIn(storage, `holdfast.history.${stateName}${suffix}`, schema, nothing);
+    if (!isOptional) return state;
+    return {
+      read: () => state.read().catch(() => nothing),
+      update: (change) => state.update(change).catch(() => undefined),
+    };
   }
-
-  update(change: (before: Remembered) => Partial<Remembered>): Promise<void> {
-    return inTurn(this.#name, async () => {
-      const before = await this.read();
-      const text = serialiseRecord(schema, { ...before, ...change(before) });
-      if (text !== serialiseRecord(schema, before)) await this.#storage.setItem(this.#name, text);
-    });
-  }
+  return {
+    state: open('', remembered, { seen: [], own: '', replaced: [], foreign: [] }),
+    activity: open('.activity', activity, { device: '', sources: [], abandoned: [], isCompacting: false }),
+  };
 }

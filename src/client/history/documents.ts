@@ -1,7 +1,8 @@
-/** Reads and writes the objects that are encrypted in one piece: records, manifests and checkpoints. */
+/** Reads and writes the objects that are encrypted in one piece: all but packs and markers. */
 import { fail, HoldfastError, type Id, idFromBytes } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { decodeManifest, MANIFEST_BYTES_MAX } from './format/manifest.ts';
+import { decodeRoot } from './format/parts.ts';
 import { decodeRecord, RECORD_BYTES_MAX } from './format/record.ts';
 import { free } from './memory.ts';
 import type { Folder, Listing, Session } from './session.ts';
@@ -10,15 +11,24 @@ interface Kind<T> {
   readonly folder: Folder;
   readonly bytesMax: number;
   readonly decode: (plain: Uint8Array) => T;
+  /** From this size on, the cache keeps it. */
+  readonly cachedFromBytes?: number;
 }
 
 export const RECORD = { folder: 'snapshots', bytesMax: RECORD_BYTES_MAX, decode: decodeRecord } as const;
 export const MANIFEST = {
   folder: 'manifests',
   bytesMax: MANIFEST_BYTES_MAX,
-  decode: decodeManifest,
+  decode: decodeRoot,
+  // A smaller one costs little to download, which also shows that it is intact.
+  cachedFromBytes: 32 << 10,
 } as const;
-export const CHECKPOINT = { ...MANIFEST, folder: 'checkpoints' } as const;
+export const CHECKPOINT = {
+  ...MANIFEST,
+  folder: 'checkpoints',
+  decode: decodeManifest,
+  cachedFromBytes: 0,
+} as const;
 
 export interface Opened<T> {
   readonly content: T;
@@ -29,7 +39,7 @@ export interface Opened<T> {
 /** Frees `plain`. @returns the digest */
 export async function writeDocument(
   session: Session,
-  folder: Folder,
+  { folder, cachedFromBytes = Number.POSITIVE_INFINITY }: Kind<unknown>,
   id: string,
   plain: Uint8Array,
 ): Promise<Id> {
@@ -38,6 +48,7 @@ export async function writeDocument(
   free(plain);
   const digest = idFromBytes(await session.hash(epoch, sealed));
   await session.put(folder, id, sealed);
+  if (sealed.length >= cachedFromBytes) await session.setup.cache.put(folder, id, sealed);
   free(sealed);
   return digest;
 }
@@ -49,18 +60,29 @@ export async function writeDocument(
 export async function readDocument<T>(
   session: Session,
   keys: Keyring,
-  { folder, bytesMax, decode }: Kind<T>,
+  { folder, bytesMax, decode, cachedFromBytes = Number.POSITIVE_INFINITY }: Kind<T>,
   listing: Listing,
   id: string,
+  mayUseCache = false,
 ): Promise<Opened<T> | undefined> {
   const refuse = (why: string): never => fail('storage-unfaithful', `${folder}/${id} ${why}`);
   const length = listing.get(id);
   if (length === undefined) return undefined;
   if (length < 1 || length > bytesMax) refuse(`has ${length} bytes, and must have 1 to ${bytesMax}`);
   const epoch = keys.epochOf(id) ?? refuse('has an unknown key');
-  const sealed = await session.get(folder, id, { offset: 0, length });
-  if (sealed === undefined) return undefined;
-  const plain = (await session.cipher(epoch, folder, id).open(0, sealed)) ?? refuse('is damaged');
+  const { cache } = session.setup;
+  const cipher = session.cipher(epoch, folder, id);
+  const range = { offset: 0, length };
+  const usesCache = mayUseCache && length >= cachedFromBytes;
+  let sealed = usesCache ? await cache.get(folder, id, range) : undefined;
+  let plain = sealed && (await cipher.open(0, sealed));
+  if (sealed === undefined || plain === undefined) {
+    sealed = await session.get(folder, id, range);
+    if (sealed === undefined) return undefined;
+    plain = await cipher.open(0, sealed);
+    if (plain === undefined) return cache.evict(folder, id).then(() => refuse('is damaged'));
+    if (usesCache) await cache.put(folder, id, sealed);
+  }
   const digest = idFromBytes(await session.hash(epoch, sealed));
   session.release(sealed);
   try {

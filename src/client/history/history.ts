@@ -3,30 +3,33 @@ import { fail, systemClock } from '#protocol/base';
 import { secretOf } from '../front/account.ts';
 import { memoryTexts } from '../versioned-json.ts';
 import { backUp } from './backup/backup.ts';
-import { chooseEntry, describeEntry, readCatalogue, readManifest } from './catalogue.ts';
+import { Cache } from './cache.ts';
+import { chooseEntry, describeEntry, readCatalogue } from './catalogue.ts';
 import { check } from './check.ts';
-import { DeviceState } from './device-state.ts';
+import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
+import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
+import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
-import { prune } from './prune.ts';
+import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
+import { RETRY_DELAYS_MS } from './retry.ts';
 import { Session, type Setup } from './session.ts';
 import { type Snapshot, snapshotOf } from './snapshot.ts';
 import type {
   BackedUp,
+  BackupOptions,
   Checked,
+  CheckOptions,
   HistoryCallOptions,
   HistoryOptions,
   Item,
+  OpenOptions,
   Pruned,
+  PruneOptions,
   SnapshotInfo,
+  Usage,
 } from './types.ts';
-
-/** Options of the calls that can take one snapshot. */
-export interface SnapshotOptions extends HistoryCallOptions {
-  /** The snapshot, as `list` names it. */
-  readonly id?: string | undefined;
-}
 
 /**
  * The snapshots of one person's data in one storage. Any calls may run at once, on any devices. Each can throw
@@ -36,14 +39,14 @@ export interface History {
   /**
    * Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut.
    * @param items all that the snapshot is to hold, also what has not changed
-   * @param options a signal, and progress
+   * @param options what to skip and to replace; a signal, and progress
    * @returns the snapshot's id, and what the person should be warned of
    * @throws `superseded` if the key was replaced; `not-found` if the vault has none; `malformed` or `too-large`
-   *   for the items; errors of their `data`
+   *   for the items; errors of their `data`; `disk-full` for a quota
    * @example
    * const { keyChecked } = await history.backup([{ name: 'messages.db', data: bytes, inPlace: true }]);
    */
-  backup(items: Iterable<Item> | AsyncIterable<Item>, options?: HistoryCallOptions): Promise<BackedUp>;
+  backup(items: Iterable<Item> | AsyncIterable<Item>, options?: BackupOptions): Promise<BackedUp>;
 
   /**
    * Lists the snapshots under this key and earlier ones.
@@ -57,51 +60,110 @@ export interface History {
 
   /**
    * Opens a snapshot to restore from it. It never falls back to an older one by itself.
-   * @param options which one, by default the newest; a signal, and progress
+   * @param options which one, if not the default; a signal, and progress
    * @returns the snapshot, of which only the manifest was downloaded
    * @throws `missing` if there is none; `storage-unfaithful` if it is damaged or hidden; `superseded` if there
    *   may be newer ones under a later key
    * @example
    * const { items } = await history.open();
    */
-  open(options?: SnapshotOptions): Promise<Snapshot>;
+  open(options?: OpenOptions): Promise<Snapshot>;
 
   /**
    * Downloads and verifies snapshots. The next backup, on any device, replaces what it finds damaged.
-   * @param options which one, by default all but the untrusted; a signal, and progress
+   * @param options which one, by default all but the untrusted; a budget, a signal, and progress
    * @returns what restores, and what does not
    * @throws `missing` for an unknown id; `superseded` as `open`
    * @example
    * const { damage } = await history.check();
    */
-  check(options?: SnapshotOptions): Promise<Checked>;
+  check(options?: CheckOptions): Promise<Checked>;
 
   /**
-   * Removes each snapshot after which there are `keep` undamaged ones under the current key, and frees its space.
+   * Removes each snapshot that a later one continues, if there are `keep` undamaged ones after it under the current key.
    * @param options how many to keep; a signal, and progress
    * @returns what it removed
    * @throws `superseded` and `not-found` as `backup`; `malformed` unless `keep` is at least 1
    * @example
    * await history.prune({ keep: 7 });
    */
-  prune(options: HistoryCallOptions & { readonly keep: number }): Promise<Pruned>;
+  prune(options: PruneOptions): Promise<Pruned>;
+
+  /**
+   * Adds up what the storage holds.
+   * @param options a signal, and progress
+   * @returns the space that is used, and the histories of other keys
+   * @throws only as every call
+   * @example
+   * const { bytes: used, others } = await history.usage();
+   */
+  usage(options?: HistoryCallOptions): Promise<Usage>;
+
+  /**
+   * Deletes one snapshot, even the only one. A fleet must confirm the key.
+   * @param options which one; a signal, and progress
+   * @returns what it removed
+   * @throws `missing` for an unknown id; `configuration` without a vault; `superseded` and `not-found` as `backup`;
+   *   `not-allowed` if untrusted snapshots would become trusted
+   * @example
+   * await history.delete({ id: snapshot.info.id });
+   */
+  delete(options: HistoryCallOptions & { readonly id: string }): Promise<Pruned>;
+
+  /**
+   * Deletes this history, or those of other keys. Ask the person first: another key may be a later one.
+   * @param options which one, as `usage` names it; a signal, and progress
+   * @returns what it removed
+   * @throws as `delete`; `not-allowed` for an earlier key of this history, or if the snapshots of a further
+   *   unknown key may need the data
+   * @example
+   * await history.deleteHistory({ keyId: (await history.usage()).keyId });
+   */
+  deleteHistory(
+    options: HistoryCallOptions & { readonly keyId: string | readonly string[] },
+  ): Promise<Pruned>;
 }
 
-function setupOf(options: HistoryOptions): Setup {
-  const { storage, vault, earlierKeys = [], state = memoryTexts(), stateName = 'main' } = options;
+/** @returns one for the calls that change the history, and one for those that only read it */
+function setupsOf(options: HistoryOptions): Record<'writing' | 'reading', Setup> {
+  const {
+    storage,
+    cache,
+    vault,
+    device,
+    earlierKeys = [],
+    state = memoryTexts(),
+    stateName = 'main',
+  } = options;
+  const { format = 1, retryDelaysMs = RETRY_DELAYS_MS } = options;
+  if (format !== 1 && format !== 2) fail('malformed', '"format" must be 1 or 2');
+  if (device !== undefined && (typeof device !== 'string' || device.length > DEVICE_LENGTH_MAX))
+    fail('malformed', `"device" must be a text of at most ${DEVICE_LENGTH_MAX} characters`);
+  if (!Array.isArray(retryDelaysMs) || !retryDelaysMs.every(Number.isFinite))
+    fail('malformed', '"retryDelaysMs" must be a list of numbers');
+  if (cache !== undefined && typeof cache?.put !== 'function')
+    fail('malformed', '"cache" must be a storage, such as folderStorage(path)');
   for (const call of ['put', 'get', 'list', 'delete'] as const)
     if (typeof storage?.[call] !== 'function')
       fail('malformed', `the storage of a history needs a function "${call}"`);
   const backupKey = secretOf(options.key);
   const earlier = earlierKeys.map((key) => Epoch.of(secretOf(key)));
-  return {
+  const common = {
     storage,
     vault,
     backupKey,
     keys: new Keyring(Epoch.of(backupKey), earlier),
     primitives: { ...webPrimitives(), ...options.primitives },
-    state: new DeviceState(state, stateName),
+    hasState: options.state !== undefined,
+    device,
+    format,
+    retryDelaysMs,
+    cache: new Cache(cache),
     clock: options.clock ?? systemClock,
+  };
+  return {
+    writing: { ...common, ...openState(state, stateName, false) },
+    reading: { ...common, ...openState(state, stateName, true) },
   };
 }
 
@@ -114,29 +176,43 @@ function setupOf(options: HistoryOptions): Setup {
  * const history = openHistory({ vault, key, storage: memoryStorage(), state: localStorage });
  */
 export function openHistory(options: HistoryOptions): History {
-  const setup = setupOf(options);
-  const begin = async (call: HistoryCallOptions = {}): Promise<Session> => {
+  const { writing, reading } = setupsOf(options);
+  const begin = async (setup: Setup, call: HistoryCallOptions = {}): Promise<Session> => {
     await checkPrimitives(setup.primitives);
     return new Session(setup, call);
   };
   return {
-    backup: async (items, call) => backUp(await begin(call), items),
-    check: async (call) => check(await begin(call), call?.id),
-    prune: async (call) => prune(await begin(call), call?.keep),
+    backup: async (items, call) => backUp(await begin(writing, call), items, call),
+    check: async (call) => check(await begin(reading, call), call),
+    prune: async (call) => prune(await begin(writing, call), call),
+    usage: async (call) => usage(await begin(reading, call)),
+    delete: async (call) => deleteSnapshot(await begin(writing, call), call?.id),
+    deleteHistory: async (call) => deleteHistory(await begin(writing, call), call?.keyId),
 
     async list(call) {
-      const catalogue = await readCatalogue(await begin(call));
+      const catalogue = await readCatalogue(await begin(reading, call));
       // An app would conclude that there is no backup.
       if (catalogue.entries.length === 0 && catalogue.mayBeReplaced) refuseUnknownKey();
       return catalogue.entries.map((entry) => describeEntry(catalogue, entry));
     },
 
     async open(call) {
-      const session = await begin(call);
+      // No fault of the device's cache may hold up a restore.
+      const session = await begin({ ...reading, cache: new Cache() }, call);
       const catalogue = await readCatalogue(session);
       const entry = chooseEntry(catalogue, call?.id);
-      const manifest = await readManifest(session, catalogue, entry);
-      return snapshotOf(setup, catalogue.keys, manifest, describeEntry(catalogue, entry));
+      const manifest = await new ManifestReader(session, catalogue, () => false).read(entry, call?.partial);
+      const { ancestry, entries, keys } = catalogue;
+      const rivals = entries.filter(
+        ({ id }) => ancestry.heads.includes(id) && !ancestry.withAncestors([id]).has(entry.id),
+      );
+      return snapshotOf(
+        reading,
+        keys,
+        manifest,
+        describeEntry(catalogue, entry),
+        rivals.map((rival) => describeEntry(catalogue, rival)),
+      );
     },
   };
 }

@@ -2,18 +2,23 @@
  * Incremental, encrypted backups of an app's data: `@holdfast/client/history`.
  * @module client-history
  */
-export { type History, openHistory, type SnapshotOptions } from './history.ts';
+export { type History, openHistory } from './history.ts';
 export type { Primitives } from './primitives.ts';
 export type { ItemWriter } from './restore.ts';
 export type { RestoreOptions, Snapshot } from './snapshot.ts';
 export { testStorage } from './storage/contract.ts';
-export { type HttpStorageOptions, httpStorage, type StorageRequest } from './storage/http.ts';
+export type { TransportOptions } from './storage/exchange.ts';
+export { type HttpStorageOptions, httpStorage } from './storage/http.ts';
 export { memoryStorage } from './storage/memory.ts';
-export type { ByteRange, HistoryStorage, StoredObject } from './storage/storage.ts';
+export type { StorageRequest } from './storage/presigned.ts';
+export { type ServerStorageOptions, serverStorage } from './storage/server.ts';
+export type { ByteRange, HistoryStorage, PutOptions, StoredObject } from './storage/storage.ts';
 export type {
   BackedUp,
+  BackupOptions,
   ByteSource,
   Checked,
+  CheckOptions,
   Damage,
   FailedItem,
   HistoryCallOptions,
@@ -21,7 +26,12 @@ export type {
   HistoryProgress,
   Item,
   ItemInfo,
+  OpenOptions,
   Pruned,
+  PruneOptions,
   Restored,
+  SkippedItem,
   SnapshotInfo,
+  SnapshotOptions,
+  Usage,
 } from './types.ts';

@@ -22,7 +22,7 @@ export class Inventory {
   }
 
   /** Whether the chunk is there, as far as listings tell. */
-  holds({ pack, offset, length }: Chunk): boolean {
+  holds({ pack, offset, length }: Omit<Chunk, 'hash'>): boolean {
     return offset + length <= (this.packs.get(pack) ?? 0) && !this.damaged.has(pack);
   }
 

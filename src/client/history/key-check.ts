@@ -1,5 +1,6 @@
 /** Asks the vault about keys, and keeps a device from writing under one that was replaced. */
 import { fail, HoldfastError } from '#protocol/base';
+import { ownerOf } from '#protocol/client';
 import { abortable } from '../abort.ts';
 import { secretOf } from '../front/account.ts';
 import { union } from './device-state.ts';
@@ -45,6 +46,22 @@ export async function requireCurrentKey(session: Session): Promise<boolean> {
     fail('not-found', 'the vault has no key, so no passcode would open this history: store the key first');
   await refuseReplacedKey(session);
   return answer !== undefined;
+}
+
+/** For deletions, which no outage excuses. Call it after the listing. @throws as `requireCurrentKey`; `unreachable` */
+export async function requireConfirmedKey(session: Session): Promise<void> {
+  if (session.setup.vault === undefined) fail('configuration', 'a deletion needs the option "vault"');
+  if (!(await requireCurrentKey(session)))
+    fail('unreachable', 'no fleet confirms that this key is current, so nothing was deleted');
+}
+
+/** Whether the passcode is locked, and no other recovery method gives this key back. */
+export async function isLockedOut(session: Session): Promise<boolean> {
+  const { setup, signal } = session;
+  const health = await ask(session, async ({ account }) =>
+    account?.health(ownerOf(setup.backupKey), { signal }),
+  );
+  return health?.access.kind === 'locked' && health.access.spare === undefined;
 }
 
 /** @throws `superseded` if any call on this device has heard of a rotation */

@@ -1,7 +1,11 @@
 /** Reads packs without a manifest: those of a backup that was cut, or of a snapshot whose manifest is damaged. */
+
+import { concatBytes } from '#protocol/base';
+import { cacheNameOf } from './cache.ts';
 import type { Catalogue } from './catalogue.ts';
-import type { Chunk } from './format/chunk-table.ts';
-import { readPackIndex } from './format/pack.ts';
+import { type Chunk, ChunkTable } from './format/chunk-table.ts';
+import { ObjectCipher } from './format/cipher.ts';
+import { PACK_BYTES, readPackIndex } from './format/pack.ts';
 import { free } from './memory.ts';
 import { alignDown } from './read-chunks.ts';
 import type { Session } from './session.ts';
@@ -10,20 +14,36 @@ import type { Session } from './session.ts';
 export const loosePacks = ({ keys, inventory }: Catalogue, named: ReadonlySet<string>): string[] =>
   [...inventory.packs.keys()].filter((pack) => keys.isCurrent(pack) && !named.has(pack));
 
-/** @returns none if the pack's index is damaged */
-export async function chunksInPack(
+const chunksIn = (index = new ChunkTable()): Chunk[] =>
+  Array.from({ length: index.length }, (_, row) => index.get(row));
+
+/** Uses the cache: a backup in short turns would otherwise spend them on ever more indexes. @returns none if it is damaged */
+export async function chunksInPack(session: Session, catalogue: Catalogue, id: string): Promise<Chunk[]> {
+  const { cache, primitives } = session.setup;
+  // A pack has only one index, so this key and nonce never meet another plaintext.
+  const cipher = new ObjectCipher(primitives, catalogue.keys.current, cacheNameOf('indexes', id));
+  const length = Math.min(catalogue.inventory.packs.get(id) || 1, PACK_BYTES);
+  const sealed = await cache.get('indexes', id, { offset: 0, length });
+  const rows = sealed && (await cipher.open(0, sealed));
+  if (rows !== undefined) return chunksIn(ChunkTable.over(rows, [id]));
+  const index = await downloadIndex(session, catalogue, id);
+  if (index !== undefined)
+    await cache.put('indexes', id, await cipher.seal(0, concatBytes(...index.encode())));
+  return chunksIn(index);
+}
+
+function downloadIndex(
   session: Session,
   { keys, inventory }: Catalogue,
   id: string,
-): Promise<Chunk[]> {
+): Promise<ChunkTable | undefined> {
   const bytes = inventory.packs.get(id) ?? 0;
   const readFrom = async (from: number): Promise<Uint8Array> => {
     const offset = alignDown(from);
     const tail = await session.get('packs', id, { offset, length: bytes - offset });
     return tail?.subarray(from - offset) ?? new Uint8Array();
   };
-  const index = await readPackIndex({ id, bytes }, session.cipher(keys.current, 'packs', id), readFrom);
-  return index === undefined ? [] : Array.from({ length: index.length }, (_, row) => index.get(row));
+  return readPackIndex({ id, bytes }, session.cipher(keys.current, 'packs', id), readFrom);
 }
 
 /** Whether a backup could take a chunk from this pack that does not open. */
@@ -33,7 +53,7 @@ export async function offersDamage(
   id: string,
   isVerified: (chunk: Chunk) => boolean,
 ): Promise<boolean> {
-  const chunks = await chunksInPack(session, catalogue, id);
+  const chunks = chunksIn(await downloadIndex(session, catalogue, id));
   // Even without an index, a checkpoint may name its chunks.
   if (chunks.length === 0) return true;
   if (chunks.every(isVerified)) return false;

@@ -7,6 +7,7 @@ import type { ItemChunk } from './format/manifest.ts';
 import { free } from './memory.ts';
 import { unlessRefused } from './primitives.ts';
 import type { Session } from './session.ts';
+import type { ByteRange } from './storage/storage.ts';
 
 /** Ranges begin and end at multiples of this. (Attack: the range of one photo tells its exact size.) */
 const ALIGNMENT = 16 << 10;
@@ -45,11 +46,11 @@ export async function* readChunks(
   session: Session,
   keys: Keyring,
   wanted: Iterator<ItemChunk>,
-  { hashesAll = false } = {},
+  { hashesAll = false, get = (pack: string, range: ByteRange) => session.get('packs', pack, range) } = {},
 ): AsyncGenerator<ReadChunk> {
-  let window = await download(session, takeWindow(wanted));
+  let window = await download(get, takeWindow(wanted));
   while (window.chunks.length > 0) {
-    const next = inBackground(download(session, takeWindow(wanted)));
+    const next = inBackground(download(get, takeWindow(wanted)));
     for (const chunk of window.chunks) {
       const span = window.spans.get(chunk) as Span;
       const read = await open(session, keys, chunk, span, hashesAll);
@@ -72,7 +73,10 @@ function takeWindow(wanted: Iterator<ItemChunk>): ItemChunk[] {
   return chunks;
 }
 
-async function download(session: Session, chunks: readonly ItemChunk[]): Promise<Window> {
+async function download(
+  get: (pack: string, range: ByteRange) => Promise<Uint8Array | undefined>,
+  chunks: readonly ItemChunk[],
+): Promise<Window> {
   const spans = new Map<ItemChunk, Span>();
   const lastInPack = new Map<string, Span>();
   for (const chunk of [...chunks].sort((one, other) => one.offset - other.offset)) {
@@ -88,7 +92,7 @@ async function download(session: Session, chunks: readonly ItemChunk[]): Promise
     spans.set(chunk, span);
   }
   await mapConcurrently([...new Set(spans.values())], async (span) => {
-    span.bytes = await session.get('packs', span.pack, { offset: span.start, length: span.end - span.start });
+    span.bytes = await get(span.pack, { offset: span.start, length: span.end - span.start });
   });
   return { chunks, spans };
 }

@@ -78,7 +78,7 @@ export async function restoreItems(
   manifest: Manifest,
   all: readonly Wanted[],
   write: ItemWriter,
-  hashesAll: boolean,
+  { hashesAll, onRestored }: { readonly hashesAll: boolean; readonly onRestored: (name: string) => void },
 ): Promise<FailedItem[]> {
   const restoreBatch = async (batch: readonly Wanted[]): Promise<FailedItem[]> => {
     const failed: FailedItem[] = [];
@@ -95,7 +95,8 @@ export async function restoreItems(
       if (reader.damage !== undefined) failed.push({ name: wanted.item.name, why: reader.damage });
       else if (reader.error !== undefined) throw reader.error;
       // The app may still hold the pieces, so the next item must not share their stream.
-      if (!reader.isComplete) stream = undefined;
+      if (reader.isComplete) onRestored(wanted.item.name);
+      else stream = undefined;
       session.advance('done', 1);
     }
     return failed;

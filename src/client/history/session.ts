@@ -2,15 +2,17 @@
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 import { abortable } from '../abort.ts';
 import type { CallOptions } from '../front/results.ts';
-import type { DeviceState } from './device-state.ts';
+import type { Cache } from './cache.ts';
+import type { Activity, DeviceState, Remembered } from './device-state.ts';
 import { ObjectCipher } from './format/cipher.ts';
 import { type Epoch, ID_LENGTH, isObjectId, type Keyring } from './format/epoch.ts';
 import { free } from './memory.ts';
 import type { Primitives } from './primitives.ts';
-import { type ByteRange, type HistoryStorage, isObjectName } from './storage/storage.ts';
+import { withRetries } from './retry.ts';
+import { type ByteRange, type FOLDERS, type HistoryStorage, isObjectName } from './storage/storage.ts';
 import type { HistoryCallOptions, HistoryOptions, HistoryProgress } from './types.ts';
 
-export type Folder = 'packs' | 'manifests' | 'snapshots' | 'checkpoints' | 'intents' | 'damaged' | 'floors';
+export type Folder = (typeof FOLDERS)[number];
 
 /** The sizes of a folder's objects, by their names in it. */
 export type Listing = ReadonlyMap<string, number>;
@@ -23,7 +25,14 @@ export interface Setup {
   /** The keys that the app gave. */
   readonly keys: Keyring;
   readonly primitives: Primitives;
-  readonly state: DeviceState;
+  readonly state: DeviceState<Remembered>;
+  readonly activity: DeviceState<Activity>;
+  /** Whether those two outlast the process. */
+  readonly hasState: boolean;
+  readonly device: string | undefined;
+  readonly format: 1 | 2;
+  readonly cache: Cache;
+  readonly retryDelaysMs: readonly number[];
   readonly clock: () => number;
 }
 
@@ -38,10 +47,17 @@ export function unlessDamaged(error: unknown): undefined {
   if (!isDamage(error)) throw error;
 }
 
+/** For `catch`, where a call goes on without this request: lets only an abort and the app's own errors pass. */
+export function unlessFailed(error: unknown): undefined {
+  if (!(error instanceof HoldfastError) || error.code === 'aborted') throw error;
+}
+
 export class Session {
   readonly setup: Setup;
   readonly signal: AbortSignal | undefined;
   readonly progress = { done: 0, total: 0, bytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
+  /** What a prune can free once this backup has finished. */
+  droppedBytes = 0;
   readonly #onProgress: HistoryCallOptions['onProgress'];
 
   constructor(setup: Setup, { signal, onProgress }: HistoryCallOptions) {
@@ -65,11 +81,21 @@ export class Session {
     return this.setup.primitives.hmac(epoch.hashKey.reveal(), content);
   }
 
-  /** The caller may reuse the bytes afterwards. */
-  async put(folder: Folder, name: string, bytes: Uint8Array = new Uint8Array()): Promise<void> {
+  withRetries<T>(work: (isRetry: boolean) => Promise<T>): Promise<T> {
+    return withRetries(work, this.setup.retryDelaysMs, this.signal);
+  }
+
+  /** Puts an empty object. It does no harm if one arrives twice, or late. */
+  mark(folder: Folder, name: string): Promise<void> {
+    return this.withRetries(() => this.put(folder, name, new Uint8Array()));
+  }
+
+  /** Tries once. The caller may reuse the bytes after a success. */
+  async put(folder: Folder, name: string, bytes: Uint8Array): Promise<void> {
+    const freesSpace = this.progress.uploadedBytes + bytes.length < this.droppedBytes;
     const given = this.setup.storage.copies ? bytes : new Uint8Array(bytes);
     await this.#request('put', `${folder}/${name}`, (path, call) =>
-      this.setup.storage.put(path, given, call),
+      this.setup.storage.put(path, given, { ...call, freesSpace }),
     );
     this.advance('uploadedBytes', bytes.length);
   }
@@ -110,7 +136,9 @@ export class Session {
 
   /** Deletes what a later prune would delete too. So a backup needs no right to delete. */
   discard(folder: Folder, name: string): Promise<void> {
-    return this.delete(folder, name).catch(() => undefined);
+    return this.#request('discard', `${folder}/${name}`, (path, call) =>
+      this.setup.storage.delete(path, call),
+    ).catch(() => undefined);
   }
 
   async #request<T>(
@@ -118,11 +146,14 @@ export class Session {
     path: string,
     send: (path: string, call: CallOptions) => Promise<T>,
   ): Promise<T> {
-    try {
-      return await abortable(() => send(path, { signal: this.signal }), this.signal);
-    } catch (error) {
-      if (error instanceof HoldfastError) throw error;
-      return fail('unreachable', `the storage did not ${verb} ${path}: ${String(error)}`, {}, error);
-    }
+    const once = async (): Promise<T> => {
+      try {
+        return await abortable(() => send(path, { signal: this.signal }), this.signal);
+      } catch (error) {
+        if (error instanceof HoldfastError) throw error;
+        return fail('unreachable', `the storage did not ${verb} ${path}: ${String(error)}`, {}, error);
+      }
+    };
+    return verb === 'put' || verb === 'discard' ? once() : this.withRetries(once);
   }
 }

@@ -2,6 +2,7 @@
 import { fail } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';
+import { RestoredItems } from './lineage/sources.ts';
 import { free } from './memory.ts';
 import { isContentOf, readChunks } from './read-chunks.ts';
 import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';
@@ -15,12 +16,16 @@ export interface RestoreOptions extends HistoryCallOptions {
   readonly only?: (item: ItemInfo) => boolean;
   /** Says how many bytes of an item the app has already. Its pieces begin there. */
   readonly offset?: (item: ItemInfo) => number;
+  /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
+  readonly confirm?: () => Promise<ReadonlySet<string>>;
 }
 
 /** The items of one backup. Every byte is verified before the app gets it. */
 export interface Snapshot {
   readonly info: SnapshotInfo;
-  /** In the order in which they were backed up. */
+  /** The other snapshots that nothing continues. They may have what this one lacks. */
+  readonly rivals: readonly SnapshotInfo[];
+  /** In the order in which they were backed up. In format 2, an item keeps its place from the snapshot before. */
   readonly items: readonly ItemInfo[];
 
   /**
@@ -72,10 +77,20 @@ export interface Snapshot {
   compare(name: string, local: ByteSource, options?: HistoryCallOptions): Promise<number>;
 }
 
-export function snapshotOf(setup: Setup, keys: Keyring, manifest: Manifest, info: SnapshotInfo): Snapshot {
+export function snapshotOf(
+  setup: Setup,
+  keys: Keyring,
+  manifest: Manifest,
+  info: SnapshotInfo,
+  rivals: readonly SnapshotInfo[],
+): Snapshot {
   const items = [...manifest.items.values()].map(describeItem);
   // Attack: a thief's manifest names chunks of the current key, whose tags are valid, as its own items.
   const hashesAll = info.earlierKey;
+  // Where a part of the manifest is lost, the positions of the items are unknown.
+  const restored = items.length === info.items ? new RestoredItems(setup, info.id, manifest) : undefined;
+  /** How many bytes of an item `compare` has found on the device. */
+  const compared = new Map<string, number>();
 
   function find(name: string, offset = 0): Wanted {
     const item =
@@ -91,11 +106,13 @@ export function snapshotOf(setup: Setup, keys: Keyring, manifest: Manifest, info
     session.advance('total', 1);
     const chunks = readChunks(session, keys, chunksOf(manifest, wanted.item, wanted.offset), { hashesAll });
     yield* new ItemReader().pieces(session, chunks, wanted);
+    if (wanted.offset <= (compared.get(name) ?? 0)) await restored?.add([name]);
     session.advance('done', 1);
   };
 
   return {
     info,
+    rivals,
     items,
     stream,
 
@@ -110,11 +127,20 @@ export function snapshotOf(setup: Setup, keys: Keyring, manifest: Manifest, info
       return whole;
     },
 
-    async restore(write, { only = () => true, offset, ...options } = {}) {
+    async restore(write, { only = () => true, offset, confirm, ...options } = {}) {
       const wanted = items.filter(only).map((item) => find(item.name, offset?.(item)));
-      return {
-        failed: await restoreItems(new Session(setup, options), keys, manifest, wanted, write, hashesAll),
-      };
+      await restored?.begin(wanted.map(({ item }) => item));
+      const complete = items
+        .filter(({ name, bytes }) => compared.get(name) === bytes)
+        .map(({ name }) => name);
+      try {
+        const how = { hashesAll, onRestored: (name: string) => complete.push(name) };
+        const failed = await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
+        return { failed, ...(rivals.length > 0 && { rivals }) };
+      } finally {
+        const kept = await confirm?.();
+        await restored?.add(complete.filter((name) => kept?.has(name) ?? true));
+      }
     },
 
     async compare(name, local, options = {}) {
@@ -129,6 +155,7 @@ export function snapshotOf(setup: Setup, keys: Keyring, manifest: Manifest, info
         session.advance('bytes', content.length);
       }
       free(buffer);
+      compared.set(name, session.progress.bytes);
       return session.progress.bytes;
     },
   };

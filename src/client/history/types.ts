@@ -13,13 +13,23 @@ export interface HistoryOptions {
   /** The backup key. */
   readonly key: Key;
   /** Says whether the key is current, and has the earlier keys. Without it, calls go as if no fleet answered. */
-  readonly vault?: Pick<Vault, 'checkKey' | 'earlierKeys'> | undefined;
+  readonly vault?:
+    | (Pick<Vault, 'checkKey' | 'earlierKeys'> & { readonly account?: Pick<Vault['account'], 'health'> })
+    | undefined;
   /** The keys before a rotation, the newest first, for a device that cannot ask the vault. */
   readonly earlierKeys?: readonly Key[];
-  /** Where this device remembers the snapshots and rotations that it has seen. By default only in memory. */
+  /** Where this device remembers what it has seen, backed up and restored. By default only in memory. */
   readonly state?: TextStorage;
   /** Tells apart several histories in one `state`: letters and digits. */
   readonly stateName?: string;
+  /** Names this device in its snapshots, in up to 100 characters. By default it has a random name. */
+  readonly device?: string | undefined;
+  /** With 2, a backup uploads only what changed in the list of items, but release 0.5 cannot restore it. By default 1. */
+  readonly format?: 1 | 2;
+  /** Keeps encrypted lists of items on the device, for this history alone. By default in memory, up to 48 MiB. */
+  readonly cache?: HistoryStorage | undefined;
+  /** The pause before each retry after a passing fault: by default 250, 1000 and 4000. */
+  readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
   /** Gives the time with which snapshots are labelled. Nothing depends on it. */
@@ -41,6 +51,11 @@ export interface Item {
   readonly data: Uint8Array | (() => ByteSource | Promise<ByteSource>);
   /** If the last snapshot has this name and version, the item is not read. It must mean the same on all devices. */
   readonly version?: string | undefined;
+  /**
+   * Gives a text that changes with the content on this device, such as a file's size and time. The item is read again
+   * if it differs from that of the last snapshot, or changes during the reading.
+   */
+  readonly fingerprint?: (() => string | Promise<string>) | undefined;
   /** Set it for an item that changes in place, as a database does. It is then compared in small chunks. */
   readonly inPlace?: boolean;
   /** `false` switches compression off, so that sizes say less about the content. */
@@ -72,6 +87,42 @@ export interface HistoryCallOptions extends CallOptions {
   readonly onProgress?: (progress: HistoryProgress) => void;
 }
 
+/** Options of the calls that can take one snapshot. */
+export interface SnapshotOptions extends HistoryCallOptions {
+  /** The snapshot, as `list` names it. */
+  readonly id?: string | undefined;
+}
+
+/** Options of `History.backup`. */
+export interface BackupOptions extends HistoryCallOptions {
+  /** An item that cannot be read keeps its last copy, and does not fail the backup. */
+  readonly skipUnreadable?: boolean;
+  /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire. */
+  readonly replaces?: readonly string[];
+}
+
+/** Options of `History.open`. */
+export interface OpenOptions extends SnapshotOptions {
+  /** Opens a snapshot of format 2 whose list of items is partly damaged. It then has fewer `items` than its `info`. */
+  readonly partial?: boolean;
+}
+
+/** Options of `History.check`. */
+export interface CheckOptions extends SnapshotOptions {
+  /** Verifies about this much, and at least one object. The next call with a budget goes on from there. */
+  readonly budgetBytes?: number | undefined;
+}
+
+/** Options of `History.prune`. */
+export interface PruneOptions extends HistoryCallOptions {
+  /** How many of the newest snapshots stay. */
+  readonly keep: number;
+  /** How many older ones stay because nothing continues them: by default the largest 10. The default always stays. */
+  readonly keepRivals?: number;
+  /** Also deletes what unfinished backups have uploaded, to make room. They then begin again. */
+  readonly dropUnfinished?: boolean;
+}
+
 /** A snapshot in a listing. */
 export interface SnapshotInfo {
   readonly id: string;
@@ -82,16 +133,36 @@ export interface SnapshotInfo {
   readonly status: 'ok' | 'untrusted' | 'damaged' | 'missing';
   /** Whether a rotation has replaced its key. */
   readonly earlierKey: boolean;
-  /** By the clock of the device that made it. This and the sizes are absent if it is damaged or missing. */
+  /** By the clock of the device that made it. This and all below are absent if it is damaged or missing. */
   readonly timeMs?: number;
   readonly items?: number;
   readonly bytes?: number;
+  /** Whether `open` takes it without an id. */
+  readonly isDefault?: boolean;
+  /** It is not the default, and nothing continues it. So it may have data that no other snapshot has. */
+  readonly isRival?: boolean;
+  /** Set if there are signs of a later key. A thief may then have made it, and no snapshot is the default. */
+  readonly mayBeReplaced?: boolean;
+  /** The device that made it. Absent for release 0.5. */
+  readonly device?: string;
+  /** The snapshot that it continues, if any. */
+  readonly parent?: string;
 }
 
 /** The result of a backup. */
 export interface BackedUp {
   /** The new snapshot. */
   readonly id: string;
+  /** False if it does not continue the default snapshot, which a restore therefore still takes. */
+  readonly isDefault: boolean;
+  /** The last snapshots of other lines, which it does not continue. */
+  readonly rivals: readonly SnapshotInfo[];
+  /** The items that could not be read. */
+  readonly skipped: readonly SkippedItem[];
+  /** The passcode is locked, and there is no other recovery method. Only a device with the key can mend that. */
+  readonly lockedOut: boolean;
+  /** It relies on data from before a rotation that no check has read since. */
+  readonly checkDue: boolean;
   /** False if no fleet answered, so that the key may have been replaced. */
   readonly keyChecked: boolean;
   /** Earlier snapshots that the storage lost or hides. */
@@ -105,10 +176,18 @@ export interface FailedItem {
   readonly why: string;
 }
 
+/** An item that a backup could not read. */
+export interface SkippedItem extends FailedItem {
+  /** Whether the snapshot has its last copy. */
+  readonly kept: boolean;
+}
+
 /** The result of a restore. */
 export interface Restored {
   /** All other items were restored. */
   readonly failed: readonly FailedItem[];
+  /** As `Snapshot.rivals`, if there are any. */
+  readonly rivals?: readonly SnapshotInfo[];
 }
 
 /** What a check found wrong. */
@@ -121,17 +200,29 @@ export interface Damage {
 
 /** The result of a check. */
 export interface Checked {
-  /** The snapshots that restore completely, the newest first. */
+  /** The snapshots that restore completely, the newest first. Empty if a budget left something unread. */
   readonly intact: readonly string[];
   readonly damage: readonly Damage[];
+  /** With a budget: this call has reached the oldest data, and the next begins with the newest. */
+  readonly roundEnded?: boolean;
 }
 
-/** The result of a prune. */
+/** The result of a prune or a deletion. */
 export interface Pruned {
   /** The snapshots that it removed. */
   readonly removed: readonly string[];
-  /** The size of the packs that it deleted. */
+  /** The size of the packs that it deleted. It is 0 in a versioned bucket. */
   readonly freedBytes: number;
-  /** Snapshots whose manifest it could not read. While there is one, it deletes no pack. */
+  /** Snapshots whose manifest it could not read. It deletes no pack that they could need. */
   readonly blockedBy: readonly string[];
+}
+
+/** What a storage holds. */
+export interface Usage {
+  /** Names this history. */
+  readonly keyId: string;
+  /** Of all objects, those of `others` too. Earlier versions in a bucket are not counted. */
+  readonly bytes: number;
+  /** What this key does not open: each is of a forgotten key, or of a later one. */
+  readonly others: readonly { readonly keyId: string; readonly bytes: number; readonly snapshots: number }[];
 }

@@ -46,8 +46,12 @@ export async function replaceFile(
     await file.close();
   }
   await rename(temporary, path);
-  // The new name is durable only with its folder. Windows and some file systems cannot sync one.
-  const folder = await open(dirname(path)).catch(() => undefined);
+  await syncFolder(dirname(path));
+}
+
+/** A new name is durable only with its folder. Windows and some file systems cannot sync one. */
+export async function syncFolder(path: string): Promise<void> {
+  const folder = await open(path).catch(() => undefined);
   await folder?.sync().catch(() => undefined);
   await folder?.close();
 }

@@ -56,9 +56,13 @@ export class Reader {
     return at;
   }
 
+  get done(): boolean {
+    return this.#at === this.#bytes.length;
+  }
+
   /** Refuses bytes after the last field, because a less strict parser could give them a meaning. */
   end(): void {
-    if (this.#at !== this.#bytes.length)
+    if (!this.done)
       fail('malformed', 'bytes after the end of the message', { extra: this.#bytes.length - this.#at });
   }
 }

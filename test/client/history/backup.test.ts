@@ -10,10 +10,19 @@ import {
   openHistory,
 } from '../../../src/client/history/index.ts';
 import { nodePrimitives } from '../../../src/client/history/node/index.ts';
-import { absent, contentOf, digestOf, type Given, KEY, MIB, noise, photo, restored, Site } from './site.ts';
-
-const photos = (count: number, bytes?: number): Given[] =>
-  Array.from({ length: count }, (_, seed) => photo(seed, bytes));
+import {
+  absent,
+  contentOf,
+  digestOf,
+  type Given,
+  KEY,
+  MIB,
+  noise,
+  photo,
+  photos,
+  restored,
+  Site,
+} from './site.ts';
 
 /** Overwrites each piece, as a reader with one buffer does. */
 function* inPieces(data: Uint8Array, size: number): Generator<Uint8Array> {
@@ -81,8 +90,8 @@ it('uploads only changed pages, reads no unchanged item, and fetches one photo a
 
 it('moves what is left out of a mostly unused pack, without reading the item', async () => {
   const site = new Site();
-  await site.device().backup(photos(20));
-  for (const _ of [1, 2]) await site.device().backup([absent(photo(7))]);
+  const { id } = await site.device().backup(photos(20));
+  for (const _ of [1, 2]) await site.device().backup([absent(photo(7))], { replaces: [id] });
   await site.device().prune({ keep: 1 });
   expect(site.bytes()).toBeLessThan(150_000);
   expect(await site.restored()).toEqual(contentOf([photo(7)]));
@@ -121,9 +130,10 @@ it('a slow backup is newer than those that finished meanwhile', async () => {
     for (const seed of [1, 2]) await site.device().backup([photo(seed)]);
     return photo(0).data;
   };
-  await site.device().backup([{ ...photo(0), data }]);
+  const { id } = await site.device().backup([{ ...photo(0), data }]);
   await site.device().prune({ keep: 1 });
-  expect(await site.restored()).toEqual(contentOf([photo(0)]));
+  expect((await site.device().list())[0]?.id).toBe(id);
+  expect(await site.restored(id)).toEqual(contentOf([photo(0)]));
 });
 
 it('an abort ends a call whose storage or source hangs', async () => {

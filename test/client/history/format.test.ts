@@ -27,21 +27,21 @@ it('reads the history of the test vectors with the newest key alone', async () =
   expect(site.names('floors/')).toEqual([VECTORS.floorOfNewest]);
 });
 
-it('writes the history of the test vectors', async () => {
+it('writes the history of the test vectors, with a lineage', async () => {
   let ids = 0;
   vi.stubGlobal('crypto', {
     getRandomValues: (bytes: Uint8Array) => bytes.fill(bytes.length === 12 ? ++ids : 1),
   });
   onTestFinished(() => void vi.unstubAllGlobals());
   const deflate = (data: Uint8Array) => (data.length === 8192 ? DEFLATED : nodePrimitives.deflate(data));
-  const options = { clock: () => TIME_MS, primitives: { deflate } };
+  const options = { device: 'phone', clock: () => TIME_MS, primitives: { deflate } };
   const site = new Site();
   await site.device(options).backup(ITEMS.slice(0, 1));
   site.keys.unshift(NEW_KEY);
   await site.device(options).backup(ITEMS);
   const digests = (objects: Map<string, Uint8Array>) =>
     [...objects].map(([name, bytes]) => [name, digestOf(bytes)]);
-  expect(digests(site.objects)).toEqual(digests(specified.objects));
+  expect(digests(site.objects)).toEqual(digests(specifiedHistory(KEY, NEW_KEY, 'phone').objects));
 });
 
 it('does not download a manifest that is too large', async () => {

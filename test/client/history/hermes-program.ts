@@ -22,13 +22,14 @@ async function main(): Promise<object> {
   const names = ['hmac', 'encrypt', 'decrypt', 'deflate', 'inflate'];
   const history = openHistory({
     ...options,
+    format: 2,
     primitives: Object.fromEntries(names.map((name) => [name, bridged(name)])),
   });
   const item = { name: 'é', inPlace: true, data: () => [new Uint8Array(9000).fill(7)] };
   await history.backup([item]);
   await history.backup([item]);
   const { removed } = await history.prune({ keep: 1 });
-  const { intact } = await history.check();
+  const { intact } = await history.check({ budgetBytes: (await history.usage()).bytes });
   let sum = 0;
   await (await history.open()).restore(async (_, pieces) => {
     for await (const piece of pieces) for (const byte of piece) sum += byte;

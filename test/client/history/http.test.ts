@@ -4,6 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { type HistoryStorage, httpStorage } from '../../../src/client/history/index.ts';
+import { isRetryable } from '../../../src/client/retryable.ts';
 
 /** Gives these answers in turn, and then 200. */
 async function answering(answers: (number | 'lost' | 'never')[], body = ''): Promise<HistoryStorage> {
@@ -23,17 +24,33 @@ async function answering(answers: (number | 'lost' | 'never')[], body = ''): Pro
 
 const put = (storage: HistoryStorage) => storage.put('packs/a', Uint8Array.of(1), {});
 
-it.each([500, 'lost', 'never'] as const)('does not repeat a put that may yet arrive: %s', async (answer) => {
-  await expect(put(await answering([answer]))).rejects.toMatchObject({
-    code: 'unreachable',
-    message: expect.not.stringContaining('secret'),
-  });
-});
+it.each([500, 503, 'lost', 'never'] as const)(
+  'does not repeat a put that may yet arrive: %s',
+  async (answer) => {
+    await expect(put(await answering([answer]))).rejects.toMatchObject({
+      code: 'unreachable',
+      message: expect.not.stringContaining('secret'),
+    });
+  },
+);
 
 it('repeats a put that was turned away, and a get that was lost', async () => {
-  await put(await answering([503]));
+  await put(await answering([503], '<Code>SlowDown</Code>'));
   const storage = await answering(['lost'], 'abc');
   expect(await storage.get('packs/a', { offset: 1, length: 1 }, {})).toEqual(Uint8Array.of(98));
+});
+
+it.each([
+  [400, '<Code>RequestTimeout</Code>'],
+  [403, '<Code>AccessDenied</Code><Message>Request has expired</Message>'],
+  [408, ''],
+  [500, ''],
+])('repeats a delete after %i %s', async (status, body) => {
+  await (await answering([status], body)).delete('packs/a', {});
+});
+
+it('does not take the login page of a network for a success', async () => {
+  await expect(put(await answering([], '<!DOCTYPE html>'))).rejects.toSatisfy(isRetryable);
 });
 
 it('names the reason for a refusal', async () => {
@@ -42,10 +59,11 @@ it('names the reason for a refusal', async () => {
   );
 });
 
-it.each([
+it.concurrent.for([
   '<html>Sign in to this network</html>',
   '<ListBucketResult><IsTruncated>false</IsTruncated>',
   '<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>',
-])('does not take %s for an empty storage', async (body) => {
-  await expect((await answering([], body)).list('packs/', {})).rejects.toThrow('no complete');
+])('does not take %s for an empty storage', async (body, { expect }) => {
+  const storage = httpStorage({ sign: async () => '', fetch: async () => new Response(body) });
+  await expect(storage.list('packs/', {})).rejects.toThrow('no complete');
 });

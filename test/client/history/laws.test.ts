@@ -11,7 +11,7 @@ import { contentOf, digestOf, type Given, noise, photo, Site } from './site.ts';
 const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 40;
 const STEPS = 9;
 
-type Call = 'backup' | 'prune' | 'check';
+type Call = 'backup' | 'prune' | 'check' | 'delete';
 /** Makes a device behave as if one rule were missing from its code. */
 type Fault = (storage: HistoryStorage, call: Call) => Partial<HistoryStorage>;
 
@@ -19,6 +19,7 @@ const stories = fc.record({
   seed: fc.noBias(fc.nat()),
   keep: fc.constantFrom(1, 1, 2),
   devices: fc.constantFrom(2, 3),
+  retries: fc.boolean(),
   rotates: fc.constantFrom(false, false, true),
 });
 type Story = typeof stories extends fc.Arbitrary<infer T> ? T : never;
@@ -40,6 +41,8 @@ class World {
   /** For each manifest, the backups that had returned before its own began. */
   readonly #predecessors = new Map<string, readonly string[]>();
   readonly #returned = new Map<string, Record<string, string>>();
+  readonly #deleted = new Set<string>();
+  readonly #unique = new Set<string>();
   readonly #names = new Set<string>();
   readonly #checks: Promise<unknown>[] = [];
   readonly #errors: unknown[] = [];
@@ -87,13 +90,17 @@ class World {
     let key = site.keys[0]!;
     for (let step = 0; step < STEPS && this.#errors.length === 0; step += 1) {
       if (this.#story.rotates && dice.oneIn(8)) site.keys.unshift(digestOf(site.keys[0]!));
-      const call = dice.oneIn(10) ? 'check' : step % 2 === 0 ? 'backup' : 'prune';
+      const call = dice.oneIn(10) ? 'check' : dice.oneIn(15) ? 'delete' : step % 2 === 0 ? 'backup' : 'prune';
       const storage = this.#storageFor(call);
-      const vault = dice.oneIn(4) ? undefined : site.vault;
+      const vault = dice.oneIn(4) && call !== 'delete' ? undefined : site.vault;
+      const options = {
+        format: dice.oneIn(2) ? 1 : 2,
+        retryDelaysMs: this.#story.retries ? [0] : [],
+      } as const;
       try {
         await this.#perform(
           call,
-          site.device({ storage, key, state, vault, clock: () => dice.below(9) * 1e12 - 1e12 }),
+          site.device({ ...options, storage, key, state, vault, clock: () => dice.below(9) * 1e12 - 1e12 }),
         );
       } catch (error) {
         const { code, message } = error as { code?: string; message: string };
@@ -115,13 +122,28 @@ class World {
   }
 
   async #perform(call: Call, history: History): Promise<void> {
-    if (call === 'prune') return void (await history.prune({ keep: this.#story.keep }));
+    if (call === 'prune') return void (await history.prune({ keep: this.#story.keep, keepRivals: 99 }));
+    if (call === 'delete') return this.#delete(history);
     if (call === 'check') return expect((await history.check()).damage, 'false alarm').toEqual([]);
     const items = itemsFor(this.#dice);
-    const { id, missing } = await history.backup(items);
+    // No other backup has this item, so only the app's word lets this snapshot go.
+    const isUnique = this.#dice.oneIn(5);
+    if (isUnique) items.push(photo(10 + this.#dice.below(60_000), 20_000));
+    const replaces = this.#recorded.filter((id) => this.#returned.has(id) && !this.#unique.has(id));
+    const { id, missing } = await history.backup(items, { replaces });
+    if (isUnique) this.#unique.add(id);
     expect(missing, 'false alarm').toEqual([]);
     this.#returned.set(id, contentOf(items));
     await this.#keptSnapshotsRestore();
+  }
+
+  async #delete(history: History): Promise<void> {
+    const id = [...this.#returned.keys()][this.#dice.below(this.#returned.size + 1)];
+    if (id === undefined) return;
+    this.#deleted.add(id);
+    await history
+      .delete({ id })
+      .catch((error) => ['missing', 'not-allowed'].includes(error.code) || Promise.reject(error));
   }
 
   /** Judges a copy of the storage as it is now, if all deletes of packs arrive. */
@@ -134,7 +156,10 @@ class World {
       Epoch.of(secretOf(copy.keys[0]!)),
       copy.keys.map((key) => Epoch.of(secretOf(key))),
     );
-    for (const id of order.newestFirst(this.#recorded).slice(0, this.#story.keep)) {
+    // What appears under a replaced key is untrusted, and so no rival.
+    const rivals = [...this.#unique].filter((id) => order.isCurrent(id));
+    const kept = new Set([...order.newestFirst(this.#recorded).slice(0, this.#story.keep), ...rivals]);
+    for (const id of [...kept].filter((id) => !this.#deleted.has(id))) {
       const content = await copy.restored(id).catch((error) => ({ [String(error)]: 'failed' }));
       expect(Object.values(content), `a kept snapshot is lost: ${Object.keys(content)}`).not.toContain(
         'failed',
@@ -151,10 +176,17 @@ class World {
   /** Whatever was left behind, quiet days remove it. */
   async #recovers(): Promise<void> {
     const history = this.#site.device();
-    for (let day = 0; day < 8; day += 1) await history.backup([photo(9, 100)]);
-    await history.prune({ keep: 1 });
+    for (let day = 0; day < 9; day += 1) {
+      await history.backup([photo(9, 100)], { replaces: this.#recorded });
+      if (day >= 7) await history.prune({ keep: 1 });
+    }
     const folders = this.#site.names('').map((name) => name.split('/')[0]);
-    expect(folders.sort()).toEqual(['floors', 'manifests', 'packs', 'snapshots']);
+    expect(folders.filter((folder) => folder !== 'checks').sort()).toEqual([
+      'floors',
+      'manifests',
+      'packs',
+      'snapshots',
+    ]);
     expect(await this.#site.restored()).toEqual(contentOf([photo(9, 100)]));
   }
 }

@@ -28,7 +28,7 @@ async function forge(site: Site): Promise<string> {
   const list = async (prefix: string) =>
     (await site.storage.list(prefix, {})).filter(({ name }) => name.includes(OLD.keyId));
   const thief = site.device({ key: KEY, vault: undefined, storage: { ...site.storage, list } });
-  await thief.backup([]);
+  await thief.backup([], { replaces: (await thief.list()).map(({ id }) => id) });
   return (await thief.backup([FORGED])).id;
 }
 
@@ -146,9 +146,9 @@ it("objects of a stranger's key stop nothing once the fleet has answered, and st
   await other.device({ key: NEW_KEY, vault: undefined }).backup([photo(2)]);
   for (const [name, bytes] of other.objects) site.objects.set(name, bytes);
   const phone = site.device();
-  await phone.backup([photo(1)]);
+  const { id } = await phone.backup([photo(1)]);
   site.isFleetUp = false;
-  await phone.backup([]);
+  await phone.backup([], { replaces: [id] });
   expect((await phone.prune({ keep: 1 })).freedBytes).toBeGreaterThan(0);
   expect(site.names('')).toEqual(expect.arrayContaining(other.names('')));
 });
@@ -261,7 +261,8 @@ it('a thief who claims a later release stops nothing', async () => {
 
 it('a prune deletes no pack once a manifest appears under a key that it lacks', async () => {
   const site = new Site();
-  for (const seed of [1, 2]) await site.device().backup([photo(seed)]);
+  const { id } = await site.device().backup([photo(1)]);
+  await site.device().backup([photo(2)], { replaces: [id] });
   const put: HistoryStorage['put'] = async (name, ...rest) => {
     if (name.startsWith('intents/')) {
       site.keys.unshift(NEW_KEY);

@@ -4,12 +4,15 @@ import { buffer } from 'node:stream/consumers';
 import {
   type History,
   type HistoryOptions,
+  type HistoryStorage,
   type Item,
+  type ItemInfo,
   memoryStorage,
   openHistory,
   type Snapshot,
 } from '../../../src/client/history/node/main.ts';
 import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { fail } from '../../../src/protocol/base/errors.ts';
 
 export const KEY = '01'.repeat(32);
 export const NEW_KEY = '02'.repeat(32);
@@ -32,6 +35,16 @@ export const photo = (seed: number, bytes = 100_000): Given => ({
   data: noise(seed, bytes),
 });
 
+export const photos = (count: number, bytes?: number): Given[] =>
+  Array.from({ length: count }, (_, seed) => photo(seed, bytes));
+
+/** It grows at its end, and its header changes as it does. */
+export const database = (chunks: number, seed = 'db'): Given => ({
+  name: 'db',
+  inPlace: true,
+  data: noise(seed, chunks * 8192).fill(chunks, 0, Math.min(chunks, 1)),
+});
+
 /** The same item, on a device that no longer has it. */
 export const absent = (item: Item): Item => ({
   ...item,
@@ -42,10 +55,14 @@ export const contentOf = (items: readonly Given[]): Record<string, string> =>
   Object.fromEntries(items.map(({ name, data }) => [name, digestOf(data)]));
 
 /** The digest of each item, or `failed`. */
-export async function restored(snapshot: Snapshot): Promise<Record<string, string>> {
+export async function restored(
+  snapshot: Snapshot,
+  only: (item: ItemInfo) => boolean = () => true,
+): Promise<Record<string, string>> {
   const content = new Map<string, string>();
-  const { failed } = await snapshot.restore(async ({ name }, pieces) =>
-    content.set(name, digestOf(await buffer(pieces))),
+  const { failed } = await snapshot.restore(
+    async ({ name }, pieces) => content.set(name, digestOf(await buffer(pieces))),
+    { only },
   );
   for (const { name } of failed) content.set(name, 'failed');
   return Object.fromEntries(content);
@@ -72,12 +89,23 @@ export class Site {
       key: this.keys[0]!,
       vault: this.vault,
       state: memoryTexts(),
+      retryDelaysMs: [0, 0, 0],
       ...options,
     });
   }
 
   async restored(id?: string): Promise<Record<string, string>> {
     return restored(await this.device().open({ id }));
+  }
+
+  withQuota(bytesMax: number): HistoryStorage {
+    return {
+      ...this.storage,
+      put: async (name, bytes, call) =>
+        bytes.length > 0 && this.bytes() + bytes.length > bytesMax
+          ? fail('disk-full', 'over quota')
+          : this.storage.put(name, bytes, call),
+    };
   }
 
   names(prefix: string): string[] {

@@ -103,15 +103,25 @@ class EpochWriter {
   }
 }
 
-/** A backup of a photo, and one under a new key that adds a database. The nth id has the random bytes n. */
-export function specifiedHistory(oldKey: string, newKey: string) {
+/**
+ * A backup of a photo, and one under a new key that adds a database. The nth id has the random bytes n.
+ * @param device without one the records have no lineage, as those of release 0.5
+ */
+export function specifiedHistory(oldKey: string, newKey: string, device?: string) {
+  const lineage = (...continues: string[]): string[] => {
+    if (device === undefined) return [];
+    const text = JSON.stringify({ device, continues, isDefault: true, rivals: [] });
+    return [int(32, 0), ...text.match(/.{1,32}/g)!.map((word) => join(word.padEnd(32)))].map((word) =>
+      word.toString('hex'),
+    );
+  };
   const [old, next] = [new EpochWriter(oldKey), new EpochWriter(newKey)];
   const photoRow = old.row(PHOTO, 0, 0);
   const photo = item('media/1', 'v1', 0, PHOTO.length);
   old.putPack(old.id(1), [PHOTO], [photoRow]);
   const first = old.putSnapshot(old.id(2), [[photoRow], [old.id(1)], [photo]], PHOTO.length, {
     earlier: [],
-    accepted: [],
+    accepted: lineage(),
   });
 
   const [head, tail] = [DATABASE.subarray(0, 8192), DATABASE.subarray(8192)];
@@ -128,7 +138,7 @@ export function specifiedHistory(oldKey: string, newKey: string) {
       [photo, item('db', '', 1, DATABASE.length)],
     ],
     PHOTO.length + DATABASE.length,
-    { earlier: [old.describe().secret], accepted: [first] },
+    { earlier: [old.describe().secret], accepted: [first, ...lineage(old.id(2))] },
   );
   const vectors = {
     items: { 'media/1': '"a photo"', db: '8192 times "a", and then "end"' },

@@ -1,38 +1,70 @@
-/** A backup: packs, then the manifest, then a look at the intents, and then the record (docs/spec/history.md). */
-import { fail, type Id, idFromBytes, isBytes } from '#protocol/base';
-import { type Catalogue, missingIn, nextSequence, readCurrentCatalogue } from '../catalogue.ts';
-import { union } from '../device-state.ts';
-import { writeDocument } from '../documents.ts';
-import { checkLabels, encodeManifest, type Manifest, withinLimit } from '../format/manifest.ts';
-import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
-import { Inventory } from '../inventory.ts';
-import { refuseReplacedKey, requireCurrentKey } from '../key-check.ts';
+/** A backup: it uploads and publishes, and begins again if a prune came between the two (docs/spec/history.md). */
+import { fail } from '#protocol/base';
+import { type Catalogue, describeEntry, missingIn, readCurrentCatalogue, sweepCache } from '../catalogue.ts';
+import { isCheckDue } from '../check-progress.ts';
+import { isObjectId } from '../format/epoch.ts';
+import type { Manifest } from '../format/manifest.ts';
+import { isLockedOut, requireCurrentKey } from '../key-check.ts';
 import type { Session } from '../session.ts';
-import type { BackedUp, Item } from '../types.ts';
+import type { BackedUp, BackupOptions, Item } from '../types.ts';
 import { Checkpoints } from './checkpoints.ts';
-import { ManifestBuilder } from './manifest-builder.ts';
-import { Packer } from './packer.ts';
-import { findReusable } from './reuse.ts';
+import { collect } from './items.ts';
+import { type Published, publish } from './publish.ts';
+import { findReusable, type Reusable } from './reuse.ts';
+import { Upload, type Uploaded } from './upload.ts';
 
 const TRIES = 4;
 
 export async function backUp(
   session: Session,
   given: Iterable<Item> | AsyncIterable<Item>,
+  { skipUnreadable = false, replaces = [] }: BackupOptions = {},
 ): Promise<BackedUp> {
+  if (!Array.isArray(replaces) || !replaces.every(isObjectId))
+    fail('malformed', '"replaces" must be a list of ids of snapshots');
+  // What a restore brings from now on is not among the items, although nobody has deleted it.
+  const restored = (await session.setup.activity.read()).sources.filter(({ isNew }) => isNew);
   const keyChecked = await requireCurrentKey(session);
-  const items = await collect(given);
-  session.advance('total', items.length);
-  let manifest: Manifest | undefined;
+  const lockedOut = keyChecked && (await isLockedOut(session));
+  const items = await collect(given, session.setup.format);
+  session.advance('total', items.size);
+  await session.setup.activity.update(() => ({ abandoned: [] }));
+
+  let lastTry: Manifest | undefined;
   for (let tries = 0; tries < TRIES; tries += 1) {
-    const catalogue = await readCurrentCatalogue(session);
-    const checkpoints = new Checkpoints(session, catalogue);
-    manifest = await upload(session, catalogue, items, checkpoints, manifest);
-    const id = await publish(session, catalogue, manifest);
-    if (id === undefined) continue;
-    await requireListed(session, id);
-    await checkpoints.discard();
-    return { id, keyChecked, missing: missingIn(catalogue), uploadedBytes: session.progress.uploadedBytes };
+    const atStart = await readCurrentCatalogue(session);
+    const checkpoints = new Checkpoints(session, atStart);
+    const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()));
+    session.droppedBytes = droppedBytes(atStart, reusable, items);
+    const upload = new Upload(session, atStart, reusable);
+    try {
+      const uploaded = await upload.run(items, checkpoints, skipUnreadable);
+      lastTry = uploaded.manifest;
+      const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
+      const published = await session.withRetries(() =>
+        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, restored }),
+      );
+      if (published === undefined) continue;
+      await checkpoints.discard();
+      await sweepCache(
+        session,
+        published.catalogue,
+        (id) => id === published.id || published.catalogue.manifests.has(id),
+      );
+      const { uploadedBytes } = session.progress;
+      return {
+        ...describe(published, uploaded),
+        keyChecked,
+        lockedOut,
+        checkDue,
+        missing: missingIn(atStart),
+        uploadedBytes,
+      };
+    } catch (error) {
+      if (!session.signal?.aborted)
+        await session.setup.activity.update(() => ({ abandoned: upload.unneeded }));
+      throw error;
+    }
   }
   return fail(
     'storage-unfaithful',
@@ -40,95 +72,26 @@ export async function backUp(
   );
 }
 
-/** Checks all items before the first is uploaded. */
-async function collect(given: Iterable<Item> | AsyncIterable<Item>): Promise<Item[]> {
-  const items = new Map<string, Item>();
-  for await (const item of given) {
-    const { name, version, data } = item;
-    checkLabels(name, version);
-    if (items.has(name)) fail('malformed', `two items have the name ${JSON.stringify(name)}`);
-    if (typeof data !== 'function' && !isBytes(data))
-      fail(
-        'malformed',
-        `the data of ${JSON.stringify(name)} must be a Uint8Array, or a function that opens a stream`,
-      );
-    withinLimit('items', items.set(name, item).size);
-  }
-  for (const name of items.keys())
-    for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
-      if (items.has(name.slice(0, end)))
-        fail('malformed', `a folder of ${JSON.stringify(name)} has the name of another item`);
-  return [...items.values()];
+function describe({ id, isDefault, rivals, catalogue }: Published, { skipped }: Uploaded) {
+  const infos = catalogue.entries
+    .filter((entry) => rivals.includes(entry.id))
+    .map((entry) => describeEntry(catalogue, entry));
+  return {
+    id,
+    isDefault,
+    skipped,
+    rivals: isDefault ? infos.map((info) => ({ ...info, isDefault: false, isRival: true })) : infos,
+  };
 }
 
-async function upload(
-  session: Session,
-  catalogue: Catalogue,
-  items: readonly Item[],
-  checkpoints: Checkpoints,
-  lastTry: Manifest | undefined,
-): Promise<Manifest> {
-  const reusable = await findReusable(session, catalogue, lastTry ? [lastTry] : await checkpoints.load());
-  const packer = new Packer(session, nextSequence(catalogue));
-  const builder = new ManifestBuilder(session, catalogue.keys, reusable, packer);
-  try {
-    for (const item of items) {
-      await builder.add(item);
-      await checkpoints.saveIfDue(builder.manifest, builder.rereadBytes);
-      if (lastTry === undefined) session.advance('done', 1);
-    }
-    await packer.flush();
-    return builder.manifest;
-  } finally {
-    await packer.settle();
-  }
+/** The size of the items that the person has deleted, and of the packs that are being compacted. */
+function droppedBytes(
+  { inventory }: Catalogue,
+  { base, sparse }: Reusable,
+  items: ReadonlyMap<string, Item>,
+): number {
+  let total = 0;
+  for (const { name, bytes } of base?.items.values() ?? []) if (!items.has(name)) total += bytes;
+  for (const pack of sparse) total += inventory.packs.get(pack) ?? 0;
+  return total;
 }
-
-/** @returns the snapshot's id, or undefined if a pack that it needs is gone or may go */
-async function publish(
-  session: Session,
-  atStart: Catalogue,
-  manifest: Manifest,
-): Promise<string | undefined> {
-  const { state, clock } = session.setup;
-  // With the number from its start, a slow backup would be the first to be pruned.
-  const catalogue = await readCurrentCatalogue(session);
-  const id = catalogue.keys.current.newId(nextSequence(catalogue));
-  const digest = await writeDocument(session, 'manifests', id, encodeManifest(manifest));
-
-  // A prune whose intent is not in this listing will see the manifest.
-  const inventory = await Inventory.read(session);
-  if (!manifest.chunks.every((chunk) => inventory.isUsable(chunk))) {
-    await session.discard('manifests', id);
-    return undefined;
-  }
-  const acceptedAtStart = new Set(acceptedIn(atStart));
-  const record = encodeRecord({
-    timeMs: clock(),
-    items: manifest.items.size,
-    bytes: [...manifest.items.values()].reduce((sum, { bytes }) => sum + bytes, 0),
-    manifest: digest,
-    earlier: catalogue.keys.epochs.slice(1).map(({ secret }) => idFromBytes(secret.reveal())),
-    accepted: acceptedIn(catalogue).filter((one) => acceptedAtStart.has(one)),
-  });
-  await refuseReplacedKey(session);
-  const own = await writeDocument(session, 'snapshots', id, record);
-  await state.update(({ seen }) => ({ own, seen: union(seen, [id]) }));
-  return id;
-}
-
-/** @throws `storage-unfaithful` unless the storage shows the snapshot, or a prune has removed it already */
-async function requireListed(session: Session, id: string): Promise<void> {
-  const listings = await Promise.all([session.list('snapshots'), session.list('manifests')]);
-  if (listings.every((listing) => listing.has(id))) return;
-  if ((await readCurrentCatalogue(session)).entries.some((entry) => entry.id === id))
-    fail('storage-unfaithful', `the storage does not list the snapshot that it has just accepted: ${id}`);
-}
-
-/** The digests of the trusted records under earlier keys. */
-const acceptedIn = ({ entries, keys }: Catalogue): Id[] =>
-  entries
-    .flatMap(({ id, status, record }) =>
-      record && status === 'ok' && !keys.isCurrent(id) ? [record.digest] : [],
-    )
-    .slice(0, ACCEPTED_MAX);

@@ -1,64 +1,72 @@
 /**
- * Checkpoints are manifests of the items that a long backup has finished. Without them, each try would read all
- * those again, and an app that gets a minute at a time would stop advancing. They are hints: anybody may delete one.
+ * A checkpoint is a manifest of the items that a long backup has read since its last one. Without them, each try
+ * would read all those again, and an app that gets a minute at a time would stop advancing. They are hints:
+ * anybody may delete one.
  */
 import { type Catalogue, isRecent, nextSequence } from '../catalogue.ts';
+import { mapConcurrently } from '../concurrency.ts';
 import { CHECKPOINT, readDocument, writeDocument } from '../documents.ts';
-import { encodeManifest, type Manifest } from '../format/manifest.ts';
-import { type Session, unlessDamaged } from '../session.ts';
+import { chunksOf, encodeManifest, type Manifest, rowsOf, type StoredItem } from '../format/manifest.ts';
+import { excerpt, JoinedManifest } from '../format/parts.ts';
+import { type Session, unlessDamaged, unlessFailed } from '../session.ts';
 
-const INTERVAL_BYTES_MIN = 16 << 20;
-/** Checkpoints add about one part in this many to an upload. */
-const INTERVAL_FACTOR = 100;
-const LOADED_MAX = 2;
+/** One is due after so many bytes were read, or after this part of all that the call has read. */
+const INTERVAL = { bytes: 4 << 20, part: 1 / 8 };
+/** About 200 kB, so that it takes little of a short turn. */
+const ROWS_MAX = 2048;
 
 export class Checkpoints {
   readonly #session: Session;
   readonly #catalogue: Catalogue;
-  /** How many items each has, by its id. */
-  readonly #stored = new Map<string, number>();
-  #dueAtBytes = INTERVAL_BYTES_MIN;
+  readonly #stored: string[] = [];
+  #pending = { items: [] as StoredItem[], bytes: 0, rows: 0 };
 
   constructor(session: Session, catalogue: Catalogue) {
     this.#session = session;
     this.#catalogue = catalogue;
   }
 
-  /** Reads those that came furthest. They may name packs that never arrived. */
-  async load(): Promise<Manifest[]> {
+  /** @returns their items whose packs have arrived */
+  async load(): Promise<Manifest> {
+    const { keys, inventory } = this.#catalogue;
     const listing = await this.#session.list('checkpoints');
-    const largest = [...listing]
-      .filter(([id]) => isRecent(this.#catalogue, id))
-      .sort(([, one], [, other]) => other - one);
-    const manifests: Manifest[] = [];
-    for (const [id] of largest.slice(0, LOADED_MAX)) {
-      const found = await readDocument(this.#session, this.#catalogue.keys, CHECKPOINT, listing, id).catch(
+    const joined = new JoinedManifest();
+    const recent = [...listing.keys()].filter((id) => isRecent(this.#catalogue, id));
+    await mapConcurrently(recent, async (id) => {
+      this.#stored.push(id);
+      const found = await readDocument(this.#session, keys, CHECKPOINT, listing, id, true).catch(
         unlessDamaged,
       );
-      if (found !== undefined) manifests.push(found.content);
-      this.#stored.set(id, found?.content.items.size ?? 0);
-    }
-    return manifests;
+      if (found === undefined) return;
+      for (const item of found.content.items.values()) {
+        const hasArrived = [...chunksOf(found.content, item)].every((chunk) => inventory.isUsable(chunk));
+        if (hasArrived && !joined.items.has(item.name)) joined.addItem(found.content, item);
+      }
+    });
+    return joined;
   }
 
-  /** @param rereadBytes count too, because on a slow network no single try uploads a whole interval */
-  async saveIfDue(manifest: Manifest, rereadBytes: number): Promise<void> {
-    const bytes = this.#session.progress.uploadedBytes + rereadBytes;
-    if (bytes < this.#dueAtBytes) return;
-    const encoded = encodeManifest(manifest);
-    this.#dueAtBytes = bytes + Math.max(INTERVAL_BYTES_MIN, INTERVAL_FACTOR * encoded.length);
+  /** Notes an item that was read. One without a version is read each time anyway. */
+  async add(manifest: Manifest, item: StoredItem): Promise<void> {
+    if (item.version === undefined || rowsOf(item) > ROWS_MAX) return;
+    const pending = this.#pending;
+    pending.items.push(item);
+    pending.bytes += item.bytes;
+    pending.rows += rowsOf(item) || 1;
+    const dueBytes = Math.max(INTERVAL.bytes, INTERVAL.part * this.#session.progress.bytes);
+    if (pending.bytes < dueBytes && pending.rows < ROWS_MAX) return;
+    this.#pending = { items: [], bytes: 0, rows: 0 };
     const id = this.#catalogue.keys.current.newId(nextSequence(this.#catalogue));
-    await writeDocument(this.#session, 'checkpoints', id, encoded);
-    await this.discard(manifest.items.size);
-    this.#stored.set(id, manifest.items.size);
+    this.#stored.push(id);
+    await writeDocument(
+      this.#session,
+      CHECKPOINT,
+      id,
+      encodeManifest(excerpt(manifest, pending.items)),
+    ).catch(unlessFailed);
   }
 
-  /** @param itemsMax spares those of earlier tries that came further */
-  async discard(itemsMax = Number.POSITIVE_INFINITY): Promise<void> {
-    for (const [id, items] of this.#stored) {
-      if (items > itemsMax) continue;
-      this.#stored.delete(id);
-      await this.#session.discard('checkpoints', id);
-    }
+  async discard(): Promise<void> {
+    await mapConcurrently(this.#stored, (id) => this.#session.discard('checkpoints', id));
   }
 }

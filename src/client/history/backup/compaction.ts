@@ -7,13 +7,8 @@ import type { Listing } from '../session.ts';
 const BUDGET = { bytes: 1 << 20, part: 0.001 };
 
 export function sparsePacks(chunks: ChunkTable, packs: Listing): ReadonlySet<string> {
-  const usedBytes = new Map<string, number>();
-  let total = 0;
-  for (let row = 0; row < chunks.length; row += 1) {
-    const { pack, length } = chunks.get(row);
-    usedBytes.set(pack, (usedBytes.get(pack) ?? 0) + length);
-    total += length;
-  }
+  const usedBytes = chunks.bytesByPack();
+  const total = [...usedBytes.values()].reduce((sum, bytes) => sum + bytes, 0);
   const candidates = [...usedBytes]
     // A new pack would have padding too.
     .map(([pack, used]) => ({ pack, used, size: (packs.get(pack) ?? 0) - PACK_PADDING_STEP }))

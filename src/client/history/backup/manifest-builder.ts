@@ -1,6 +1,6 @@
 /** Turns items into the rows of a manifest, and passes on the chunks that the storage lacks. */
-import { abortable } from '../../abort.ts';
-import { type Chunk, ChunkIndex } from '../format/chunk-table.ts';
+import { HoldfastError } from '#protocol/base';
+import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Keyring } from '../format/epoch.ts';
 import {
   chunkBytesOf,
@@ -14,12 +14,19 @@ import {
 import { free } from '../memory.ts';
 import { readChunks } from '../read-chunks.ts';
 import type { Session } from '../session.ts';
-import { splitInto } from '../source.ts';
-import type { Item } from '../types.ts';
+import type { Item, SkippedItem } from '../types.ts';
+import { contentOf, fingerprintOf, Unreadable } from './items.ts';
 import type { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
 
-type Shape = Pick<StoredItem, 'bytes' | 'inPlace'>;
+const READINGS_MAX = 3;
+
+/** An item, and a copy of it in an earlier manifest. */
+interface Copy {
+  readonly item: Item;
+  readonly base: Manifest;
+  readonly stored: StoredItem;
+}
 
 export class ManifestBuilder {
   readonly #session: Session;
@@ -27,13 +34,13 @@ export class ManifestBuilder {
   readonly #reusable: Reusable;
   readonly #packer: Packer;
   readonly #items = new Map<string, StoredItem>();
-  readonly #rows = new ChunkIndex();
-  /** Chunks that were copied to a new pack, which may be before they have a row. */
-  readonly #copied = new ChunkIndex();
+  readonly #rows = new ChunkTable();
+  readonly #added = new ChunkIndex();
+  /** Chunks that were moved to a new pack, by the hash that they had. Undefined if one is lost. */
+  readonly #moved = new Map<string, Chunk | undefined>();
   readonly #buffer = new Uint8Array(LARGE_CHUNK_BYTES);
-  readonly manifest: Manifest = { items: this.#items, chunks: this.#rows.table };
-  /** Of items with a version, which were read only to find that the storage has them. */
-  rereadBytes = 0;
+  readonly manifest: Manifest = { items: this.#items, chunks: this.#rows };
+  readonly skipped: SkippedItem[] = [];
 
   constructor(session: Session, keys: Keyring, reusable: Reusable, packer: Packer) {
     this.#session = session;
@@ -42,63 +49,116 @@ export class ManifestBuilder {
     this.#packer = packer;
   }
 
-  async add(item: Item): Promise<void> {
-    const { name, version } = item;
-    const firstRow = this.#rows.table.length;
-    const { bytes, inPlace } = (await this.#carryOver(item)) ?? (await this.#read(item));
-    this.#items.set(name, { name, version, inPlace, bytes, firstRow });
-  }
-
-  /** @returns undefined if the item must be read */
-  async #carryOver(item: Item): Promise<Shape | undefined> {
-    if (item.version === undefined) return undefined;
-    for (const base of this.#reusable.versions) {
-      const stored = base.items.get(item.name);
-      if (stored?.version !== item.version) continue;
-      const copies = await this.#copyUnusable(chunksOf(base, stored), item);
-      if (copies === undefined) continue;
-      for (const { hash } of chunksOf(base, stored))
-        this.#rows.add(this.#find(hash) ?? (copies.get(String(hash)) as Chunk));
-      return stored;
+  /** Moves the chunks of unchanged items out of packs that are going away, with few requests. */
+  async compact(items: Iterable<Item>): Promise<void> {
+    const copies: Copy[] = [];
+    for (const item of items) {
+      const [copy] = this.#copiesOfVersion(item);
+      if (copy && [...chunksOf(copy.base, copy.stored)].some(({ hash }) => !this.#find(hash)))
+        copies.push(copy);
     }
-    return undefined;
+    await this.#move(copies);
   }
 
-  /**
-   * Copies chunks out of packs that are going away. A device that restores photos on demand cannot read them.
-   * @returns the copies by the hash that they had, or undefined if one is lost
-   */
-  async #copyUnusable(chunks: Iterable<ItemChunk>, item: Item): Promise<Map<string, Chunk> | undefined> {
-    const unusable: ItemChunk[] = [];
-    for (const chunk of chunks) if (this.#find(chunk.hash) === undefined) unusable.push(chunk);
-    const copies = new Map<string, Chunk>();
-    if (unusable.length === 0) return copies;
-    const read = readChunks(this.#session, this.#keys, unusable.values(), { hashesAll: true });
-    for await (const { chunk, content } of read) {
-      if (content === undefined) return undefined;
-      const copy = await this.#store(content, item);
-      free(content);
-      this.#copied.add(copy);
-      copies.set(String(chunk.hash), copy);
+  /** @returns the item as it is stored, if it had to be read */
+  async add(item: Item, skipsUnreadable: boolean): Promise<StoredItem | undefined> {
+    const { name } = item;
+    const fingerprint = await fingerprintOf(item);
+    const isUnchanged = ({ stored }: Copy): boolean =>
+      typeof fingerprint !== 'string' || stored.fingerprint === fingerprint;
+    if (await this.#carryOver(this.#copiesOfVersion(item).filter(isUnchanged))) {
+      if (fingerprint instanceof Unreadable)
+        this.skipped.push({ name, why: fingerprint.message, kept: true });
+      return undefined;
     }
-    return copies;
+    const firstRow = this.#rows.length;
+    try {
+      this.#items.set(name, await this.#read(item, fingerprint));
+      return this.#items.get(name);
+    } catch (error) {
+      if (!(error instanceof Unreadable)) throw error;
+      if (!skipsUnreadable) throw error.reason;
+      this.#rows.truncate(firstRow);
+      const kept = await this.#carryOver(copiesIn(this.#reusable.lastCopies, item));
+      this.skipped.push({ name, why: error.message, kept });
+      return undefined;
+    }
   }
 
-  async #read(item: Item): Promise<Shape> {
-    const { signal } = this.#session;
-    const inPlace = Boolean(item.inPlace);
-    const source = await abortable(
-      async () => (typeof item.data === 'function' ? item.data() : item.data),
-      signal,
+  #copiesOfVersion(item: Item): Copy[] {
+    if (item.version === undefined) return [];
+    return copiesIn(this.#reusable.versions, item).filter(({ stored }) => stored.version === item.version);
+  }
+
+  /** Takes the first copy that is whole. @returns false if there is none */
+  async #carryOver(copies: readonly Copy[]): Promise<boolean> {
+    for (const copy of copies) {
+      const chunks = this.#locate(copy) ?? (await this.#move([copy]).then(() => this.#locate(copy)));
+      if (chunks === undefined) continue;
+      this.#items.set(copy.item.name, { ...copy.stored, firstRow: this.#rows.length });
+      for (const chunk of chunks) this.#addRow(chunk);
+      return true;
+    }
+    return false;
+  }
+
+  #locate({ base, stored }: Copy): Chunk[] | undefined {
+    const chunks = Array.from(
+      chunksOf(base, stored),
+      ({ hash }) => this.#find(hash) ?? this.#moved.get(String(hash)),
     );
+    return chunks.every((chunk) => chunk !== undefined) ? chunks : undefined;
+  }
+
+  /** Downloads them, because a device that restores photos on demand cannot read them. */
+  async #move(copies: readonly Copy[]): Promise<void> {
+    const wanted = new Map<ItemChunk, Item>();
+    for (const { item, base, stored } of copies)
+      for (const chunk of chunksOf(base, stored))
+        if (!this.#find(chunk.hash) && !this.#moved.has(String(chunk.hash))) wanted.set(chunk, item);
+    for await (const { chunk, content } of readChunks(this.#session, this.#keys, wanted.keys(), {
+      hashesAll: true,
+    })) {
+      this.#moved.set(String(chunk.hash), content && (await this.#store(content, wanted.get(chunk) as Item)));
+      if (content !== undefined) free(content);
+    }
+  }
+
+  /** Reads until the fingerprint is the same before and after. @throws `Unreadable` */
+  async #read(
+    item: Item,
+    before: Awaited<ReturnType<typeof fingerprintOf>>,
+    readings = 1,
+  ): Promise<StoredItem> {
+    const { name, version } = item;
+    const inPlace = Boolean(item.inPlace);
+    const firstRow = this.#rows.length;
     let bytes = 0;
-    for await (const content of splitInto(this.#buffer.subarray(0, chunkBytesOf(inPlace)), source, signal)) {
-      withinLimit('chunks', this.#rows.table.length + 1);
-      this.#rows.add(await this.#store(content, item));
+    for await (const content of contentOf(
+      item,
+      this.#buffer.subarray(0, chunkBytesOf(inPlace)),
+      this.#session.signal,
+    )) {
+      this.#addRow(await this.#store(content, item));
       bytes += content.length;
       this.#session.advance('bytes', content.length);
     }
-    return { bytes, inPlace };
+    const after = await fingerprintOf(item);
+    const fingerprint = typeof after === 'string' ? after : undefined;
+    if (fingerprint === (typeof before === 'string' ? before : undefined))
+      return { name, version, inPlace, bytes, firstRow, fingerprint: version && fingerprint };
+    if (readings === READINGS_MAX)
+      throw new Unreadable(
+        new HoldfastError('path', `${JSON.stringify(name)} keeps changing while it is read: back up a copy`, {
+          item: name,
+        }),
+      );
+    this.#rows.truncate(firstRow);
+    return this.#read(item, after, readings + 1);
+  }
+
+  #addRow(chunk: Chunk): void {
+    withinLimit('chunks', this.#rows.add(chunk) + 1);
   }
 
   async #store(content: Uint8Array, item: Item): Promise<Chunk> {
@@ -106,11 +166,22 @@ export class ManifestBuilder {
     let found = this.#find(hash);
     for (const epoch of this.#reusable.earlier)
       found ??= this.#find(await this.#session.hash(epoch, content));
-    if (found !== undefined && item.version !== undefined) this.rereadBytes += content.length;
-    return found ?? this.#packer.add(hash, content, item);
+    if (found !== undefined) return found;
+    const chunk = await this.#packer.add(hash, content, item.inPlace ? 'pages' : 'files', item.compress);
+    this.#added.add(chunk);
+    return chunk;
   }
 
   #find(hash: Uint8Array): Chunk | undefined {
-    return this.#reusable.find(hash) ?? this.#rows.find(hash) ?? this.#copied.find(hash);
+    return this.#reusable.find(hash) ?? this.#added.find(hash);
   }
+}
+
+function copiesIn(bases: readonly Manifest[], item: Item): Copy[] {
+  const copies: Copy[] = [];
+  for (const base of bases) {
+    const stored = base.items.get(item.name);
+    if (stored !== undefined) copies.push({ item, base, stored });
+  }
+  return copies;
 }

@@ -1,13 +1,13 @@
-/** Compresses new chunks, gathers them in packs, and uploads those while the backup goes on. */
-import { inBackground } from '../concurrency.ts';
-import type { Chunk } from '../format/chunk-table.ts';
-import { PACK_BYTES, PackBuilder } from '../format/pack.ts';
+/** Compresses new chunks, and gathers them in packs. */
+import type { Chunk, ChunkTable } from '../format/chunk-table.ts';
+import type { PackBuilder } from '../format/pack.ts';
 import { free } from '../memory.ts';
 import type { Primitives } from '../primitives.ts';
-import type { Session } from '../session.ts';
-import type { Item } from '../types.ts';
+import { FIRST_PACK_BYTES, type Uploader } from './uploader.ts';
 
-const UPLOADS_AT_ONCE = 2;
+/** Pages of a database and parts of a manifest are soon replaced, and would leave holes between photos that stay. */
+type Kind = 'files' | 'pages' | 'parts';
+
 const SAMPLE_BYTES = 2048;
 const SAMPLED_FROM_BYTES = 16_384;
 
@@ -27,61 +27,35 @@ async function compressIfSmaller({ deflate }: Primitives, content: Uint8Array): 
 }
 
 export class Packer {
-  readonly #session: Session;
-  readonly #sequence: number;
-  /** By `inPlace`. Pages of a database are soon replaced, and would leave holes between photos that stay. */
-  readonly #open = new Map<boolean, PackBuilder>();
-  readonly #uploads: Promise<unknown>[] = [];
-  readonly #spareBuffers: Uint8Array[] = [];
+  readonly #primitives: Primitives;
+  readonly #uploader: Uploader;
+  readonly #open = new Map<Kind, PackBuilder>();
 
-  constructor(session: Session, sequence: number) {
-    this.#session = session;
-    this.#sequence = sequence;
+  constructor(primitives: Primitives, uploader: Uploader) {
+    this.#primitives = primitives;
+    this.#uploader = uploader;
   }
 
-  async add(
-    hash: Uint8Array,
-    content: Uint8Array,
-    { inPlace = false, compress = true }: Item,
-  ): Promise<Chunk> {
-    const stored = compress ? await compressIfSmaller(this.#session.setup.primitives, content) : content;
-    let pack = this.#open.get(inPlace);
-    if (!pack?.hasRoomFor(stored)) {
-      if (pack !== undefined) await this.#upload(pack);
-      pack = this.#newPack();
-      this.#open.set(inPlace, pack);
+  async add(hash: Uint8Array, content: Uint8Array, kind: Kind, compress = true): Promise<Chunk> {
+    const stored = compress ? await compressIfSmaller(this.#primitives, content) : content;
+    // A cache fetches a pack of parts whole, which must fit into a short turn too.
+    const bytesMax = kind === 'parts' ? FIRST_PACK_BYTES : this.#uploader.windowBytes;
+    let pack = this.#open.get(kind);
+    if (!pack?.hasRoomFor(stored, bytesMax)) {
+      if (pack !== undefined) await this.#uploader.start(pack, kind === 'parts');
+      pack = this.#uploader.newPack();
+      this.#open.set(kind, pack);
     }
     const chunk = await pack.add(hash, stored);
     if (stored !== content) free(stored);
     return chunk;
   }
 
-  /** Returns when all chunks are stored. */
-  async flush(): Promise<void> {
-    for (const pack of this.#open.values()) await this.#upload(pack);
+  /** Returns when all chunks are stored, and the rows name the packs in which they arrived. */
+  async flush(rows: ChunkTable): Promise<void> {
+    for (const [kind, pack] of this.#open) await this.#uploader.start(pack, kind === 'parts');
     this.#open.clear();
-    await Promise.all(this.#uploads);
-    for (const buffer of this.#spareBuffers.splice(0)) free(buffer);
-  }
-
-  /** Waits for the uploads under way, so that the next try finds them. */
-  async settle(): Promise<void> {
-    for (const upload of this.#uploads) await upload.catch(() => undefined);
-  }
-
-  #newPack(): PackBuilder {
-    const epoch = this.#session.setup.keys.current;
-    const id = epoch.newId(this.#sequence);
-    const buffer = this.#spareBuffers.pop() ?? new Uint8Array(PACK_BYTES);
-    return new PackBuilder(id, this.#session.cipher(epoch, 'packs', id), buffer);
-  }
-
-  async #upload(pack: PackBuilder): Promise<void> {
-    const bytes = await pack.finish();
-    if (this.#uploads.length === UPLOADS_AT_ONCE) await this.#uploads.shift();
-    const stored = this.#session.put('packs', pack.id, bytes);
-    this.#uploads.push(
-      inBackground(stored.then(() => this.#spareBuffers.push(new Uint8Array(bytes.buffer)))),
-    );
+    await this.#uploader.finish();
+    rows.renamePacks(this.#uploader.renamed);
   }
 }

@@ -22,6 +22,8 @@ export class ChunkTable {
   readonly packs: string[] = [];
   readonly #packNumbers = new Map<string, number>();
   readonly #pages: DataView[] = [];
+  /** For each pack, the first row that names it. */
+  readonly #firstRows: number[] = [];
   length = 0;
 
   /** Reads stored rows without a copy. Nothing can be added to the result. */
@@ -53,11 +55,36 @@ export class ChunkTable {
     const page = this.#pages[this.#pages.length - 1] as DataView;
     const packNumber = this.#packNumbers.get(pack) ?? this.packs.push(pack) - 1;
     this.#packNumbers.set(pack, packNumber);
+    this.#firstRows[packNumber] ??= this.length;
     new Uint8Array(page.buffer).set(hash, at);
     page.setUint32(at + HASH_BYTES, packNumber);
     page.setUint32(at + HASH_BYTES + 4, offset);
     page.setUint32(at + HASH_BYTES + 8, length);
     return this.length++;
+  }
+
+  /** Takes back the rows from this one on. */
+  truncate(length: number): void {
+    this.length = length;
+    this.#pages.length = Math.ceil(length / PAGE_ROWS);
+    while ((this.#firstRows[this.packs.length - 1] ?? -1) >= length)
+      this.#packNumbers.delete(this.packs.pop() as string);
+    this.#firstRows.length = this.packs.length;
+  }
+
+  /** Nothing can be added afterwards. */
+  renamePacks(names: ReadonlyMap<string, string>): void {
+    for (const [at, pack] of this.packs.entries()) this.packs[at] = names.get(pack) ?? pack;
+  }
+
+  /** What the chunks take of each pack, with their rows in its index. */
+  bytesByPack(): Map<string, number> {
+    const bytes = new Map<string, number>();
+    for (let row = 0; row < this.length; row += 1) {
+      const { pack, length } = this.get(row);
+      bytes.set(pack, (bytes.get(pack) ?? 0) + length + ROW_BYTES);
+    }
+    return bytes;
   }
 
   every(holds: (chunk: Chunk) => boolean): boolean {

@@ -11,6 +11,9 @@ export const isObjectId = (text: string): boolean => ID.test(text);
 export const keyIdOf = (id: string): string => id.slice(0, 16);
 export const sequenceOf = (id: string): number => Number.parseInt(id.slice(17, 25), 16);
 
+/** Stands for a set of ids. */
+export const digestOfIds = (ids: readonly string[]): string => toHex(sha256(utf8([...ids].sort().join(''))));
+
 export class Epoch {
   readonly secret: Secret<Uint8Array>;
   readonly keyId: string;
@@ -43,6 +46,11 @@ export class Epoch {
   /** The name which says that a prune has removed the snapshots before this one. */
   floorAt(id: string): string {
     return `${id}.${toHex(this.#derive(`floor ${id}`, 16))}`;
+  }
+
+  /** The name which says that this one snapshot was removed on purpose. */
+  tombstoneOf(id: string): string {
+    return `${id}.${toHex(this.#derive(`tombstone ${id}`, 16))}`;
   }
 
   #signed(stem: string): string {

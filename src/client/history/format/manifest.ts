@@ -9,7 +9,7 @@ import { ID_LENGTH, isObjectId } from './epoch.ts';
 import { PACK_BYTES } from './pack.ts';
 
 export const MANIFEST_BYTES_MAX = 128 << 20;
-const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 500_000 };
+const LIMITS = { packs: 250_000, chunks: 2_000_000, items: 500_000, 'items in format 2': 1_000_000 };
 const NAME_BYTES_MAX = 1024;
 /** Of a version, and of each part of a name. */
 const PART_BYTES_MAX = 255;
@@ -25,6 +25,7 @@ export interface StoredItem extends ItemInfo {
   readonly inPlace: boolean;
   /** The row of its first chunk. The others follow it. */
   readonly firstRow: number;
+  readonly fingerprint?: string | undefined;
 }
 
 export interface Manifest {
@@ -37,6 +38,8 @@ export interface ItemChunk extends Chunk {
 }
 
 export const chunkBytesOf = (inPlace: boolean): number => (inPlace ? SMALL_CHUNK_BYTES : LARGE_CHUNK_BYTES);
+
+export const rowsOf = ({ bytes, inPlace }: StoredItem): number => Math.ceil(bytes / chunkBytesOf(inPlace));
 
 /** @param from begins with the chunk that has this byte */
 export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Generator<ItemChunk> {
@@ -76,23 +79,31 @@ export function checkLabels(name: string, version: string | undefined): void {
       'malformed',
       `an item's name is a relative path without ".", ".." or backslashes, of at most ${NAME_BYTES_MAX} bytes and ${PART_BYTES_MAX} in each part: ${JSON.stringify(name)}`,
     );
-  if (
-    version !== undefined &&
-    (typeof version !== 'string' || version === '' || !fits(version, PART_BYTES_MAX))
-  )
+  checkLabel('version', name, version);
+}
+
+export function checkLabel(what: 'version' | 'fingerprint', name: string, text: string | undefined): void {
+  if (text !== undefined && (typeof text !== 'string' || text === '' || !fits(text, PART_BYTES_MAX)))
     fail(
       'malformed',
-      `the version of ${JSON.stringify(name)} must be a text of 1 to ${PART_BYTES_MAX} bytes`,
+      `the ${what} of ${JSON.stringify(name)} must be a text of 1 to ${PART_BYTES_MAX} bytes`,
     );
 }
 
-/** @returns the padded plaintext @throws `too-large` */
-export function encodeManifest({ items, chunks }: Manifest): Uint8Array {
-  let size = HEADER_BYTES + chunks.length * ROW_BYTES + chunks.packs.length * ID_LENGTH + TAG_BYTES;
-  for (const { name, version = '' } of items.values()) size += ITEM_FIXED_BYTES + utf8(name + version).length;
+/** @returns the plaintext @throws `too-large` */
+export function encodeManifest(
+  { items, chunks }: Manifest,
+  { prefix = new Uint8Array(), isPadded = true } = {},
+): Uint8Array {
+  const hasFingerprints = [...items.values()].some(({ fingerprint }) => fingerprint !== undefined);
+  let size =
+    prefix.length + HEADER_BYTES + chunks.length * ROW_BYTES + chunks.packs.length * ID_LENGTH + TAG_BYTES;
+  for (const { name, version = '', fingerprint = '' } of items.values())
+    size += ITEM_FIXED_BYTES + utf8(name + version + fingerprint).length;
+  if (hasFingerprints) size += 1 + items.size;
   if (size > MANIFEST_BYTES_MAX)
     fail('too-large', `a manifest has at most ${MANIFEST_BYTES_MAX} bytes`, { size });
-  const encoded = new Uint8Array(paddedSize(size, PADDING_STEP) - TAG_BYTES);
+  const encoded = new Uint8Array((isPadded ? paddedSize(size, PADDING_STEP) : size) - TAG_BYTES);
   let at = 0;
   const write = (...parts: Uint8Array[]): void => {
     for (const part of parts) {
@@ -100,7 +111,7 @@ export function encodeManifest({ items, chunks }: Manifest): Uint8Array {
       at += part.length;
     }
   };
-  write(u32.write(withinLimit('chunks', chunks.length)));
+  write(prefix, u32.write(withinLimit('chunks', chunks.length)));
   write(u32.write(withinLimit('packs', chunks.packs.length)));
   write(u32.write(withinLimit('items', items.size)));
   write(...chunks.encode(), utf8(chunks.packs.join('')));
@@ -109,11 +120,18 @@ export function encodeManifest({ items, chunks }: Manifest): Uint8Array {
     write(u16.write(name.length), name, u8.write(version.length), version);
     write(u8.write(Number(item.inPlace)), u64.write(BigInt(item.bytes)));
   }
+  if (!hasFingerprints) return encoded;
+  // Release 0.5 takes these for padding.
+  write(u8.write(1));
+  for (const item of items.values()) {
+    const fingerprint = utf8(item.fingerprint ?? '');
+    write(u8.write(fingerprint.length), fingerprint);
+  }
   return encoded;
 }
 
-/** The result refers to `encoded`. @throws `malformed`, `too-large` */
-export function decodeManifest(encoded: Uint8Array): Manifest {
+/** Reads a manifest up to its items. The result refers to `encoded`. @throws `malformed`, `too-large` */
+export function decodeRows(encoded: Uint8Array) {
   const header = new Reader(encoded);
   const chunkCount = withinLimit('chunks', u32.read(header));
   const packCount = withinLimit('packs', u32.read(header));
@@ -122,27 +140,37 @@ export function decodeManifest(encoded: Uint8Array): Manifest {
   const reader = new Reader(encoded.subarray(rowsEnd));
   const packs = Array.from({ length: packCount }, () => fromUtf8(reader.take(ID_LENGTH)));
   if (!packs.every(isObjectId)) fail('malformed', 'the id of a pack is invalid');
+  if (rowsEnd > encoded.length) fail('malformed', 'the rows end early');
+  const chunks = ChunkTable.over(encoded.subarray(HEADER_BYTES, rowsEnd), packs);
+  if (!chunks.every(isInPack)) fail('malformed', 'a chunk lies outside of every pack');
+  return { chunks, itemCount, reader };
+}
 
+/** As `decodeRows`, with the items. */
+export function decodeManifest(encoded: Uint8Array): Manifest {
+  const { chunks, itemCount, reader } = decodeRows(encoded);
   const items = new Map<string, StoredItem>();
   let rows = 0;
   while (items.size < itemCount) {
     const item = readItem(reader, rows);
     if (items.has(item.name)) fail('malformed', 'two items have the same name');
     items.set(item.name, item);
-    rows += Math.ceil(item.bytes / chunkBytesOf(item.inPlace));
+    rows += rowsOf(item);
   }
-  if (rows !== chunkCount) fail('malformed', 'the sizes of the items do not fit the number of chunks');
-  const chunks = ChunkTable.over(encoded.subarray(HEADER_BYTES, rowsEnd), packs);
-  if (!chunks.every(isInPack)) fail('malformed', 'a chunk lies outside of every pack');
+  if (rows !== chunks.length) fail('malformed', 'the sizes of the items do not fit the number of chunks');
+  if (!reader.done && u8.read(reader) === 1)
+    for (const item of items.values()) Object.assign(item, { fingerprint: readText(reader) });
   return { items, chunks };
 }
 
 const isInPack = ({ pack, offset, length }: Chunk): boolean =>
   pack !== '' && length > TAG_BYTES && offset + length <= PACK_BYTES;
 
+const readText = (reader: Reader): string | undefined => fromUtf8(reader.take(u8.read(reader))) || undefined;
+
 function readItem(reader: Reader, firstRow: number): StoredItem {
   const name = fromUtf8(reader.take(u16.read(reader)));
-  const version = fromUtf8(reader.take(u8.read(reader))) || undefined;
+  const version = readText(reader);
   checkLabels(name, version);
   const kind = u8.read(reader);
   if (kind > 1) fail('malformed', 'an item has an unknown size of chunks');

@@ -1,5 +1,5 @@
 /** A pack: encrypted chunks, their index with the padding, and where that index begins (docs/spec/history.md). */
-import { concatBytes } from '#protocol/base';
+import { assert, concatBytes } from '#protocol/base';
 import { u32 } from '#protocol/fields';
 import { free } from '../memory.ts';
 import { TAG_BYTES } from '../primitives.ts';
@@ -28,8 +28,11 @@ export class PackBuilder {
     this.#buffer = buffer;
   }
 
-  hasRoomFor(content: Uint8Array): boolean {
-    return this.#length + content.length + TAG_BYTES + overheadOf(this.#chunks.length + 1) <= PACK_BYTES;
+  hasRoomFor(content: Uint8Array, bytesMax: number): boolean {
+    return (
+      this.#length + content.length + TAG_BYTES + overheadOf(this.#chunks.length + 1) <=
+      Math.min(bytesMax, PACK_BYTES)
+    );
   }
 
   async add(hash: Uint8Array, content: Uint8Array): Promise<Chunk> {
@@ -37,6 +40,18 @@ export class PackBuilder {
     await this.#append(content);
     this.#chunks.add(chunk);
     return chunk;
+  }
+
+  /** Encrypts all chunks anew for an empty pack, at the same offsets. */
+  async copyTo(other: PackBuilder): Promise<PackBuilder> {
+    for (let row = 0; row < this.#chunks.length; row += 1) {
+      const { hash, offset, length } = this.#chunks.get(row);
+      const content = await this.#cipher.open(offset, this.#buffer.subarray(offset, offset + length));
+      assert(content !== undefined, 'a pack in memory opens');
+      await other.add(hash, content);
+      free(content);
+    }
+    return other;
   }
 
   /** @returns the part of the buffer to store */

@@ -1,11 +1,12 @@
 /** The small record whose presence says that a backup has finished (docs/spec/history.md). */
 
-import { id } from '#protocol/api';
-import { fromUtf8, type Id, utf8 } from '#protocol/base';
+import { decodeText, id } from '#protocol/api';
+import { concatBytes, fromUtf8, type Id, idFromBytes, idToBytes, NO_ID, utf8 } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord } from '../../versioned-json.ts';
 import { TAG_BYTES } from '../primitives.ts';
-import { paddedSize } from './cipher.ts';
+import { paddedSize, roundUp } from './cipher.ts';
+import { ID_LENGTH } from './epoch.ts';
 
 export const RECORD_BYTES_MAX = 1 << 20;
 /** So many fit into a record. */
@@ -13,6 +14,21 @@ export const ACCEPTED_MAX = 10_000;
 const PADDING_STEP = 1024;
 /** The last time that a `Date` can show. */
 const LAST_DATE_MS = 8.64e15;
+
+const WORD_BYTES = 32;
+export const DEVICE_LENGTH_MAX = 100;
+
+/** How a snapshot relates to those that were there when it was made. */
+export interface Lineage {
+  readonly device: string;
+  /** Its parent, and further snapshots that it continues, directly or not. */
+  readonly continues: readonly string[];
+  readonly isDefault: boolean;
+  /** The snapshots that nothing continued. A device expects to find them. */
+  readonly rivals: readonly string[];
+  /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
+  readonly shared?: { readonly manifests: string; readonly lastPack: string };
+}
 
 export interface SnapshotRecord {
   readonly timeMs: number;
@@ -24,7 +40,17 @@ export interface SnapshotRecord {
   readonly earlier: readonly Id[];
   /** The digests of the records under earlier keys that were there before the first one under this key. */
   readonly accepted: readonly Id[];
+  /** Release 0.5 wrote none. */
+  readonly lineage?: Lineage;
 }
+
+const lineageSchema: v.Schema<Lineage> = v.object({
+  device: v.text(DEVICE_LENGTH_MAX),
+  continues: v.array(v.text(ID_LENGTH)),
+  isDefault: v.boolean(),
+  rivals: v.array(v.text(ID_LENGTH)),
+  shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
+});
 
 const schema: v.Schema<SnapshotRecord> = v.strictObject({
   timeMs: v.int(0, LAST_DATE_MS),
@@ -35,13 +61,37 @@ const schema: v.Schema<SnapshotRecord> = v.strictObject({
   accepted: v.array(id),
 });
 
-export function encodeRecord(record: SnapshotRecord): Uint8Array {
+/** Release 0.5 refuses a record with another member, but ignores digests in `accepted` that match nothing. */
+function asDigests(lineage: Lineage): Id[] {
+  const text = utf8(JSON.stringify(lineage));
+  const padded = utf8(' '.repeat(roundUp(text.length, WORD_BYTES)));
+  padded.set(text);
+  const words = [NO_ID];
+  for (let at = 0; at < padded.length; at += WORD_BYTES)
+    words.push(idFromBytes(padded.subarray(at, at + WORD_BYTES)));
+  return words;
+}
+
+export function encodeRecord({ lineage, ...record }: Required<SnapshotRecord>): Uint8Array {
   // No clock is so wrong that it stops a backup.
   const timeMs = Math.min(Math.max(Math.floor(record.timeMs) || 0, 0), LAST_DATE_MS);
-  const text = serialiseRecord(schema, { ...record, timeMs });
+  const text = serialiseRecord(schema, {
+    ...record,
+    timeMs,
+    accepted: [...record.accepted, ...asDigests(lineage)],
+  });
   return utf8(text.padEnd(paddedSize(text.length + TAG_BYTES, PADDING_STEP) - TAG_BYTES));
 }
 
 /** @throws `malformed`; `unrecognised` if a later release wrote it */
-export const decodeRecord = (encoded: Uint8Array): SnapshotRecord =>
-  parseRecord(schema, fromUtf8(encoded), 'the record of a snapshot');
+export function decodeRecord(encoded: Uint8Array): SnapshotRecord {
+  const record = parseRecord(schema, fromUtf8(encoded), 'the record of a snapshot');
+  const end = record.accepted.indexOf(NO_ID);
+  if (end < 0) return record;
+  const text = fromUtf8(concatBytes(...record.accepted.slice(end + 1).map(idToBytes)));
+  return {
+    ...record,
+    accepted: record.accepted.slice(0, end),
+    lineage: decodeText(lineageSchema, text, 'the lineage of a snapshot'),
+  };
+}

@@ -13,6 +13,11 @@ const ABANDONED_MS = 3_600_000;
 const CODES: Readonly<Record<string, Code>> = {
   ENOSPC: 'disk-full',
   EDQUOT: 'disk-full',
+  // A network file system, or a busy machine.
+  ETIMEDOUT: 'unreachable',
+  ESTALE: 'unreachable',
+  EAGAIN: 'unreachable',
+  EBUSY: 'unreachable',
   EIO: 'storage-unfaithful',
   // A folder or a named pipe is in the place of an object.
   EISDIR: 'storage-unfaithful',
@@ -24,7 +29,7 @@ const CODES: Readonly<Record<string, Code>> = {
  * where a cloud drive synchronises it.
  * @param folder created if it is missing
  * @returns a storage for `openHistory`
- * @throws nothing; its calls throw `path` or `disk-full`
+ * @throws nothing; its calls throw `path`, `disk-full` or `unreachable`
  * @example
  * const history = openHistory({ vault, key, storage: folderStorage('/mnt/usb/history') });
  */

@@ -14,6 +14,12 @@ export interface ByteRange {
   readonly length: number;
 }
 
+/** Options of `HistoryStorage.put`. */
+export interface PutOptions extends CallOptions {
+  /** This backup drops more than it adds, so a quota should admit the object if it can. */
+  readonly freesSpace?: boolean;
+}
+
 /**
  * A store of objects. A name is a prefix such as `packs/`, followed by lower-case letters, digits, dots and
  * hyphens. A call that failed may still take effect, at any later time.
@@ -23,7 +29,7 @@ export interface HistoryStorage {
    * Stores an object, which may be empty: durably, and whole or not at all. It must not repeat a request that may
    * still arrive, because that could bring back an object that was deleted meanwhile.
    */
-  readonly put: (name: string, bytes: Uint8Array, options: CallOptions) => Promise<void>;
+  readonly put: (name: string, bytes: Uint8Array, options: PutOptions) => Promise<void>;
   /** Returns as much of the range as the object has, or undefined if there is no such object. */
   readonly get: (name: string, range: ByteRange, options: CallOptions) => Promise<Uint8Array | undefined>;
   /** Lists, in any order, every object under a prefix that exists throughout the call, and none deleted before. */
@@ -32,6 +38,20 @@ export interface HistoryStorage {
   readonly delete: (name: string, options: CallOptions) => Promise<void>;
   /** Promises that `put` and `get` keep no reference to the bytes. The history then reuses or frees their memory. */
   readonly copies?: boolean;
+  /** Says after a delete whether deleted objects still take space, as in a versioned bucket. */
+  readonly keepsDeleted?: () => boolean;
 }
+
+/** In the order in which they are deleted: no record outlives its data, and no pack its markers. */
+export const FOLDERS = [
+  'snapshots',
+  'checkpoints',
+  'checks',
+  'manifests',
+  'packs',
+  'intents',
+  'damaged',
+  'floors',
+] as const;
 
 export const isObjectName = (name: string): boolean => /^[a-z]+\/[a-z0-9][a-z0-9.-]*$/.test(name);

@@ -1,0 +1,78 @@
+/** Checks and reads the items that an app gives. */
+import { fail, HoldfastError, isBytes } from '#protocol/base';
+import { abortable } from '../../abort.ts';
+import { isRetryable } from '../../retryable.ts';
+import { checkLabel, checkLabels, type Manifest, withinLimit } from '../format/manifest.ts';
+import { splitInto } from '../source.ts';
+import type { Item } from '../types.ts';
+
+/** Checks all items before the first is uploaded. */
+export async function collect(
+  given: Iterable<Item> | AsyncIterable<Item>,
+  format: 1 | 2,
+): Promise<ReadonlyMap<string, Item>> {
+  const items = new Map<string, Item>();
+  for await (const item of given) {
+    const { name, version, data } = item;
+    checkLabels(name, version);
+    if (items.has(name)) fail('malformed', `two items have the name ${JSON.stringify(name)}`);
+    if (typeof data !== 'function' && !isBytes(data))
+      fail(
+        'malformed',
+        `the data of ${JSON.stringify(name)} must be a Uint8Array, or a function that opens a stream`,
+      );
+    withinLimit(format === 1 ? 'items' : 'items in format 2', items.set(name, item).size);
+  }
+  for (const name of items.keys())
+    for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
+      if (items.has(name.slice(0, end)))
+        fail('malformed', `a folder of ${JSON.stringify(name)} has the name of another item`);
+  return items;
+}
+
+/** Puts new items last, so that they change only the last part of a manifest. */
+export function* inOrderOf(base: Manifest | undefined, items: ReadonlyMap<string, Item>): Generator<Item> {
+  for (const name of base?.items.keys() ?? []) if (items.has(name)) yield items.get(name) as Item;
+  for (const item of items.values()) if (!base?.items.has(item.name)) yield item;
+}
+
+/** Tells the failure of one item from those of the whole backup. */
+export class Unreadable extends Error {
+  readonly reason: unknown;
+
+  constructor(reason: unknown) {
+    super(reason instanceof Error ? reason.message : String(reason));
+    this.reason = reason;
+  }
+}
+
+/** @returns undefined if the item has none */
+export async function fingerprintOf(item: Item): Promise<string | undefined | Unreadable> {
+  if (typeof item.fingerprint !== 'function') return undefined;
+  let fingerprint: string | undefined;
+  try {
+    fingerprint = (await item.fingerprint()) || undefined;
+  } catch (error) {
+    return new Unreadable(error);
+  }
+  checkLabel('fingerprint', item.name, fingerprint);
+  return fingerprint;
+}
+
+/** @param buffer as for `splitInto` @throws `Unreadable` */
+export async function* contentOf(
+  item: Item,
+  buffer: Uint8Array,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array> {
+  try {
+    const source = await abortable(
+      async () => (typeof item.data === 'function' ? item.data() : item.data),
+      signal,
+    );
+    yield* splitInto(buffer, source, signal);
+  } catch (error) {
+    const isMistake = error instanceof HoldfastError && error.code === 'malformed';
+    throw isMistake || signal?.aborted || isRetryable(error) ? error : new Unreadable(error);
+  }
+}

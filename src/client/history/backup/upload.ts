@@ -1,0 +1,84 @@
+/** Stores all chunks of a snapshot: those of its items, and in format 2 those of its manifest. */
+import { type Catalogue, nextSequence } from '../catalogue.ts';
+import { ChunkTable } from '../format/chunk-table.ts';
+import { LARGE_CHUNK_BYTES, type Manifest, type StoredItem } from '../format/manifest.ts';
+import { partsOf, type Root } from '../format/parts.ts';
+import type { Session } from '../session.ts';
+import type { Item, SkippedItem } from '../types.ts';
+import type { Checkpoints } from './checkpoints.ts';
+import { inOrderOf } from './items.ts';
+import { ManifestBuilder } from './manifest-builder.ts';
+import { Packer } from './packer.ts';
+import type { Reusable } from './reuse.ts';
+import { Uploader } from './uploader.ts';
+
+export interface Uploaded {
+  readonly manifest: Manifest;
+  readonly root: Root;
+  readonly skipped: readonly SkippedItem[];
+}
+
+export class Upload {
+  /** The packs of unfinished backups that this one does not need. It is known once all items were read. */
+  unneeded: readonly string[] = [];
+  readonly #session: Session;
+  readonly #reusable: Reusable;
+  readonly #uploader: Uploader;
+  readonly #packer: Packer;
+  readonly #builder: ManifestBuilder;
+
+  constructor(session: Session, catalogue: Catalogue, reusable: Reusable) {
+    this.#session = session;
+    this.#reusable = reusable;
+    // Those packs may be what fills the quota.
+    this.#uploader = new Uploader(session, nextSequence(catalogue), () => this.#unusedSoFar().length > 0);
+    this.#packer = new Packer(session.setup.primitives, this.#uploader);
+    this.#builder = new ManifestBuilder(session, catalogue.keys, reusable, this.#packer);
+  }
+
+  async run(
+    items: ReadonlyMap<string, Item>,
+    checkpoints: Checkpoints,
+    skipsUnreadable: boolean,
+  ): Promise<Uploaded> {
+    const session = this.#session;
+    const { manifest, skipped } = this.#builder;
+    const hasParts = session.setup.format === 2;
+    const inOrder = () => inOrderOf(hasParts ? this.#reusable.base : undefined, items);
+    try {
+      if (this.#reusable.hasUnusable) await this.#builder.compact(inOrder());
+      for (const item of inOrder()) {
+        const read = await this.#builder.add(item, skipsUnreadable);
+        if (read !== undefined && !this.#uploader.isRefused) await checkpoints.add(manifest, read);
+        // A second try counts no item twice.
+        session.advance('done', session.progress.done < items.size ? 1 : 0);
+      }
+      this.unneeded = this.#unusedSoFar();
+      await this.#packer.flush(manifest.chunks);
+      const root = hasParts ? await this.#storeParts(manifest) : manifest;
+      return { manifest, root: { ...root, hasParts }, skipped };
+    } finally {
+      await this.#uploader.settle();
+    }
+  }
+
+  #unusedSoFar(): string[] {
+    const used = new Set(this.#builder.manifest.chunks.packs);
+    return this.#reusable.unfinishedPacks.filter((pack) => !used.has(pack));
+  }
+
+  async #storeParts(manifest: Manifest): Promise<Manifest> {
+    const items = new Map<string, StoredItem>();
+    const chunks = new ChunkTable();
+    for (const { name, version, data } of partsOf(manifest)) {
+      items.set(name, { name, version, inPlace: false, bytes: data.length, firstRow: chunks.length });
+      for (let at = 0; at < data.length; at += LARGE_CHUNK_BYTES) {
+        const content = data.subarray(at, at + LARGE_CHUNK_BYTES);
+        const hash = await this.#session.hash(this.#session.setup.keys.current, content);
+        chunks.add(this.#reusable.find(hash) ?? (await this.#packer.add(hash, content, 'parts')));
+      }
+    }
+    await this.#packer.flush(chunks);
+    return { items, chunks };
+  }
+}

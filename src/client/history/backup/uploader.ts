@@ -1,0 +1,91 @@
+/** Uploads packs while the backup goes on. It starts slowly, so that a call that is cut keeps most of what it sent. */
+import { inBackground } from '../concurrency.ts';
+import { PACK_BYTES, PackBuilder } from '../format/pack.ts';
+import { free } from '../memory.ts';
+import { type Session, unlessFailed } from '../session.ts';
+
+const UPLOADS_AT_ONCE = 2;
+/** It takes under ten seconds at 500 kbit/s, and is a padded size. */
+export const FIRST_PACK_BYTES = 576 << 10;
+
+export class Uploader {
+  /** The packs that were stored under another id than their chunks have. */
+  readonly renamed = new Map<string, string>();
+  readonly #session: Session;
+  readonly #sequence: number;
+  readonly #isWorthReadingOn: () => boolean;
+  readonly #running: { readonly bytes: number; readonly ended: Promise<void> }[] = [];
+  readonly #spareBuffers: Uint8Array[] = [];
+  #storedBytes = 0;
+  #refusal: unknown;
+
+  /** @param isWorthReadingOn while it holds, a storage that takes no pack at all fails only `finish` */
+  constructor(session: Session, sequence: number, isWorthReadingOn: () => boolean) {
+    this.#session = session;
+    this.#sequence = sequence;
+    this.#isWorthReadingOn = isWorthReadingOn;
+  }
+
+  /** How much may be under way. */
+  get windowBytes(): number {
+    return Math.max(FIRST_PACK_BYTES, this.#storedBytes / 2);
+  }
+
+  get isRefused(): boolean {
+    return this.#refusal !== undefined;
+  }
+
+  newPack(): PackBuilder {
+    const epoch = this.#session.setup.keys.current;
+    const id = epoch.newId(this.#sequence);
+    const buffer = this.#spareBuffers.pop() ?? new Uint8Array(PACK_BYTES);
+    return new PackBuilder(id, this.#session.cipher(epoch, 'packs', id), buffer);
+  }
+
+  async start(pack: PackBuilder, isCached: boolean): Promise<void> {
+    const sealed = await pack.finish();
+    while (!this.#hasRoomFor(sealed.length)) await this.#running.shift()?.ended;
+    if (this.isRefused) {
+      if (!this.#isWorthReadingOn()) throw this.#refusal;
+      this.#spareBuffers.push(new Uint8Array(sealed.buffer));
+      return;
+    }
+    const ended = this.#upload(pack, sealed, isCached).catch((error) => {
+      if (this.#storedBytes > 0) throw error;
+      this.#refusal = unlessFailed(error) ?? error;
+    });
+    this.#running.push({ bytes: sealed.length, ended: inBackground(ended) });
+  }
+
+  /** Returns when all packs are stored. */
+  async finish(): Promise<void> {
+    while (this.#running.length > 0) await this.#running.shift()?.ended;
+    if (this.isRefused) throw this.#refusal;
+    for (const buffer of this.#spareBuffers.splice(0)) free(buffer);
+  }
+
+  /** Waits for the uploads under way, so that the next try finds them. */
+  async settle(): Promise<void> {
+    for (const { ended } of this.#running) await ended.catch(() => undefined);
+  }
+
+  #hasRoomFor(more: number): boolean {
+    const total = this.#running.reduce((sum, { bytes }) => sum + bytes, more);
+    return (
+      this.#running.length === 0 || (this.#running.length < UPLOADS_AT_ONCE && total <= this.windowBytes)
+    );
+  }
+
+  /** A put that failed may still arrive, and bring back a pack that a prune has deleted. So no name is used twice. */
+  #upload(first: PackBuilder, firstSealed: Uint8Array, isCached: boolean): Promise<void> {
+    return this.#session.withRetries(async (isRetry) => {
+      const pack = isRetry ? await first.copyTo(this.newPack()) : first;
+      const sealed = isRetry ? await pack.finish() : firstSealed;
+      await this.#session.put('packs', pack.id, sealed);
+      this.#storedBytes += sealed.length;
+      if (isRetry) this.renamed.set(first.id, pack.id);
+      if (isCached) await this.#session.setup.cache.put('packs', pack.id, sealed);
+      this.#spareBuffers.push(new Uint8Array(sealed.buffer));
+    });
+  }
+}

@@ -1,0 +1,132 @@
+/** Format 2 cuts a manifest into parts, so that a backup uploads only those that changed (docs/spec/history.md). */
+import { fail } from '#protocol/base';
+import { ChunkTable } from './chunk-table.ts';
+import {
+  chunkBytesOf,
+  decodeManifest,
+  encodeManifest,
+  type Manifest,
+  rowsOf,
+  type StoredItem,
+  withinLimit,
+} from './manifest.ts';
+
+/** Release 0.5 takes this for too many rows. So it restores nothing from such a manifest, and deletes no pack. */
+const MARK = Uint8Array.of(0xff, 0xff, 0xff, 0xff);
+const PART_ITEMS = { min: 64, moreOnAverage: 128, max: 1024 };
+/** An item with more rows gets parts of its own, each with this many. */
+const SEGMENT_ROWS = 256;
+const PARTS_BYTES_MAX = 256 << 20;
+
+/** What `manifests/ID` holds. */
+export interface Root extends Manifest {
+  /** Whether its items are parts, and not those of the app. */
+  readonly hasParts: boolean;
+}
+
+export const encodeRoot = (root: Root): Uint8Array =>
+  encodeManifest(root, root.hasParts ? { prefix: MARK } : {});
+
+/** @throws `malformed`, `too-large` */
+export function decodeRoot(encoded: Uint8Array): Root {
+  if (!MARK.every((byte, at) => encoded[at] === byte)) return { ...decodeManifest(encoded), hasParts: false };
+  const root = decodeManifest(encoded.subarray(MARK.length));
+  const sizes = [...root.items.values()].map(({ bytes }) => bytes);
+  if (sizes.includes(0)) fail('malformed', 'a part is empty');
+  checkPartsSize(sizes.reduce((sum, bytes) => sum + bytes, 0));
+  return { ...root, hasParts: true };
+}
+
+function checkPartsSize(size: number): void {
+  if (size > PARTS_BYTES_MAX)
+    fail('too-large', `the parts of a manifest have at most ${PARTS_BYTES_MAX} bytes`, { size });
+}
+
+/** Names decide where a part ends, so a deleted item moves no later boundary. The hash is FNV-1a. */
+function endsPart(name: string, items: number): boolean {
+  if (items < PART_ITEMS.min) return false;
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < name.length; at += 1) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+  return items === PART_ITEMS.max || (hash >>> 7) % PART_ITEMS.moreOnAverage === 0;
+}
+
+/** A segment of a large item has that item's size as its `version`. */
+function* groupsOf({ items }: Manifest): Generator<{ items: StoredItem[]; version?: string }> {
+  let group: StoredItem[] = [];
+  for (const item of items.values()) {
+    const isLarge = rowsOf(item) > SEGMENT_ROWS;
+    if (!isLarge) group.push(item);
+    if (isLarge ? group.length > 0 : endsPart(item.name, group.length)) {
+      yield { items: group };
+      group = [];
+    }
+    const chunkBytes = chunkBytesOf(item.inPlace);
+    for (let row = 0; isLarge && row < rowsOf(item); row += SEGMENT_ROWS) {
+      const bytes = Math.min(SEGMENT_ROWS * chunkBytes, item.bytes - row * chunkBytes);
+      // These change with any byte of the item, so only the first segment has them.
+      const labels = row === 0 ? {} : { version: undefined, fingerprint: undefined };
+      yield {
+        items: [{ ...item, ...labels, bytes, firstRow: item.firstRow + row }],
+        version: String(item.bytes),
+      };
+    }
+  }
+  if (group.length > 0) yield { items: group };
+}
+
+/** @returns the items of the root */
+export function* partsOf(
+  manifest: Manifest,
+): Generator<{ name: string; version: string | undefined; data: Uint8Array }> {
+  let count = 0;
+  let size = 0;
+  for (const { items, version } of groupsOf(manifest)) {
+    const data = encodeManifest(excerpt(manifest, items), { isPadded: false });
+    size += data.length;
+    checkPartsSize(size);
+    yield { name: String(count++), version, data };
+  }
+}
+
+/** A manifest of some items of another. */
+export function excerpt(manifest: Manifest, items: Iterable<StoredItem>): Manifest {
+  const joined = new JoinedManifest();
+  for (const item of items) joined.addItem(manifest, item);
+  return joined;
+}
+
+export class JoinedManifest implements Manifest {
+  readonly items = new Map<string, StoredItem>();
+  readonly chunks = new ChunkTable();
+  /** The segments so far of a large item. It is added only when all have come. */
+  #large: StoredItem | undefined;
+
+  addItem(from: Manifest, item: StoredItem): void {
+    this.#addEntry(this.#addRows(from, item));
+  }
+
+  /** @param version of the part in the root @throws `malformed`, `too-large` */
+  addPart(part: Manifest, version: string | undefined): void {
+    for (const item of part.items.values()) {
+      const before = this.#large?.name === item.name ? this.#large : undefined;
+      const added = this.#addRows(part, item);
+      const whole = before === undefined ? added : { ...before, bytes: before.bytes + item.bytes };
+      const isWhole = version === undefined || version === String(whole.bytes);
+      if (whole.firstRow + rowsOf(whole) !== this.chunks.length)
+        fail('malformed', 'the segments of an item do not fit together');
+      this.#large = isWhole ? undefined : whole;
+      if (isWhole) this.#addEntry(whole);
+    }
+  }
+
+  #addRows(from: Manifest, item: StoredItem): StoredItem {
+    const firstRow = this.chunks.length;
+    for (let row = 0; row < rowsOf(item); row += 1) this.chunks.add(from.chunks.get(item.firstRow + row));
+    return { ...item, firstRow };
+  }
+
+  #addEntry(item: StoredItem): void {
+    if (this.items.has(item.name)) fail('malformed', 'two items have the same name');
+    withinLimit('items in format 2', this.items.set(item.name, item).size);
+  }
+}

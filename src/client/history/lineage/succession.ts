@@ -1,0 +1,231 @@
+/** Finds out which snapshots a new one continues, and whether it becomes the default. */
+import type { Catalogue, Entry } from '../catalogue.ts';
+import type { Activity, Source } from '../device-state.ts';
+import type { Manifest } from '../format/manifest.ts';
+import type { Lineage } from '../format/record.ts';
+import type { Setup } from '../session.ts';
+import { hasHalfOf } from './ancestry.ts';
+import { type Difference, differenceOf } from './difference.ts';
+import { itemsOfSource } from './sources.ts';
+import {
+  best,
+  judgeByContent,
+  judgeByLikeness,
+  judgeBySources,
+  type Origin,
+  staysSource,
+  type Verdict,
+  worst,
+} from './verdict.ts';
+
+/** How many heads a backup compares itself with, and how many ancestors and rivals its record names. */
+const LIMITS = { compared: 12, ancestors: 16, rivals: 32 };
+
+/** A snapshot that is about to be published. */
+export interface Candidate {
+  readonly manifest: Manifest;
+  readonly items: number;
+  readonly bytes: number;
+  readonly device: string;
+  /** Items that are absent because they could not be read. The person has not deleted them. */
+  readonly leftOut: ReadonlySet<string>;
+  readonly replaces: readonly string[];
+  readonly sources: readonly Source[];
+}
+
+export interface Succession {
+  readonly lineage: Lineage;
+  /** The heads that it does not continue. */
+  readonly rivals: readonly string[];
+  /** What stays a source beside it. */
+  readonly sources: readonly Source[];
+}
+
+/** Gives undefined for a damaged one. */
+export type ReadManifest = (entry: Entry) => Promise<Manifest | undefined>;
+
+export const deviceOf = (setup: Setup, activity: Activity): string => setup.device ?? activity.device;
+
+/** The device's sources that the storage still has, the latest first. */
+export async function readSources(
+  setup: Setup,
+  { entries }: Catalogue,
+  known?: readonly Source[],
+): Promise<Source[]> {
+  const { own } = await setup.state.read();
+  const activity = await setup.activity.read();
+  const isOwn = ({ record }: Entry): boolean => record?.content.lineage?.device === deviceOf(setup, activity);
+  const sources = (known ?? activity.sources).flatMap((source) => {
+    const at = entries.findIndex(({ id }) => id === source.id);
+    if (entries[at]?.status === 'ok') return [source];
+    // With the record of its last snapshot, the storage has lost the link to the one before.
+    const before = at >= 0 && source.ranges === undefined ? entries.slice(at).find(isOwn) : undefined;
+    return before?.status === 'ok' ? [{ ...source, id: before.id }] : [];
+  });
+  // Release 0.5 remembered only this.
+  const last = entries.find(({ status, record }) => status === 'ok' && record?.digest === own);
+  if (last !== undefined && last.record?.content.lineage === undefined)
+    sources.push({ id: last.id, isNew: false });
+  return sources.reverse();
+}
+
+class Comparisons {
+  readonly #catalogue: Catalogue;
+  readonly #next: Candidate;
+  readonly #read: ReadManifest;
+  readonly #differences = new Map<string, Difference | undefined>();
+
+  constructor(catalogue: Catalogue, next: Candidate, read: ReadManifest) {
+    this.#catalogue = catalogue;
+    this.#next = next;
+    this.#read = read;
+  }
+
+  entryOf(id: string): Entry | undefined {
+    return this.#catalogue.entries.find((entry) => entry.id === id && entry.status === 'ok');
+  }
+
+  /** Needs no manifest. */
+  mayContinue(id: string): boolean {
+    const record = this.entryOf(id)?.record;
+    return record !== undefined && hasHalfOf(this.#next, record.content);
+  }
+
+  /** Whether the line of a former default takes that place back from a snapshot whose claim is weak. */
+  takesBack(defaultId: string, parentId: string): boolean {
+    const holder = this.entryOf(defaultId)?.record?.content;
+    const parent = this.entryOf(parentId)?.record?.content;
+    if (holder === undefined || parent === undefined || parent.lineage?.isDefault === false) return false;
+    // Attack: just after a rotation, the thief makes a snapshot that no backup of the owner continues.
+    if (!this.#catalogue.keys.isCurrent(defaultId)) return !this.#catalogue.keys.isCurrent(parentId);
+    // Release 0.5 got there by its size alone.
+    return holder.lineage === undefined && parent.lineage !== undefined && this.#next.bytes >= holder.bytes;
+  }
+
+  async with(id: string): Promise<Difference | undefined> {
+    const entry = this.entryOf(id);
+    if (entry !== undefined && !this.#differences.has(id)) {
+      const manifest = await this.#read(entry);
+      this.#differences.set(id, manifest && differenceOf(manifest, this.#next.manifest));
+    }
+    return this.#differences.get(id);
+  }
+
+  /** If its manifest does not open, its nearest ancestor that does stands in for it. */
+  async withNearest(id: string): Promise<Difference | undefined> {
+    for (const ancestor of this.#catalogue.ancestry.withAncestors([id])) {
+      const difference = await this.with(ancestor);
+      if (difference !== undefined) return difference;
+    }
+    return undefined;
+  }
+
+  async originsOf(sources: readonly Source[]): Promise<Origin[]> {
+    const origins: Origin[] = [];
+    for (const source of sources) {
+      const difference = await (source.ranges ? this.with(source.id) : this.withNearest(source.id));
+      if (difference === undefined) continue;
+      const has = itemsOfSource(source, difference.manifest);
+      const ancestors = this.#catalogue.ancestry.withAncestors([source.id]);
+      origins.push({
+        source,
+        difference,
+        ancestors,
+        had: (name) => has(name) && !this.#next.leftOut.has(name),
+      });
+    }
+    return origins;
+  }
+
+  /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
+  async closest(heads: readonly string[]): Promise<string | undefined> {
+    let found: { id: string; difference: Difference } | undefined;
+    const consider = async (id: string, isHead: boolean): Promise<void> => {
+      const difference = await this.withNearest(id);
+      if (difference === undefined) return;
+      const lead = (what: 'sharedMutableBytes' | 'sharedBytes'): number =>
+        difference[what] - (found?.difference[what] ?? -1);
+      if ((lead('sharedMutableBytes') || (isHead ? lead('sharedBytes') : 0)) > 0) found = { id, difference };
+    };
+    for (const id of heads) await consider(id, true);
+    if (found === undefined || found.difference.changes.size === 0) return found?.id;
+    const ancestors = this.#catalogue.ancestry.continuedBy(found.id).filter((id) => this.entryOf(id));
+    for (const id of [...ancestors.slice(0, 1), ...ancestors.slice(-1)]) await consider(id, false);
+    return found.id;
+  }
+}
+
+export async function findSuccession(
+  setup: Setup,
+  catalogue: Catalogue,
+  next: Candidate,
+  read: ReadManifest,
+): Promise<Succession> {
+  const { ancestry, expectedRivals } = catalogue;
+  const compare = new Comparisons(catalogue, next, read);
+  const sources = await readSources(setup, catalogue, next.sources);
+  const origins = await compare.originsOf(sources);
+  const defaultId = ancestry.defaultId ?? ancestry.heads[0];
+  const heads = ancestry.heads.filter(
+    (id, at) => (at < LIMITS.compared || id === defaultId) && compare.mayContinue(id),
+  );
+  const hasBackedUp = (await setup.state.read()).own !== '';
+  const closest = setup.hasState || hasBackedUp ? undefined : await compare.closest(heads);
+
+  async function judge(id: string): Promise<Verdict> {
+    if (next.replaces.includes(id)) return 'continues';
+    if (!compare.mayContinue(id)) return 'differs';
+    const difference = await compare.withNearest(id);
+    const source = sources.find((known) => known.id === id);
+    const isOwn = sources.some((known) => known.id === id && known.ranges === undefined);
+    const atMost = (await compare.with(id)) || (isOwn && next.leftOut.size === 0) ? 'continues' : 'resembles';
+    if (difference === undefined) return atMost;
+    const verdicts = [judgeBySources(difference, origins)];
+    if (!hasBackedUp || compare.entryOf(id)?.record?.content.lineage?.device === next.device)
+      verdicts.push(judgeByLikeness(difference));
+    // Even without a state, a process knows what it has not restored or could not read.
+    const lacksKnowingly = [...difference.changes].some(
+      ([name, { after }]) => !after && (source || next.leftOut.has(name)),
+    );
+    if (id === closest && !lacksKnowingly) verdicts.push(judgeByContent(difference));
+    return worst([best(verdicts), atMost]);
+  }
+
+  const verdicts = new Map<string | undefined, Verdict>();
+  const compared = new Set([
+    ...sources.map(({ id }) => id),
+    ...(closest ? [closest] : []),
+    ...heads,
+    ...next.replaces,
+  ]);
+  for (const id of compared) verdicts.set(id, await judge(id));
+  const parents = [...compared].filter((id) => verdicts.get(id) === 'continues');
+  const continued = ancestry.withAncestors(parents);
+  const rivals = ancestry.heads.filter((id) => !continued.has(id));
+
+  const isDefault =
+    defaultId === undefined ||
+    (verdicts.get(defaultId) ?? 'differs') !== 'differs' ||
+    parents.some((parent) => compare.takesBack(defaultId, parent));
+  const damaged = catalogue.entries.filter(
+    ({ id, status }) => status === 'damaged' && expectedRivals.includes(id),
+  );
+  const expected = [...rivals, ...damaged.map(({ id }) => id)].filter(
+    (id) => !continued.has(id) && (!catalogue.isBelowFloor(id) || expectedRivals.includes(id)),
+  );
+  return {
+    lineage: {
+      device: next.device,
+      continues: [...continued]
+        .filter((id) => catalogue.records.has(id))
+        .slice(0, parents.length + LIMITS.ancestors),
+      isDefault,
+      rivals: expected.slice(0, LIMITS.rivals),
+    },
+    rivals,
+    sources: origins
+      .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, origins))
+      .map(({ source }) => ({ ...source, isNew: false }))
+      .reverse(),
+  };
+}

@@ -1,0 +1,118 @@
+/** The rules by which a new snapshot continues an earlier one (docs/spec/history.md, "Lineage"). */
+import type { Source } from '../device-state.ts';
+import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from './difference.ts';
+
+/** `resembles`: the new snapshot takes the other's place as the default, but a prune keeps both. */
+export type Verdict = 'continues' | 'resembles' | 'differs';
+
+/** No day's messages change nearly every chunk of so large a database. */
+const LARGE_DATABASE_BYTES = 256 << 10;
+const NEARLY_ALL = 0.9;
+
+/** A source, compared with the new snapshot. */
+export interface Origin {
+  readonly source: Source;
+  readonly difference: Difference;
+  /** With its own id. */
+  readonly ancestors: ReadonlySet<string>;
+  had(name: string): boolean;
+}
+
+const VERDICTS: readonly Verdict[] = ['continues', 'resembles', 'differs'];
+export const best = (all: readonly Verdict[]): Verdict =>
+  VERDICTS.find((verdict) => all.includes(verdict)) ?? 'differs';
+export const worst = (all: readonly Verdict[]): Verdict =>
+  [...VERDICTS].reverse().find((verdict) => all.includes(verdict)) ?? 'continues';
+
+export const losesMost = ({ keptPart }: Difference): boolean => keptPart < 0.5;
+const hasShrunk = (change: Change): boolean => keptBytesOf(change) < change.before.bytes;
+
+/** It is another database, or the same one encrypted anew. */
+const isRewritten = ({ before, sharedBytes }: Change): boolean =>
+  before.inPlace && before.bytes >= LARGE_DATABASE_BYTES && sharedBytes < (1 - NEARLY_ALL) * before.bytes;
+
+/** A database that is gone, or has begun anew. */
+const isReset = (change: Change): boolean =>
+  change.before.inPlace &&
+  (2 * keptBytesOf(change) < change.before.bytes || (change.sharedBytes === 0 && hasShrunk(change)));
+
+/** The state may outlive the data. Then an item that a restore has not reached was not deleted. */
+function isAwaited(name: string, all: readonly Origin[]): boolean {
+  const restored = all.filter(({ source }) => source.ranges !== undefined);
+  const isInRestore = ({ source, difference }: Origin) =>
+    source.isNew && source.isRestoring && difference.manifest.items.has(name);
+  return restored.some(isInRestore) && !restored.some(({ had }) => had(name));
+}
+
+/** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
+function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verdict {
+  const change = origin.difference.changes.get(name);
+  if (!origin.had(name)) return 'differs';
+  if (change === undefined) return 'continues';
+  if (change.after === undefined) return isAwaited(name, all) ? 'differs' : 'continues';
+  const { isNew, id } = origin.source;
+  const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
+  const verdicts = all.map((other): Verdict => {
+    const competes = (isNew || other.source.isNew) && other.had(name) && !other.ancestors.has(id);
+    if (!competes || haveSame(name, origin.difference.manifest, other.difference.manifest))
+      return 'continues';
+    const lead =
+      change.sharedBytes - (other.difference.changes.get(name)?.sharedBytes ?? Number.POSITIVE_INFINITY);
+    const isLater = origin.ancestors.has(other.source.id);
+    if (lead > 0 || (lead === 0 && isLater && !isNew)) return 'continues';
+    if (lead === 0) return inDoubt;
+    // The person has gone back to an earlier snapshot.
+    return isLater && other.source.isNew ? 'resembles' : 'differs';
+  });
+  // The app may have read the item only to show it.
+  if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
+  // It may have deleted its own item to make room for a restore that was then cut.
+  if (change.sharedBytes === 0 && isAwaited(name, all)) verdicts.push('resembles');
+  return worst(verdicts);
+}
+
+/** Each item must be unchanged, or have been on this device. */
+export function judgeBySources(earlier: Difference, origins: readonly Origin[]): Verdict {
+  if (losesMost(earlier)) return 'differs';
+  const judgeItem = (name: string): Verdict =>
+    best(
+      origins
+        .filter(({ difference }) => haveSame(name, difference.manifest, earlier.manifest))
+        .map((origin) => judgeChange(name, origin, origins)),
+    );
+  const atMost = [...earlier.changes.values()].some(isReset) ? 'resembles' : 'continues';
+  return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
+}
+
+/** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
+export const staysSource = (origin: Origin, all: readonly Origin[]): boolean =>
+  [...origin.difference.changes].every(([name, change]) => {
+    const isLost =
+      isReset(change) || (isMutable(change.before) && 2 * keptBytesOf(change) < change.before.bytes);
+    return !origin.had(name) || (!isLost && judgeChange(name, origin, all) === 'continues');
+  });
+
+/** Equal versions promise equal content, so the earlier one was wrong. A thief can have made it. */
+const isRepaired = ({ before, after }: Change): boolean =>
+  !isMutable(before) && before.version === after?.version && before.fingerprint === after?.fingerprint;
+
+/** For a device that may have got its data in another way, such as from the former phone. */
+export function judgeByLikeness(earlier: Difference): Verdict {
+  const hasGrown = (change: Change): boolean =>
+    !hasShrunk(change) && (2 * change.sharedBytes > change.before.bytes || isRepaired(change));
+  return [...earlier.changes.values()].every(hasGrown) ? 'resembles' : 'differs';
+}
+
+/** For a device that remembers nothing, and the snapshot that is most like the new one. */
+export function judgeByContent(earlier: Difference): Verdict {
+  if (losesMost(earlier)) return 'differs';
+  const verdicts = [...earlier.changes.values()].map((change): Verdict => {
+    const { before, after } = change;
+    if (!before.inPlace) return 'continues';
+    // A former phone has an earlier state of the same pages, whereas VACUUM moves them.
+    if (after && after.bytes < NEARLY_ALL * before.bytes && 2 * change.sharedBytes > after.bytes)
+      return 'differs';
+    return hasShrunk(change) || isRewritten(change) ? 'resembles' : 'continues';
+  });
+  return worst([...verdicts, earlier.keptPart < NEARLY_ALL ? 'resembles' : 'continues']);
+}

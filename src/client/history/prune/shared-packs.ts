@@ -1,0 +1,31 @@
+/**
+ * A key that this device does not know may be a later one, even if the vault calls the device's key current: a stale
+ * tablet can store its old key after the account was deleted. Snapshots of a later key name packs of this one.
+ */
+import type { Catalogue } from '../catalogue.ts';
+import { digestOfIds } from '../format/epoch.ts';
+import type { Lineage } from '../format/record.ts';
+
+export const foreignManifests = ({ manifests, keys }: Catalogue): string[] =>
+  [...manifests.keys()].filter((id) => keys.epochOf(id) === undefined);
+
+const recordedFor = ({ entries }: Catalogue, manifests: string): Lineage['shared'] =>
+  entries
+    .map(({ status, record }) => (status === 'ok' ? record?.content.lineage?.shared : undefined))
+    .find((shared) => shared?.manifests === manifests);
+
+/** No manifest names a pack that was made after it. So a record notes the last pack when it first sees such manifests. */
+export function describeSharing(catalogue: Catalogue): Pick<Lineage, 'shared'> {
+  const { keys, inventory } = catalogue;
+  const foreign = foreignManifests(catalogue);
+  if (foreign.length === 0) return {};
+  const manifests = digestOfIds(foreign);
+  const [lastPack = ''] = keys.newestFirst([...inventory.packs.keys()].filter((pack) => keys.epochOf(pack)));
+  return { shared: recordedFor(catalogue, manifests) ?? { manifests, lastPack } };
+}
+
+/** @returns whether a manifest of an unknown key may name a pack */
+export function sharedPacks(catalogue: Catalogue): (pack: string) => boolean {
+  const lastPack = describeSharing(catalogue).shared?.lastPack;
+  return (pack) => Boolean(lastPack && !catalogue.keys.isBefore(lastPack, pack));
+}

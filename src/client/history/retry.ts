@@ -1,0 +1,26 @@
+/** Repeats work after a passing fault. */
+import { fail, type HoldfastError } from '#protocol/base';
+import { sleep } from '../abort.ts';
+import { isRetryable } from '../retryable.ts';
+
+export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
+
+/** The last error has the evidence `tries`. So an outer loop knows that it need not multiply them. */
+export async function withRetries<T>(
+  work: (isRetry: boolean) => Promise<T>,
+  delaysMs: readonly number[],
+  signal: AbortSignal | undefined,
+  mayRepeat: (error: HoldfastError) => boolean = () => true,
+): Promise<T> {
+  for (let tries = 1; ; tries += 1) {
+    try {
+      return await work(tries > 1);
+    } catch (thrown) {
+      const error = thrown as HoldfastError;
+      if (!isRetryable(error) || 'tries' in error.evidence || !mayRepeat(error)) throw error;
+      const delayMs = delaysMs[tries - 1];
+      if (delayMs === undefined) fail(error.code, error.message, { ...error.evidence, tries }, error.cause);
+      if (delayMs > 0) await sleep(delayMs, signal);
+    }
+  }
+}

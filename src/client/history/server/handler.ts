@@ -1,0 +1,160 @@
+/** Signs the requests of `serverStorage`, each for one user's prefix (docs/integrate/history-server.md). */
+import { decodeText } from '#protocol/api';
+import { fail, fromUtf8, readAtMost, toHex, utf8 } from '#protocol/base';
+import { isRetryable } from '../../retryable.ts';
+import { MANIFEST_BYTES_MAX } from '../format/manifest.ts';
+import { PACK_BYTES } from '../format/pack.ts';
+import { METHODS } from '../storage/presigned.ts';
+import {
+  BATCH_MAX,
+  batchSchema,
+  CHECKSUM_HEADER,
+  type SigningRequest,
+  URL_LIFETIME_MS,
+} from '../storage/signing-api.ts';
+import { isObjectName } from '../storage/storage.ts';
+import { Bucket, type BucketOptions, listQuery } from './bucket.ts';
+import { Quotas } from './quota.ts';
+
+/** Options of `historyHandler`. */
+export interface HistoryHandlerOptions {
+  readonly bucket: BucketOptions;
+  /** How much a user may store. `Infinity` sets no limit. */
+  readonly quotaBytes: number | ((user: string) => number | Promise<number>);
+  /** Gives a user's folder in the bucket, if you have a layout already. No user's folder may lie in another's. */
+  readonly folderOf?: (user: string) => string;
+}
+
+/** The part of the app's server that keeps histories. */
+export interface HistoryHandler {
+  /**
+   * Answers a request of `serverStorage`.
+   * @param request a POST
+   * @param user who your login says has sent it: any id that never changes. Without one the answer is 401.
+   * @returns the response to send
+   * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is no text, or too long
+   */
+  handle(request: Request, user: string | null | undefined): Promise<Response>;
+
+  /**
+   * Adds up a user's objects, without the earlier versions that a versioned bucket keeps.
+   * @param user the user's id
+   * @returns their size in bytes
+   * @throws `unreachable`; otherwise as `handle`
+   */
+  usedBytes(user: string): Promise<number>;
+
+  /**
+   * Deletes all that a user has stored, with earlier versions. End the user's logins ten minutes before.
+   * @param user the user's id
+   * @throws as `usedBytes`. It may then be called again.
+   */
+  deleteAccount(user: string): Promise<void>;
+}
+
+const BODY_BYTES_MAX = 100_000;
+/** MinIO keeps each part of a key as a file name. */
+const NAME_LENGTH_MAX = 255;
+/** A backup that drops items must write before a prune can delete them. */
+const RESERVE_FACTOR = 1.1;
+
+/** Stores disagree about `+` and `%` in keys, so all else becomes `~` and hex digits. No two ids share a folder. */
+function escapeId(user: string): string {
+  const folder = user.replace(/^\.|[^\w.@-]/gu, (letter) => toHex(utf8(letter)).replace(/../g, '~$&'));
+  if (folder.length > NAME_LENGTH_MAX)
+    fail('malformed', "the user's id is too long for a folder: pass a hash of it");
+  return folder;
+}
+
+/**
+ * Makes the handler that lets each user's devices reach their own part of a bucket. It sees no key and no data.
+ * @param options the bucket, and the quota
+ * @returns the handler. Keep it for all requests.
+ * @throws `configuration`
+ * @example
+ * const histories = historyHandler({ bucket: { url, accessKeyId: name, secretAccessKey: text }, quotaBytes: 5e9 });
+ * const answer = (request: Request, user: string) => histories.handle(request, user);
+ */
+export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
+  const bucket = new Bucket(options?.bucket);
+  const quotas = new Quotas(bucket);
+  const { quotaBytes, folderOf = escapeId } = options;
+  if (typeof quotaBytes !== 'function') checkQuota(quotaBytes);
+  let versioning = { isOn: false, atMs: Number.NEGATIVE_INFINITY };
+
+  function prefixOf(user: string): string {
+    if (typeof user !== 'string' || user === '') fail('malformed', "the user's id must be a text");
+    const folder = folderOf(user);
+    if (typeof folder !== 'string' || folder.split('/').some((part) => /^\.{0,2}$/.test(part)))
+      fail('configuration', '"folderOf" must give a path without empty parts, "." or ".."');
+    return `${folder}/`;
+  }
+
+  async function sign(user: string, request: SigningRequest): Promise<string> {
+    const { operation, name, bytes = 0, sha256, continuationToken } = request;
+    const prefix = prefixOf(user);
+    const key = prefix + name;
+    if (operation === 'list') return bucket.presign('GET', '', listQuery(key, continuationToken));
+    if (operation !== 'put') return bucket.presign(operation.toUpperCase(), key);
+    const quota = typeof quotaBytes === 'function' ? checkQuota(await quotaBytes(user)) : quotaBytes;
+    const limit = request.freesSpace ? quota * RESERVE_FACTOR : quota;
+    if (Number.isFinite(quota) && !(await quotas.reserve(prefix, key, bytes, limit))) return '';
+    return bucket.presign(
+      'PUT',
+      key,
+      {},
+      { 'content-length': String(bytes), ...(sha256 && { [CHECKSUM_HEADER]: sha256 }) },
+    );
+  }
+
+  return {
+    async handle(request, user) {
+      if (request.method !== 'POST') return respond(405, { error: 'expected a POST' });
+      if (!user) return respond(401, { error: 'nobody is logged in' });
+      const requests = await readBatch(request).catch((error: Error) => error.message);
+      if (typeof requests === 'string') return respond(400, { error: requests });
+      try {
+        if (Date.now() - versioning.atMs > URL_LIFETIME_MS)
+          versioning = { isOn: await bucket.isVersioned(), atMs: Date.now() };
+        const urls = await Promise.all(requests.map((wanted) => sign(user, wanted)));
+        return respond(200, { urls, versioned: versioning.isOn });
+      } catch (error) {
+        if (!isRetryable(error)) throw error;
+        return respond(503, { error: 'the bucket does not answer' });
+      }
+    },
+    usedBytes: async (user) => (await bucket.list(prefixOf(user))).reduce((sum, { bytes }) => sum + bytes, 0),
+    deleteAccount: async (user) => bucket.deleteAll(prefixOf(user)),
+  };
+}
+
+const respond = (status: number, body: object): Response =>
+  Response.json(body, { status, headers: { 'cache-control': 'no-store', allow: 'POST' } });
+
+const checkQuota = (bytes: number): number =>
+  typeof bytes === 'number' && bytes >= 0
+    ? bytes
+    : fail('configuration', '"quotaBytes" must be a number of bytes, or Infinity');
+
+async function readBatch(request: Request): Promise<readonly SigningRequest[]> {
+  const { requests } = decodeText(
+    batchSchema,
+    fromUtf8(await readAtMost(request, BODY_BYTES_MAX)),
+    'the body',
+  );
+  if (requests.length > BATCH_MAX) fail('too-large', `a batch has at most ${BATCH_MAX} requests`);
+  for (const { operation, name, bytes, sha256 } of requests) {
+    if (!Object.hasOwn(METHODS, operation)) fail('malformed', 'an operation is get, put, list or delete');
+    if (
+      name.length > NAME_LENGTH_MAX ||
+      !(operation === 'list' ? /^[a-z]+\/$/.test(name) : isObjectName(name))
+    )
+      fail('malformed', 'no history has an object or a prefix of this name');
+    const bytesMax = name.startsWith('manifests/') ? MANIFEST_BYTES_MAX : PACK_BYTES;
+    if (operation === 'put' && (bytes === undefined || bytes > bytesMax))
+      fail('too-large', `a put of ${name} must give its size, of at most ${bytesMax} bytes`);
+    if (sha256 !== undefined && !/^[A-Za-z0-9+/]{43}=$/.test(sha256))
+      fail('malformed', 'a checksum is SHA-256 in base64');
+  }
+  return requests;
+}

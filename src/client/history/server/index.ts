@@ -1,0 +1,6 @@
+/**
+ * What the app's server needs for histories: `@holdfast/client/history/server`.
+ * @module client-history-server
+ */
+export type { BucketOptions } from './bucket.ts';
+export { type HistoryHandler, type HistoryHandlerOptions, historyHandler } from './handler.ts';

@@ -1,0 +1,91 @@
+/** One HTTP request of a storage, and what its failure means. */
+import { type Code, fail, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
+import { abortable } from '../../abort.ts';
+import type { CallOptions } from '../../front/results.ts';
+import { element } from './xml.ts';
+
+/** How a storage sends its requests. */
+export interface TransportOptions {
+  /** Replaces the global `fetch`. */
+  readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
+  /** How long one request may take: five minutes by default. */
+  readonly timeoutMs?: number;
+}
+
+export interface Answer {
+  readonly status: number;
+  readonly body: Uint8Array;
+  header(name: string): string;
+}
+
+export interface Sending extends CallOptions {
+  readonly init: RequestInit;
+  /** Begins each message. */
+  readonly failure: string;
+  readonly bytesMax?: number;
+  /** Statuses that are no failure, apart from those of success. */
+  readonly expected?: readonly number[];
+}
+
+const DOCUMENT_BYTES_MAX = 8 << 20;
+/** A URL expires while the system suspends the app. Each store has other words for that. */
+const EXPIRED = /expired|too old|TooSkewed|TokenRefreshRequired/i;
+const BROKEN_TRANSFER = /RequestTimeout|IncompleteBody|(Bad|Invalid)Digest|ChecksumMismatch|OperationAborted/;
+const NO_ROOM = /QuotaExceeded|quota is reached|StorageFull/;
+
+/** Errors never quote the URL, which is a credential. Their evidence `mayArrive` says that the outcome is unknown. */
+export async function exchange(options: TransportOptions, url: string, sending: Sending): Promise<Answer> {
+  const { failure, expected = [], signal } = sending;
+  const lost = (why: string): never => fail('unreachable', `${failure}: ${why}`, { mayArrive: true });
+  const send = () =>
+    transfer(options, url, sending).catch((error: unknown) =>
+      lost(
+        error instanceof HoldfastError ? 'no answer in time' : whyFetchFailed(error).replace(url, 'its URL'),
+      ),
+    );
+  const answer = await abortable(send, signal);
+  const { status, body } = answer;
+  if ((status >= 200 && status < 300) || expected.includes(status)) return answer;
+
+  const text = startOf(body);
+  const name = /^\w+$/.exec(element(text, 'Code') ?? '');
+  const why = `HTTP ${status}${name === null ? '' : ` (${name[0]})`}`;
+  const refused = (code: Code): never => fail(code, `${failure}: ${why}`, { status });
+  if (status === 507 || NO_ROOM.test(text)) refused('disk-full');
+  // A proxy also answers 503 when it has passed the request on.
+  if (status === 429 || name?.[0] === 'SlowDown' || (status < 500 && EXPIRED.test(text)))
+    refused('unreachable');
+  if (status >= 500 || status === 408 || BROKEN_TRANSFER.test(text)) lost(why);
+  return refused('configuration');
+}
+
+/** Need not be UTF-8. */
+export const startOf = (body: Uint8Array): string => String.fromCharCode(...body.subarray(0, 512));
+
+async function transfer(
+  { fetch = globalThis.fetch, timeoutMs = 300_000 }: TransportOptions,
+  url: string,
+  { signal, init, bytesMax = 0 }: Sending,
+): Promise<Answer> {
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  const timer = setTimeout(abort, timeoutMs);
+  signal?.addEventListener('abort', abort);
+  // React Native imitates this option with a query parameter, which would break the signature.
+  const hasCache = typeof Request !== 'undefined' && 'cache' in Request.prototype;
+  const request: RequestInit = { ...init, signal: controller.signal, ...(hasCache && { cache: 'no-store' }) };
+  try {
+    return await abortable(async () => {
+      const response = await fetch(url, request);
+      const body =
+        response.body === undefined
+          ? new Uint8Array(await response.arrayBuffer())
+          : await readAtMost(response, Math.max(bytesMax, DOCUMENT_BYTES_MAX));
+      // An app's own `fetch` may give no headers.
+      return { status: response.status, body, header: (name) => response.headers?.get(name) ?? '' };
+    }, controller.signal);
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', abort);
+  }
+}

@@ -1,0 +1,122 @@
+/** The four calls of a storage as requests to an S3-compatible store, whoever signs them. */
+import { fail, fromUtf8, HoldfastError } from '#protocol/base';
+import { RETRY_DELAYS_MS, withRetries } from '../retry.ts';
+import { type Answer, exchange, startOf, type TransportOptions } from './exchange.ts';
+import type { ByteRange, HistoryStorage, PutOptions, StoredObject } from './storage.ts';
+import { element } from './xml.ts';
+
+/** A request for the app's server to sign. `list` is S3's ListObjectsV2, and its `name` is the prefix. */
+export type StorageRequest =
+  | { readonly operation: 'get' | 'delete'; readonly name: string }
+  | { readonly operation: 'put'; readonly name: string; readonly bytes: number }
+  | { readonly operation: 'list'; readonly name: string; readonly continuationToken: string | undefined };
+
+interface Call extends PutOptions {
+  readonly body?: Uint8Array;
+  readonly range?: ByteRange;
+}
+
+export type Signer = (
+  request: StorageRequest,
+  call: Call & { readonly isRetry: boolean },
+) => Promise<{ readonly url: string; readonly headers?: Readonly<Record<string, string>> }>;
+
+export const METHODS = { get: 'GET', list: 'GET', put: 'PUT', delete: 'DELETE' };
+const EXPECTED = { get: [404, 416], list: [], put: [], delete: [404] };
+const PAGES_MAX = 10_000;
+
+export function presignedStorage(sign: Signer, transport: TransportOptions): Required<HistoryStorage> {
+  let keepsDeleted = false;
+
+  function send(request: StorageRequest, call: Call): Promise<Answer> {
+    const { operation, name } = request;
+    const { signal, body, range } = call;
+    const failure = `the storage did not ${operation} ${name}`;
+    const once = async (isRetry: boolean): Promise<Answer> => {
+      const { url, headers } = await sign(request, { ...call, isRetry }).catch((error) => {
+        if (error instanceof HoldfastError) throw error;
+        return fail('unreachable', `${failure}: ${String(error)}`, {}, error);
+      });
+      const init = {
+        method: METHODS[operation],
+        headers: {
+          ...headers,
+          ...(range && { range: `bytes=${range.offset}-${range.offset + range.length - 1}` }),
+        },
+        ...(body && { body: body as Uint8Array<ArrayBuffer> }),
+      };
+      const bytesMax = range?.length ?? 0;
+      const answer = await exchange(transport, url, {
+        init,
+        signal,
+        failure,
+        bytesMax,
+        expected: EXPECTED[operation],
+      });
+      const flaw = flawOf(request, answer);
+      return flaw === undefined ? answer : fail('unreachable', `${failure}: ${flaw}`, { mayArrive: true });
+    };
+    return withRetries(once, RETRY_DELAYS_MS, signal, ({ evidence }) => !(body && evidence['mayArrive']));
+  }
+
+  return {
+    copies: true,
+    keepsDeleted: () => keepsDeleted,
+
+    async put(name, body, call) {
+      await send({ operation: 'put', name, bytes: body.length }, { ...call, body });
+    },
+
+    async get(name, range, call) {
+      const { status, body } = await send({ operation: 'get', name }, { ...call, range });
+      if (status === 404) return undefined;
+      if (status === 416) return new Uint8Array();
+      // A server may ignore the range.
+      return status === 206 ? body : body.subarray(range.offset, range.offset + range.length);
+    },
+
+    async list(name, call) {
+      const pages = await listPages(name, async (continuationToken) =>
+        fromUtf8((await send({ operation: 'list', name, continuationToken }, call)).body),
+      );
+      return pages
+        .map((object) => ({ ...object, name: object.name.split('/').slice(-2).join('/') }))
+        .filter((object) => object.name.startsWith(name));
+    },
+
+    async delete(name, call) {
+      const { header } = await send({ operation: 'delete', name }, call);
+      keepsDeleted ||= header('x-amz-delete-marker') === 'true';
+    },
+  };
+}
+
+/** The login page of a network, or half an answer, must not pass for damage or for a storage with fewer objects. */
+function flawOf({ operation }: StorageRequest, { status, body, header }: Answer): string | undefined {
+  if (operation === 'list')
+    return startOf(body.subarray(-512)).includes('</ListBucketResult>')
+      ? undefined
+      : 'its URL gives no complete ListObjectsV2 result';
+  if (status === 200 && /^\s*<(!doctype html|html)/i.test(startOf(body))) return 'a web page answered';
+  const [, first, last] = /(\d+)-(\d+)/.exec(header('content-range')) ?? [];
+  return status === 206 && body.length <= Number(last) - Number(first) ? 'the answer ends early' : undefined;
+}
+
+/** @returns the objects of all pages of a ListObjectsV2, with their whole keys */
+export async function listPages(
+  prefix: string,
+  readPage: (continuationToken: string | undefined) => Promise<string>,
+): Promise<StoredObject[]> {
+  const objects: StoredObject[] = [];
+  let continuationToken: string | undefined;
+  for (let page = 0; page < PAGES_MAX; page += 1) {
+    const xml = await readPage(continuationToken);
+    for (const entry of xml.split('<Contents>').slice(1))
+      objects.push({ name: element(entry, 'Key') ?? '', bytes: Number(element(entry, 'Size')) });
+    if (element(xml, 'IsTruncated') === 'false') return objects;
+    const next = element(xml, 'NextContinuationToken');
+    if (next === undefined || next === continuationToken) break;
+    continuationToken = next;
+  }
+  return fail('configuration', `the URL to list ${prefix} gives no complete ListObjectsV2 result`);
+}

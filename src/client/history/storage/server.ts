@@ -1,0 +1,94 @@
+/** A storage behind the app's server, which runs `historyHandler`. */
+import { decodeText } from '#protocol/api';
+import { fail, fromUtf8, toBase64 } from '#protocol/base';
+import { exchange, type TransportOptions } from './exchange.ts';
+import { presignedStorage, type Signer } from './presigned.ts';
+import { CHECKSUM_HEADER, type SignedBatch, type SigningRequest, signedSchema } from './signing-api.ts';
+import { FOLDERS, type HistoryStorage, isObjectName } from './storage.ts';
+import { UrlBatcher } from './url-batcher.ts';
+
+/** Options of `serverStorage`. */
+export interface ServerStorageOptions extends TransportOptions {
+  /** Where the app's server runs `historyHandler`. */
+  readonly url: string;
+  /** Gives the headers of the app's login. Only that server gets them. */
+  readonly headers?: () => Record<string, string> | Promise<Record<string, string>>;
+  /** Computes the checksum of an upload. An engine without WebCrypto sends none unless you pass this. */
+  readonly sha256?: (data: Uint8Array) => Uint8Array | Promise<Uint8Array>;
+}
+
+/** Of each listing, a night reads or deletes only the newest few. */
+const SIGNED_AHEAD = 16;
+
+async function webSha256(data: Uint8Array): Promise<Uint8Array | undefined> {
+  const digest = await globalThis.crypto?.subtle?.digest('SHA-256', data as Uint8Array<ArrayBuffer>);
+  return digest && new Uint8Array(digest);
+}
+
+/**
+ * Keeps a history in the bucket of the app's server. Make a new one when another person logs in.
+ * @param options the server's address, and the login
+ * @returns a storage for `openHistory`
+ * @throws `malformed` without an address; its calls throw `unreachable`, `disk-full` for the quota,
+ *   `pass-refused` for the login, or `configuration`
+ * @example
+ * const storage = serverStorage({ url, headers: async () => ({ authorization: `Bearer ${await login()}` }) });
+ */
+export function serverStorage(options: ServerStorageOptions): HistoryStorage {
+  if (typeof options?.url !== 'string') fail('malformed', '"url" must be the address of your historyHandler');
+  const { sha256 = webSha256 } = options;
+  let isVersioned = false;
+  const batcher = new UrlBatcher(async (requests, signal) => {
+    const { urls, versioned } = await askServer(options, requests, signal);
+    isVersioned = versioned;
+    return urls;
+  });
+  const expectUseOf = (name: string): void => {
+    for (const operation of ['get', 'delete']) batcher.expect({ operation, name });
+  };
+
+  const sign: Signer = async (given, { body, freesSpace, isRetry, signal }) => {
+    const digest = body?.length ? await sha256(body) : undefined;
+    const request = { ...given, freesSpace, sha256: digest && toBase64(digest) } as SigningRequest;
+    if (isRetry) batcher.forget(request);
+    const url = await batcher.urlOf(request, signal);
+    if (!url) fail('disk-full', `the quota has no room for ${given.name}: prune, or back up less`);
+    return { url, headers: request.sha256 ? { [CHECKSUM_HEADER]: request.sha256 } : {} };
+  };
+
+  const storage = presignedStorage(sign, options);
+  return {
+    ...storage,
+    keepsDeleted: () => isVersioned,
+    put(name, bytes, call) {
+      expectUseOf(name);
+      const [, condemned] = /^intents\/([^.]+)/.exec(name) ?? [];
+      if (condemned) batcher.expect({ operation: 'delete', name: `packs/${condemned}` });
+      return storage.put(name, bytes, call);
+    },
+    async list(prefix, call) {
+      for (const folder of FOLDERS) batcher.expect({ operation: 'list', name: `${folder}/` });
+      const objects = await storage.list(prefix, call);
+      for (const { name } of objects.slice(-SIGNED_AHEAD)) if (isObjectName(name)) expectUseOf(name);
+      return objects;
+    },
+  };
+}
+
+async function askServer(
+  options: ServerStorageOptions,
+  requests: readonly SigningRequest[],
+  signal: AbortSignal | undefined,
+): Promise<SignedBatch> {
+  const failure = "the app's server signed no URL";
+  const headers = { ...(await options.headers?.()), 'content-type': 'application/json' };
+  const init = { method: 'POST', headers, body: JSON.stringify({ requests }) };
+  const { status, body } = await exchange(options, options.url, { init, signal, failure, expected: [401] });
+  if (status === 401) fail('pass-refused', `${failure}: nobody is logged in`);
+  try {
+    return decodeText(signedSchema, fromUtf8(body), 'its answer');
+  } catch (error) {
+    // Such as the login page of a network.
+    return fail('unreachable', `${failure}: the answer is not that of historyHandler`, {}, error);
+  }
+}

@@ -1,0 +1,40 @@
+/** What `serverStorage` and `historyHandler` say to each other (docs/integrate/history-server.md). */
+import * as v from '#protocol/schema';
+
+export const BATCH_MAX = 256;
+export const URL_LIFETIME_MS = 600_000;
+export const CHECKSUM_HEADER = 'x-amz-checksum-sha256';
+
+export interface SigningRequest {
+  readonly operation: string;
+  readonly name: string;
+  readonly continuationToken?: string;
+  readonly bytes?: number;
+  /** In base64. */
+  readonly sha256?: string;
+  readonly freesSpace?: boolean;
+}
+
+export interface SignedBatch {
+  /** In the order of the requests. Empty for a put that exceeds the quota. */
+  readonly urls: readonly string[];
+  readonly versioned: boolean;
+}
+
+export const batchSchema: v.Schema<{ readonly requests: readonly SigningRequest[] }> = v.looseObject({
+  requests: v.array(
+    v.looseObject({
+      operation: v.string(),
+      name: v.string(),
+      continuationToken: v.exactOptional(v.string()),
+      bytes: v.exactOptional(v.int(0)),
+      sha256: v.exactOptional(v.string()),
+      freesSpace: v.exactOptional(v.boolean()),
+    }),
+  ),
+});
+
+export const signedSchema: v.Schema<SignedBatch> = v.looseObject({
+  urls: v.array(v.string()),
+  versioned: v.boolean(),
+});

@@ -1,0 +1,165 @@
+/** Which snapshot gives way to which, and what only an explicit call deletes. */
+import { buffer } from 'node:stream/consumers';
+import { describe, expect, it } from 'vitest';
+import type { History, Snapshot } from '../../../src/client/history/index.ts';
+import { openHistory } from '../../../src/client/history/node/main.ts';
+import { contentOf, database, type Given, KEY, NEW_KEY, photo, photos, restored, Site } from './site.ts';
+
+const PHOTOS = photos(10, 9000);
+const FULL = [database(8), ...PHOTOS];
+
+async function night(history: History, items: readonly Given[], replaces: string[] = []) {
+  const result = await history.backup(items, { replaces });
+  await history.prune({ keep: 1 });
+  return result;
+}
+
+async function begin() {
+  const site = new Site();
+  const phone = site.device({ device: 'first' });
+  const stateless = () => openHistory({ storage: site.storage, key: KEY });
+  return { site, phone, stateless, id: (await phone.backup(FULL)).id };
+}
+
+describe.each(['the same', 'a new', 'a stateless'])('on %s device', (which) => {
+  it.each([
+    ['most items', FULL.slice(0, 4)],
+    ['most bytes', [database(8), ...photos(10, 1).map((item) => ({ ...item, version: '2' }))]],
+    ['the messages', [database(1, 'empty'), ...PHOTOS]],
+  ])('a snapshot that lacks %s is a rival until the app says otherwise', async (_, items) => {
+    const { site, phone, stateless, id } = await begin();
+    const kept = which === 'a new' ? site.device() : phone;
+    const device = () => (which === 'a stateless' ? stateless() : kept);
+    await device().open();
+    for (const _ of [1, 2])
+      expect(await night(device(), items)).toMatchObject({
+        isDefault: false,
+        rivals: [{ id, device: 'first' }],
+      });
+    expect(await site.restored()).toEqual(contentOf(FULL));
+    expect((await site.device().open()).rivals).toHaveLength(1);
+    await night(device(), items, [id]);
+    expect(await phone.list()).toMatchObject([{ isDefault: true, items: items.length }]);
+  });
+});
+
+it.each([true, false])(
+  'a successor continues, and the former phone does not (state: %s)',
+  async (hasState) => {
+    const { site, phone, stateless, id } = await begin();
+    const successor = site.device();
+    await restored(await successor.open());
+    const later = [database(12), ...PHOTOS.slice(1)];
+    await night(hasState ? successor : stateless(), later);
+    expect(await phone.list()).toMatchObject([{ parent: id }]);
+    expect((await night(hasState ? phone : stateless(), FULL)).isDefault).toBe(false);
+    expect(await site.restored()).toEqual(contentOf(later));
+  },
+);
+
+it.each([true, false])(
+  'a restore counts only once it has finished (the state is older: %s)',
+  async (isOlder) => {
+    const { site, phone } = await begin();
+    const device = isOlder ? phone : site.device();
+    await restored(await device.open(), ({ name }) => name !== 'media/9');
+    expect((await night(device, [database(9), ...PHOTOS.slice(0, 9)])).isDefault).toBe(false);
+    await restored(await device.open(), ({ name }) => name === 'media/9');
+    expect(await night(device, [database(10), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [] });
+  },
+);
+
+it('photos that come back continue the default, and a database that grows again does not', async () => {
+  const { phone } = await begin();
+  await night(phone, [database(9)]);
+  expect(await night(phone, [database(10), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [] });
+  for (const pages of [1, 20])
+    expect((await night(phone, [database(pages, 'new'), ...PHOTOS])).isDefault).toBe(false);
+});
+
+it('a late restore keeps the messages that it displaces', async () => {
+  const { site } = await begin();
+  const phone = site.device();
+  const { id } = await night(phone, [database(3, 'new')]);
+  await restored(await phone.open());
+  expect(await night(phone, [database(9), ...PHOTOS])).toMatchObject({ isDefault: true, rivals: [{ id }] });
+});
+
+it('keeps the largest rivals up to the bound, and notices a hidden one', async () => {
+  const { site, phone, id } = await begin();
+  for (const size of [3, 1, 2, 4]) await site.device().backup([photo(100 + size, size)]);
+  await phone.prune({ keep: 1, keepRivals: 2 });
+  expect((await phone.list()).map(({ bytes }) => bytes)).toEqual([4, 2, 3, expect.any(Number)]);
+  site.objects.delete(`snapshots/${id}`);
+  await expect(site.device().open()).rejects.toMatchObject({ code: 'storage-unfaithful' });
+  expect((await phone.prune({ keep: 1 })).blockedBy).toEqual([id]);
+});
+
+it('deletes a snapshot and a history only if a fleet confirms the key, and goes on afterwards', async () => {
+  const { site, phone, id } = await begin();
+  const second = await phone.backup([...FULL, photo(99)]);
+  site.isFleetUp = false;
+  await expect(phone.delete(second)).rejects.toMatchObject({ code: 'unreachable' });
+  site.isFleetUp = true;
+  expect((await site.device().delete(second)).freedBytes).toBeGreaterThan(100_000);
+  expect(await phone.list()).toMatchObject([{ id, isDefault: true }]);
+  await phone.prune({ keep: 1 });
+  await phone.deleteHistory(await phone.usage());
+  expect([site.bytes(), await phone.list()]).toEqual([0, []]);
+  expect(await night(phone, [photo(1)])).toMatchObject({ isDefault: true, missing: [] });
+});
+
+it("a stale tablet that stores its old key again harms none of the later key's photos", async () => {
+  const { site, phone: tablet, id } = await begin();
+  site.keys.unshift(NEW_KEY);
+  await site.device().backup(FULL);
+  const [later] = (await tablet.usage()).others;
+  await expect(tablet.deleteHistory(later!)).rejects.toMatchObject({ code: 'superseded' });
+  site.keys.shift();
+  for (let day = 0; day < 10; day += 1) await night(tablet, [database(1, `day ${day}`)], [id]);
+  expect(site.names('packs/')).toHaveLength(3);
+  await tablet.deleteHistory(await tablet.usage());
+  expect(await restored(await site.device({ key: NEW_KEY, vault: undefined }).open())).toEqual(
+    contentOf(FULL),
+  );
+});
+
+it('deletes a forgotten history, but not one half of it', async () => {
+  const { site } = await begin();
+  site.keys.unshift(NEW_KEY);
+  await site.device().backup(FULL);
+  site.keys.splice(0, 2, '03'.repeat(32));
+  const phone = site.device();
+  await phone.backup([photo(1)]);
+  const { others } = await phone.usage();
+  await expect(phone.deleteHistory(others[0]!)).rejects.toMatchObject({ code: 'not-allowed' });
+  await phone.deleteHistory({ keyId: others.map(({ keyId }) => keyId) });
+  expect(await phone.usage()).toMatchObject({ bytes: site.bytes(), others: [] });
+  expect(await site.restored()).toEqual(contentOf([photo(1)]));
+});
+
+it.each<[string, (snapshot: Snapshot) => Promise<unknown>, boolean]>([
+  ['arrives during the backup', (snapshot) => restored(snapshot), true],
+  ['was read only from an offset', (snapshot) => buffer(snapshot.stream('media/9', { offset: 5 })), false],
+  [
+    'the app could not save',
+    (snapshot) => snapshot.restore((_, pieces) => buffer(pieces), { confirm: async () => new Set() }),
+    false,
+  ],
+])('does not take a photo for deleted that %s', async (_, fetch, isLate) => {
+  const phone = (await begin()).site.device();
+  const snapshot = await phone.open();
+  await restored(snapshot, ({ name }) => name !== 'media/9');
+  if (!isLate) await fetch(snapshot);
+  const data = async () => (isLate ? fetch(snapshot).then(() => []) : []);
+  expect((await phone.backup([...FULL.slice(0, -1), { name: 'note', data }])).isDefault).toBe(false);
+});
+
+it('neither another database nor a damaged manifest hides the loss of the messages', async () => {
+  const { site, phone } = await begin();
+  const index = { ...database(20, 'index'), name: 'index' };
+  const { id } = await phone.backup([...FULL, index]);
+  site.flip(`manifests/${(await phone.backup([...FULL, index])).id}`);
+  await night(phone, [database(1, 'new'), ...PHOTOS, index]);
+  expect(await site.restored(id)).toEqual(contentOf([...FULL, index]));
+});

@@ -1,0 +1,40 @@
+/** A device's way to a real store through the handler, with a count of the bodies that it moves. */
+import { serverStorage } from '../../../src/client/history/index.ts';
+import { type HistoryHandler, historyHandler } from '../../../src/client/history/server/index.ts';
+import type { ObjectStore } from '../../backup/s3/object-store.ts';
+
+const SERVER = 'https://app.invalid/history';
+
+export type Traffic = Record<
+  'upBytes' | 'downBytes' | 'listingBytes' | 'packListings' | 'serverCalls',
+  number
+>;
+
+export async function handlerFor(
+  store: ObjectStore,
+  name: string,
+  quotaBytes: number,
+): Promise<HistoryHandler> {
+  await store.request('PUT', `/${name}`);
+  const { endpoint, secretAccessKey, ...settings } = store.settings;
+  return historyHandler({
+    bucket: { ...settings, url: `${endpoint.origin}/${name}`, secretAccessKey: secretAccessKey.reveal() },
+    quotaBytes,
+  });
+}
+
+export function meteredStorage(handler: HistoryHandler, user: string) {
+  const traffic: Traffic = { upBytes: 0, downBytes: 0, listingBytes: 0, packListings: 0, serverCalls: 0 };
+  async function send(url: string, init: RequestInit): Promise<Response> {
+    const response = await (url === SERVER ? handler.handle(new Request(url, init), user) : fetch(url, init));
+    const { byteLength } = await response.clone().arrayBuffer();
+    const query = new URL(url).searchParams;
+    traffic.upBytes += (init.body as string | Uint8Array | undefined)?.length ?? 0;
+    traffic[query.has('prefix') ? 'listingBytes' : 'downBytes'] += byteLength;
+    if (query.get('prefix')?.endsWith('packs/') && !query.has('continuation-token'))
+      traffic.packListings += 1;
+    if (url === SERVER) traffic.serverCalls += 1;
+    return response;
+  }
+  return { traffic, storage: serverStorage({ url: SERVER, fetch: send }) };
+}

@@ -1,0 +1,29 @@
+/** Runs the manual's samples and the examples on the sources of the SDK. */
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { onTestFinished } from 'vitest';
+import { codeBlocks } from '../../docs/pages.ts';
+
+const PROJECT = join(import.meta.dirname, '../../..');
+
+export function newFolder(): string {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  return folder;
+}
+
+export function importSample(code: string) {
+  const folder = newFolder();
+  const fileOf = (entry: string) =>
+    `${PROJECT}/src/client${entry}/${entry === '/history' ? 'node/main' : 'index'}.ts`;
+  symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
+  writeFileSync(
+    join(folder, 'sample.ts'),
+    code.replace(/@holdfast\/client([\w/]*)/g, (_, entry) => fileOf(entry)),
+  );
+  return import(join(folder, 'sample.ts'));
+}
+
+export const importPage = (name: string) =>
+  importSample(codeBlocks(`docs/integrate/${name}.md`, 'ts').join('\n'));

@@ -1,0 +1,131 @@
+/** The handler for the app's server, with real stores. */
+import { hash } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import express from 'express';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { memoryStorage, testStorage } from '../../../src/client/history/index.ts';
+import type { HistoryHandler } from '../../../src/client/history/server/index.ts';
+import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { garageInstalled, type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
+import { handlerFor, meteredStorage } from './metered.ts';
+import { importPage, importSample } from './samples.ts';
+import { contentOf, database, MIB, photo, photos, restored, Site } from './site.ts';
+
+describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) => {
+  let store: ObjectStore;
+  let handler: HistoryHandler;
+  beforeAll(async () => {
+    store = await startStore(kind);
+    handler = await handlerFor(store, 'histories', 8 * MIB);
+  });
+  afterAll(() => store?.[Symbol.asyncDispose]());
+
+  const storageOf = (user: string) => meteredStorage(handler, user).storage;
+  const ask = (user: string, ...requests: object[]) =>
+    handler.handle(
+      new Request('https://app.invalid', { method: 'POST', body: JSON.stringify({ requests }) }),
+      user,
+    );
+
+  it('keeps the contract behind the example for express, and asks for a login', async () => {
+    const { historyRoute } = await importSample(
+      readFileSync(`${import.meta.dirname}/../../../examples/history-server.ts`, 'utf8'),
+    );
+    const userOf = ({ headers }: express.Request) => headers.authorization?.split(' ')[1];
+    const server = express().post('/', historyRoute(handler, userOf)).listen(0, '127.0.0.1');
+    onTestFinished(() => server.close().closeAllConnections());
+    await once(server, 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const sample = await importPage('history-server');
+    await testStorage(
+      sample.storageOf(url, async () => '+15550199'),
+      5,
+    );
+    await expect(sample.storageOf(url, async () => '').list('packs/', {})).rejects.toMatchObject({
+      code: 'pass-refused',
+    });
+  });
+
+  it('keeps users apart, whatever their ids, and deletes only one', async () => {
+    const users = ['a', 'a/packs', '+1 555', '~2b1~20555', 'dana#1?', '..', "é'(*)%2F", 'x@y.z', 'auth0|7'];
+    for (const [at, user] of users.entries())
+      await storageOf(user).put('packs/a', new Uint8Array(at + 1), {});
+    for (const [at, user] of users.entries()) {
+      expect(await storageOf(user).list('packs/', {})).toEqual([{ name: 'packs/a', bytes: at + 1 }]);
+      await handler.deleteAccount(user);
+      expect(await handler.usedBytes(user)).toBe(0);
+    }
+    await expect(handler.deleteAccount('')).rejects.toMatchObject({ code: 'malformed' });
+  });
+
+  it('signs no bad request, and binds the size and the checksum', async () => {
+    const put = { operation: 'put', name: 'packs/a', bytes: 2 };
+    for (const bad of [
+      { name: '../b/packs/a' },
+      { bytes: 5 * MIB },
+      { bytes: undefined },
+      { operation: 'constructor' },
+      { operation: 'list', name: '' },
+    ])
+      expect((await ask('erin', { ...put, ...bad })).status).toBe(400);
+    const sha256 = hash('sha256', 'ab', 'base64');
+    const { urls } = await (await ask('erin', put, { ...put, sha256 })).json();
+    const takes = async (url: string, body: string, headers = {}) =>
+      (await fetch(url, { method: 'PUT', body, headers })).ok;
+    const checksum = { 'x-amz-checksum-sha256': sha256 };
+    expect([
+      await takes(urls[0], 'abc'),
+      await takes(urls[1], 'xy', checksum),
+      await takes(urls[1], 'ab', checksum),
+    ]).toEqual([false, false, true]);
+  });
+
+  it('counts what it has signed towards the quota', async () => {
+    const answers = await Promise.all(
+      [1, 2, 3].map((at) => ask('finn', { operation: 'put', name: `packs/${at}`, bytes: 3 * MIB })),
+    );
+    const urls = await Promise.all(answers.map(async (answer) => (await answer.json()).urls[0]));
+    expect(urls.filter(Boolean)).toHaveLength(2);
+  });
+
+  it('lets a person whose only snapshot fills the quota delete something', async () => {
+    const history = new Site().device({ storage: storageOf('gus'), format: 2 });
+    await history.backup(photos(7, MIB));
+    await storageOf('gus').put('filler/a', new Uint8Array(8 * MIB - (await history.usage()).bytes), {});
+    await expect(history.backup(photos(8, MIB))).rejects.toMatchObject({ code: 'disk-full' });
+    await history.backup(photos(7, MIB).slice(2));
+    expect((await history.prune({ keep: 1 })).freedBytes).toBeGreaterThan(2 * MIB);
+    await history.backup(photos(8, MIB).slice(2));
+  });
+
+  it('is called at most ten times in a night', async () => {
+    const device = { state: memoryTexts(), cache: memoryStorage(), format: 2 } as const;
+    for (let night = 1; night < 10; night += 1) {
+      const { storage, traffic } = meteredStorage(handler, 'hana');
+      const history = new Site().device({ ...device, storage });
+      const items = [database(night), ...photos(night, 100)];
+      await history.backup(items);
+      await history.prune({ keep: 7 });
+      expect(traffic.serverCalls).toBeLessThanOrEqual(10);
+      if (night === 9) expect(await restored(await history.open())).toEqual(contentOf(items));
+    }
+  });
+
+  if (kind === 'minio')
+    it('claims no freed space in a versioned bucket, and deletes the versions with the account', async () => {
+      const versioned = await handlerFor(store, 'versioned', Number.POSITIVE_INFINITY);
+      await store.request(
+        'PUT',
+        '/versioned?versioning',
+        {},
+        '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>',
+      );
+      const history = new Site().device({ storage: meteredStorage(versioned, 'ida').storage });
+      const { id } = await history.backup([photo(1)]);
+      expect(await history.delete({ id })).toMatchObject({ removed: [id], freedBytes: 0 });
+      await versioned.deleteAccount('ida');
+      expect(await store.ask('GET', '/versioned?versions')).not.toContain('<Key>');
+    });
+});
