@@ -116,6 +116,42 @@ const GOALS: readonly Goal[] = [
   { measure: 'history, restore: time / restic', bench: 'history', figure: 'restoreOfRestic', goal: '<= 1' },
   { measure: 'history, a day: bytes / restic', bench: 'history', figure: 'dayBytesOfRestic', goal: '<= 0.1' },
   { measure: 'history, a day: time / restic', bench: 'history', figure: 'dayOfRestic', goal: '<= 1' },
+  {
+    measure: 'history, a night with 50,000 items: MB of overhead up',
+    bench: 'history-night',
+    figure: 'upMB',
+    goal: '<= 0.5',
+  },
+  {
+    measure: 'history, a night with 50,000 items: MB down',
+    bench: 'history-night',
+    figure: 'downMB',
+    goal: '<= 0.5',
+  },
+  {
+    measure: 'history, a night with 50,000 items: calls to the server',
+    bench: 'history-night',
+    figure: 'serverCalls',
+    goal: '<= 10',
+  },
+  {
+    measure: 'history, a night with 500,000 items: MB of overhead up',
+    bench: 'history-night-tenfold',
+    figure: 'upMB',
+    goal: '<= 1',
+  },
+  {
+    measure: 'history, a night with 500,000 items: MB down',
+    bench: 'history-night-tenfold',
+    figure: 'downMB',
+    goal: '<= 1',
+  },
+  {
+    measure: 'history, a night with 500,000 items: calls to the server',
+    bench: 'history-night-tenfold',
+    figure: 'serverCalls',
+    goal: '<= 10',
+  },
   { measure: 'history: MiB above the idle process', bench: 'history', figure: 'memoryMiB', goal: '<= 100' },
   {
     measure: 'history of ten times the bytes: the same',

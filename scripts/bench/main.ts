@@ -24,6 +24,7 @@ import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healBesideRelease, healUnderLoad } from './heal.ts';
 import { history, historyTenfold } from './history/main.ts';
+import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { networkHsm } from './network-hsm.ts';
@@ -112,6 +113,8 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
   history: () => history(quick),
+  'history-night': () => historyNight(quick),
+  'history-night-tenfold': () => historyNightTenfold(quick),
   'history-tenfold': () => historyTenfold(quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
 };
@@ -127,6 +130,8 @@ const ON_REQUEST = [
   'heal-load',
   'backup-release',
   'history',
+  'history-night',
+  'history-night-tenfold',
   'history-tenfold',
 ];
 

@@ -29,7 +29,7 @@ const OTHERS = [
   '--only heal-release --slots 40000',
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
-  '--only history,history-tenfold',
+  '--only history,history-night,history-night-tenfold,history-tenfold',
   '--only counters --long',
   '--only slots --slots 100000,1000000',
   '--only slots --slots 100000,1000000 --postgres',

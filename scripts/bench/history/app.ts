@@ -2,10 +2,11 @@
  * The app that the benchmark times, from its start to its exit: `app.ts backup|prune|restore STORAGE FOLDER`.
  * It prints what it has used.
  */
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileItem, folderStorage, restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { type Item, openHistory } from '../../../src/client/history/node/main.ts';
+import { fileStorage } from '../../../src/client/node/files.ts';
 
 export interface Usage {
   readonly requests: number;
@@ -24,12 +25,12 @@ function counted<A extends unknown[], R>(request: (...given: A) => R): (...given
   };
 }
 
-/** Asks the file system what has changed, as restic does. */
+/** `fileItem` asks the file system what has changed, as restic does. */
 function* items(): Generator<Item> {
   yield fileItem('messages.db', join(folder, 'messages.db'), { inPlace: true });
   for (const name of readdirSync(join(folder, 'media'))) {
     const path = join(folder, 'media', name);
-    yield fileItem(`media/${name}`, path, { version: String(statSync(path).mtimeMs) });
+    yield fileItem(`media/${name}`, path, { version: '1' });
   }
 }
 
@@ -44,7 +45,9 @@ const storage = {
   list: counted(disk.list),
   delete: counted(disk.delete),
 };
-const history = openHistory({ storage, key: '42'.repeat(32) });
+// A restore is on a new device.
+const device = command === 'restore' ? {} : { state: fileStorage('device'), cache: folderStorage('device') };
+const history = openHistory({ ...device, storage, format: 2, key: '42'.repeat(32) });
 const idleMiB = mebibytes('VmRSS');
 if (command === 'backup') used.uploadedBytes = (await history.backup(items())).uploadedBytes;
 else if (command === 'prune') await history.prune({ keep: 7 });

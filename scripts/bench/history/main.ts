@@ -14,7 +14,7 @@ import type { Usage } from './app.ts';
 import { addDay, generate, type Size } from './messenger-data.ts';
 
 const run = promisify(execFile);
-const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
+export const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/bin/restic');
 const TURNS = 3;
 const FILES_IN_CHROMIUM = 500;
 
@@ -25,7 +25,7 @@ const sizeOf = (quick: boolean): Size => ({
 });
 
 type Timed = Readonly<Record<'seconds' | 'cpuSeconds', number>>;
-const megabytes = (bytes: number): number => round(bytes / 1e6);
+export const megabytes = (bytes: number): number => round(bytes / 1e6);
 const median = (runs: readonly Timed[], what: keyof Timed = 'seconds'): number =>
   percentile(
     runs.map((one) => one[what]),
@@ -39,7 +39,7 @@ function childCpuSeconds(): number {
   return (Number(fields[13]) + Number(fields[14])) / 100;
 }
 
-function bytesIn(folder: string): number {
+export function bytesIn(folder: string): number {
   const files = readdirSync(folder, { recursive: true, withFileTypes: true }).filter((one) => one.isFile());
   return files.reduce((sum, { parentPath, name }) => sum + statSync(join(parentPath, name)).size, 0);
 }
@@ -93,6 +93,8 @@ class Site {
     const cpuBefore = childCpuSeconds();
     const beganMs = performance.now();
     const { stdout } = await run(program, words, { cwd: this.path('.'), env: { RESTIC_PASSWORD: 'bench' } });
+    // Holdfast syncs what it restores, and restic does not.
+    await run('sync', ['-f', this.path('.')]);
     return {
       stdout,
       seconds: (performance.now() - beganMs) / 1000,
@@ -119,7 +121,7 @@ async function inTurns(name: string, turn: () => Promise<[Usage & Timed, Timed]>
 
 async function besideRestic(site: Site): Promise<void> {
   const first = await inTurns('first', async () => {
-    site.clear('holdfast', 'restic', 'cache');
+    site.clear('holdfast', 'device', 'restic', 'cache');
     await site.restic('init');
     return [await site.holdfast('backup'), await site.restic('backup', 'data')];
   });
