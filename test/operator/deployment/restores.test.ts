@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { pinnedReadmissionIn } from '../../../src/node/core/counters/readmission.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
 import type { History } from '../../../src/operator/deployment/history.ts';
 import {
@@ -10,7 +11,9 @@ import {
   endPinnedReadmission,
   pinnedEntryOf,
 } from '../../../src/operator/deployment/snapshots.ts';
+import { pinnedEntryFor } from '../../../src/operator/snapshot/proposal.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { World } from '../../protocol/trust/world.ts';
 
 test('a repeated restore is approved once, and outlasts its readmission', () => {
@@ -29,4 +32,19 @@ test('a repeated restore is approved once, and outlasts its readmission', () => 
   expect(approveAndRead()).toEqual([2, 2]);
   endPinnedReadmission(deployment);
   expect(approveAndRead()).toEqual([2, undefined]);
+});
+
+test('a node ignores a readmission that it has followed, if that is of a restore with nobody absent', () => {
+  const entry = new World().entry();
+  const { fleet, nodes } = entry.fleets[0]!;
+  const self = nodes[0]!.id;
+  const plan = { fleet: fleet.id, restore: { snapshot: NO_ID, tokens: [{ node: self, incarnation: 1 }] } };
+  const whole = pinnedEntryFor(entry, { ...plan, absent: [] });
+  const withAbsent = pinnedEntryFor(entry, { ...plan, absent: nodes.slice(-1) });
+  const later = JSON.parse(whole.line);
+  later.fleets[0].readmitted.entry = 3;
+  expect(pinnedReadmissionIn(whole, self, 1)?.entry).toBe(2);
+  expect(pinnedReadmissionIn(whole, self, 2)).toBeUndefined();
+  expect(pinnedReadmissionIn(withAbsent, self, 2)?.entry).toBe(2);
+  expect(pinnedReadmissionIn(makeEntry(later), self, 3)?.entry).toBe(3);
 });

@@ -30,6 +30,20 @@ export function readmissionIn(entry: FleetEntry | undefined, self: Id): Readmiss
   };
 }
 
+/**
+ * A pinned entry changes only with a restart, for which custodians must come. So the readmission of a restore ends by
+ * itself at the token's next start. It lasts while a node is absent, because the others need it at each start.
+ * @param followed the latest readmission that the token had recorded when this core started
+ */
+export function pinnedReadmissionIn(entry: FleetEntry, self: Id, followed: number): Readmission | undefined {
+  const readmission = readmissionIn(entry, self);
+  if (readmission === undefined) return undefined;
+  const isOfRestore = ownPartIn(entry, self)?.entryFleet.restored?.entry === readmission.entry;
+  return isOfRestore && readmission.othersAbsent === 0 && followed >= readmission.entry
+    ? undefined
+    : readmission;
+}
+
 export function isAbsentIn(entry: FleetEntry | undefined, node: Id): boolean {
   const fleet = entry && ownPartIn(entry, node)?.entryFleet;
   return fleet !== undefined && isAbsent(fleet, { id: node });

@@ -16,7 +16,7 @@ import type { Config } from '../config/config.ts';
 import { rulesOf } from '../config/tenants.ts';
 import { Core } from '../core.ts';
 import { agentAt, anchorCounters, limitDevice } from '../counters/anchored-counters.ts';
-import { isAbsentIn, readmissionIn } from '../counters/readmission.ts';
+import { isAbsentIn, pinnedReadmissionIn, readmissionIn } from '../counters/readmission.ts';
 import { SlotIndex } from '../counters/slot-index.ts';
 import { syncTokens } from '../counters/token-sync.ts';
 import type { PublicationPolicy } from '../fleet/bundle-check.ts';
@@ -232,6 +232,7 @@ function makeCore(
   const verify = fastVerify();
   // With a transparency log, only a logged entry counts. Without one, the node has only its own file.
   const approvedEntry = () => (config.transparency === undefined ? entry : publication.entry);
+  const pinnedReadmission = pinnedReadmissionIn(entry, self, counters.readmitted);
   return new Core({
     fleet,
     elsewhere: () =>
@@ -264,7 +265,8 @@ function makeCore(
     ),
     tokenClass,
     ...(rejoinAnswers !== undefined && { rejoinAnswers }),
-    readmission: () => readmissionIn(approvedEntry(), self),
+    readmission: () =>
+      config.transparency === undefined ? pinnedReadmission : readmissionIn(publication.entry, self),
     isAbsent: (node) => isAbsentIn(approvedEntry(), node),
     restored: () => approvedEntry()?.fleets.find((one) => one.fleet.id === fleet.id)?.restored,
     syncToken: () => {
