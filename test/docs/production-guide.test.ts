@@ -330,14 +330,21 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     // The folder in root's home has a copy of the SoftHSM too.
     for (const host of fleet.hosts)
       await host.type(`systemctl stop ${UNITS} && rm -r /var/lib/holdfast* ~/node-?`);
-    for (const site of SITES) await fleet.typeAt(site, commandsAfterLosing('A token'));
+    const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
+    const waitsForWitness = { code: 6, screen: expect.stringContaining('restore.json') };
+    expect(await operator.try(restore, room.person)).toEqual(waitsForWitness);
+    for (const site of SITES) await fleet.install(site);
     for (const site of SITES) await fleet.until(site, 'quarantined');
 
-    const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
-    expect(await operator.try(restore)).toEqual({ code: 6, screen: expect.stringContaining('restore.json') });
+    expect(await operator.try(restore)).toEqual(waitsForWitness);
+    expect((await operator.try('holdfast doctor')).screen).toContain(
+      `witness approve". Then run: ${restore}`,
+    );
     const approve = restoreCommand('holdfast witness approve');
     expect(await fleet.witness.approve('restore.json', approve)).toContain('the restore of the snapshot');
     const [, endReadmission = 'false'] = /End the readmission: (.*)/.exec(await fleet.publish(restore)) ?? [];
+    await fleet.allVote();
+    expect((await operator.try('holdfast doctor')).screen).toContain(endReadmission);
     await fleet.publish(endReadmission);
     await fleet.allVote();
 
@@ -345,6 +352,20 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.expectWrongGuessLeaves(2);
     await fleet.expectBackupOpens();
     await fleet.expectWrongGuessLeaves(9);
+  });
+
+  test('one node is lost and another restarts, and a readmission opens the key', {
+    tags: 'long',
+  }, async () => {
+    await fleet.host(2).type('systemctl stop holdfast-server');
+    await fleet.host(1).type(`systemctl restart ${UNITS}`);
+    await fleet.unlock(1);
+    await fleet.until(1, '"inReach":2');
+    expect((await operator.try('holdfast doctor')).screen).toContain('readmit the others');
+    const [readmit] = commandsAfterLosing('One of three nodes of class `host`, and another has restarted');
+    await fleet.publish(readmit);
+    await fleet.until(1, '"ready":true');
+    await fleet.expectBackupOpens();
   });
 
   test('a refused PIN is not tried again, whoever starts the core', async () => {

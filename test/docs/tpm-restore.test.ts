@@ -110,17 +110,17 @@ test('the spares restore it once the witness has approved, and the key opens', L
     serving[site] = 3 + site;
     await fleet.powerOn(3 + site);
     await fleet.until(3 + site, { state: 'unconfigured' });
-    const replace = fleet.typed('Replace a host', 'holdfast deploy replace');
-    await operator.type(replace.replace('node-1', `node-${site + 1}`), room.person);
-    await fleet.install(site);
   }
+  const [atAllSites = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
+  const restore = atAllSites.replace('node-3', '--without node-3');
+  expect(await operator.try(restore, room.person)).toMatchObject({ code: 6 });
+  for (const site of [0, 1]) await fleet.install(site);
   for (const url of metrics.slice(0, 2))
     await expect.poll(async () => (await fetch(`${url}/snapshots`)).status, PATIENT).toBe(200);
-  expect.soft(await doctor()).toMatch(/publish --readmit.*deploy restore/);
+  expect.soft(await doctor()).toMatch(/witness approve.*deploy restore/);
   expect((await operator.try('holdfast appliance readmit --key ada.key')).screen).toContain(
     'node-3: no appliance answers',
   );
-  const restore = `${commandsAfterLosing('All hosts or tokens, or a majority')[0]} --without node-3`;
   expect(await operator.try(restore)).toMatchObject({ code: 6 });
   copyFileSync(vault('restore.json'), vault('proposals.json'));
   expect(await fleet.witness.approve()).toContain('the restore of the snapshot');

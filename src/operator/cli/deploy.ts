@@ -3,24 +3,19 @@
 import { Command, Option } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
-import { successionFileName } from '#protocol/spares';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
+import { NEXT_SPARE } from '../ceremony/plans/next-spare.ts';
 import { REPLACE_SPARE } from '../ceremony/plans/replace-spare.ts';
-import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
-import { successionIn } from '../ceremony/steps/existing-fleet.ts';
-import { hasGate, spareCeremony, takeOverParameters } from '../deployment/custody/spares.ts';
+import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
 import { requireSameFleet } from '../deployment/generate.ts';
-import { whyMaybeUnfinished } from '../deployment/last-replacement.ts';
 import {
-  type Context,
   custodyParameters,
   enrolParameters,
   handOverParameters,
   newKeyParameters,
-  replaceParameters,
   requireNoSpare,
   signParameters,
   siteNamed,
@@ -34,22 +29,15 @@ import { noteOf } from '../deployment/release.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
-import { snapshotCommands } from './deploy/snapshot.ts';
-import {
-  generateAll,
-  type HoldOptions,
-  hold,
-  type LoadOptions,
-  load,
-  requireCopiesOf,
-} from './deploy/steps.ts';
+import { type ReplaceOptions, replaceToken } from './deploy/replace.ts';
+import { defineRestore } from './deploy/restore.ts';
+import { snapshotCommand } from './deploy/snapshot.ts';
+import { generateAll, type HoldOptions, hold, type LoadOptions, load } from './deploy/steps.ts';
 import { upCommand } from './deploy/up.ts';
 import { upgradeCommand } from './deploy/upgrade.ts';
 
 interface Options extends LoadOptions, HoldOptions {
   readonly rehearse?: true;
-  readonly dead?: true;
-  readonly metrics?: string;
 }
 
 export function deployCommands(): Command {
@@ -176,20 +164,16 @@ export function deployCommands(): Command {
       "a node's metrics listener, which knows whether the last replacement is finished (default: those in the file)",
     )
     .option('--again', 'replace the token although its last replacement may be unfinished')
-    .action(async (node: string, options: Options & { again?: true }, self: Command) => {
+    .addOption(
+      new Option(
+        '--no-spare',
+        'with --dead: make no next spare now, so that no blank token is needed',
+      ).conflicts('copies'),
+    )
+    .action((node: string, options: ReplaceOptions, self: Command) => {
       if ((options.dead === undefined) === (options.copies === undefined))
         self.error('error: expected either --dead or --copies');
-      const loaded = await load(options);
-      if (!options.again && !options.script) await requireLastReplacementFinished(loaded, node, options);
-      if (options.copies && !options.script && !loaded.history.unfinished)
-        await requireCopiesOf(node, options.copies);
-      if (options.dead)
-        say(
-          `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,
-        );
-      if (options.dead && (await hasGate(loaded.history, loaded.history.tokensOf(node).spare)))
-        return hold(loaded, TAKE_OVER, takeOverParameters(loaded, node), options);
-      return hold(loaded, 'replace-node', replaceParameters(loaded, node, options.dead === true), options);
+      return replaceToken(node, options);
     });
   onNodes(
     'custody <role>',
@@ -206,8 +190,14 @@ export function deployCommands(): Command {
         options,
       );
     });
-  for (const one of [...buildCommands(), upCommand(), upgradeCommand(), ...snapshotCommands()])
+  for (const one of [...buildCommands(), upCommand(), upgradeCommand(), snapshotCommand()])
     group.addCommand(one);
+  defineRestore(
+    ceremony(
+      'restore <snapshot>',
+      'after the loss of most tokens: let the spares take over, and restore a snapshot',
+    ),
+  );
   return group.addHelpText(
     'after',
     `
@@ -215,7 +205,8 @@ Examples:
   holdfast deploy ceremony --script > script.html
   holdfast deploy ceremony
   holdfast deploy up --key ada.key
-  holdfast deploy replace node-2 --dead`,
+  holdfast deploy replace node-2 --dead
+  holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3`,
   );
 }
 
@@ -234,27 +225,7 @@ async function makeSpare(name: string, options: Options & { replace?: string }):
     const { kind, parameters } = await spareCeremony(loaded, node);
     return hold(loaded, kind, parameters, options);
   }
-  if (replace === undefined) return hold(loaded, 'prepare-spare', spareParameters(loaded, node), options);
+  const kind = history.tokensOf(node).replaced > 0 ? NEXT_SPARE : 'prepare-spare';
+  if (replace === undefined) return hold(loaded, kind, spareParameters(loaded, node), options);
   return hold(loaded, REPLACE_SPARE, await replaceSpareParameters(loaded, node), options);
-}
-
-/** Whoever repeats an interrupted `deploy replace` must not replace the successor by accident. */
-async function requireLastReplacementFinished(
-  { deployment, history }: Context,
-  node: string,
-  options: Options,
-): Promise<void> {
-  const last = history.ceremonies.at(-1);
-  const text = last?.plan === 'replace-node' ? last.verified?.files[successionFileName(node)] : undefined;
-  if (text === undefined) return;
-  const { succession } = successionIn(history.entry, text);
-  const metrics = options.metrics
-    ? [options.metrics]
-    : deployment.sites.map((site) => `http://${site.metrics}`);
-  const why = await whyMaybeUnfinished(succession, { metrics, copies: options.copies });
-  if (why !== undefined)
-    fail(
-      'not-allowed',
-      `the last ceremony has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current. To replace the successor without this check, give --again`,
-    );
 }

@@ -4,7 +4,7 @@ import { createPrivateKey } from 'node:crypto';
 import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Command, Option } from 'commander';
-import { print } from '#platform/output';
+import { print, say } from '#platform/output';
 import { readText, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import { makeAuthority, makeAuthorityKey } from '../authority.ts';
@@ -21,6 +21,7 @@ import {
   type TemplateOptions,
   template,
 } from '../deployment/template.ts';
+import { THREE_HOSTS } from '../doctor/token-classes.ts';
 import { ensureSigningKey } from './ceremony/signing-key.ts';
 
 type Options = Pick<
@@ -57,7 +58,7 @@ export function initCommand(): Command {
     .action((options: Options) => (options.custody ? initTpmCustody(options) : init(options)))
     .addHelpText(
       'after',
-      '\nExamples:\n  holdfast init --sites 3 --organisation Acme --softhsm\n  holdfast init --organisation Acme --hsm luna',
+      '\nExamples:\n  holdfast init --sites 3 --organisation Acme --softhsm    # a trial\n  holdfast init --organisation Acme --hsm luna',
     );
 }
 
@@ -108,6 +109,7 @@ async function writeMissing(
     await writeAuthority(beside(CA_FILE), beside(CA_KEY_FILE));
   writeFileSync(beside(SCHEMA_FILE), jsonText(jsonSchema()));
   writeAtomically(file, template({ ...options, key, sites: Number(sites), release }), { isPublic: true });
+  if (sites === '3') say(`Warning: ${THREE_HOSTS}.`);
 }
 
 /** A run that was cut short may have left the key without its certificate. */

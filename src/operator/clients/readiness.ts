@@ -33,3 +33,21 @@ export async function fetchReadiness(
   const { status, body } = await client.read(url);
   return { ...v.parse(answer, parseReadyJson(body.toString())), ready: status === 200 };
 }
+
+const REACH_TIMEOUT_MS = 10_000;
+
+/**
+ * Counts and imports may take minutes, so their timeouts are too long for a listener behind a firewall.
+ * @param membership what a node must report; by default any answer will do
+ */
+export async function reachableListeners(urls: readonly string[], membership?: string): Promise<string[]> {
+  const client = new HttpClient({ timeoutMs: REACH_TIMEOUT_MS });
+  const answers = await Promise.allSettled(
+    [...new Set(urls)].map(async (url) => {
+      const state = await fetchReadiness(new URL('/ready', url).href, client);
+      return membership === undefined || state.membership === membership ? [url] : [];
+    }),
+  );
+  await client.close();
+  return answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+}

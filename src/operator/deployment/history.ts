@@ -9,11 +9,12 @@ import { readText } from '#platform/system';
 import { type Change, type CustodyPolicy, changeId } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, jsonText, utf8 } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
-import { type Succession, successionFileName } from '#protocol/spares';
+import { incarnationInForce, type Succession, successionFileName } from '#protocol/spares';
 import { hash } from '#protocol/statements';
 import { readShareFiles, type ShareFile, shareFileName } from '../ceremony/cards/share-files.ts';
 import type { Facts } from '../ceremony/plan.ts';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
+import { changedSuccessions } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { parseSigningParameters } from '../ceremony/plans/release-signing-parameters.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
@@ -125,8 +126,7 @@ export class History {
     if (succession === undefined) return { inForce: node, replaced: 0 };
     const { node: id, steps, withdrawn } = successionIn(this.entry, succession).succession;
     const last = steps.length;
-    const newest = this.#finished.find(({ verified }) => verified?.succession?.node === id);
-    if (newest?.verified?.succession?.takenOver)
+    if (this.#takeover(id, last) !== undefined)
       return { inForce: tokenName(node, numberOf(last, withdrawn)), succession, replaced: last };
     return {
       inForce: tokenName(node, numberOf(last - 1, withdrawn)),
@@ -134,6 +134,20 @@ export class History {
       succession,
       replaced: last - 1,
     };
+  }
+
+  /** The ceremony that put the node's present token in force; undefined for its first. */
+  lastTakeoverOf(node: string): VerifiedTranscript | undefined {
+    const { replaced } = this.tokensOf(node);
+    return replaced === 0 ? undefined : this.#takeover(this.successionOf(node)?.node, replaced);
+  }
+
+  #takeover(node: Id | undefined, incarnation: number): VerifiedTranscript | undefined {
+    return this.ceremonies.find(({ verified }) =>
+      changedSuccessions(verified).some(
+        (one) => one.node === node && incarnationInForce(one) === incarnation,
+      ),
+    )?.verified;
   }
 
   /** @returns undefined if the node never had a spare */

@@ -3,28 +3,33 @@
  * its own spare. Until then it may be the only token that opens them, and replacing it would lose them.
  */
 import { open } from 'node:fs/promises';
-import { HttpClient } from '#platform/http';
 import { decodeText } from '#protocol/api';
 import { equalBytes } from '#protocol/base';
 import { drillShare, type Succession } from '#protocol/spares';
+import { reachableListeners } from '../clients/readiness.ts';
 import { fetchCounts } from '../clients/shares.ts';
-
-const REACH_TIMEOUT_MS = 10_000;
 
 interface Sources {
   /** The URLs of the nodes' metrics listeners. */
   readonly metrics: readonly string[];
   /** A file from `holdfast node export-copies`. */
   readonly copies?: string | undefined;
+  /** If so, the stores may be empty or half imported, and a spare that lacks none of their shares proves nothing. */
+  readonly mayBeRestore?: boolean;
 }
 
 /** @returns undefined if the replacement is known to be finished */
 export async function whyMaybeUnfinished(
   succession: Succession,
-  { metrics, copies }: Sources,
+  { metrics, copies, mayBeRestore = false }: Sources,
 ): Promise<string | undefined> {
   if (copies !== undefined && (await hasAllForSpare(copies, succession))) return undefined;
-  const counts = await fetchCounts(await reachable(metrics)).catch(() => undefined);
+  const listeners = await reachableListeners(metrics, mayBeRestore ? 'voting' : undefined);
+  const counts = await fetchCounts(listeners.map((url) => new URL('/shares', url).href)).catch(
+    () => undefined,
+  );
+  if (mayBeRestore && !counts?.slots.some((count) => count > 0))
+    return 'no node answers that votes and has accounts (--metrics names one)';
   const site = counts?.spares?.find(({ node }) => node === succession.node);
   if (site === undefined && counts?.silent.length) return 'too few nodes answer';
   if (site === undefined) return 'no metrics listener of this fleet answers (--metrics names one)';
@@ -50,17 +55,4 @@ async function hasAllForSpare(path: string, { incarnations }: Succession): Promi
   } finally {
     await file.close();
   }
-}
-
-/** A count may take minutes, so its timeout is too long for a listener behind a firewall. */
-async function reachable(listeners: readonly string[]): Promise<string[]> {
-  const client = new HttpClient({ timeoutMs: REACH_TIMEOUT_MS });
-  const answers = await Promise.allSettled(
-    [...new Set(listeners)].map(async (url) => {
-      await client.read(new URL('/ready', url).href);
-      return new URL('/shares', url).href;
-    }),
-  );
-  await client.close();
-  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
 }

@@ -105,25 +105,48 @@ export function requireNoSpare(history: History, name: string): void {
     fail('not-allowed', `${name} has a spare. If that is dead or lost, give --replace ${spare}`);
 }
 
+/** For `prepare-spare`, or after a takeover for `next-spare`. */
 export function spareParameters(context: Context, name: string): object {
   const site = siteNamed(context, name);
   requireNoSpare(context.history, name);
   const spare = newSpare(context, site);
+  const certifier = inForce(context, name);
+  const { succession } = context.history.tokensOf(name);
   return {
-    ...attendedByHolders(context, [name, spare.name]),
+    ...attendedByHolders(context, [certifier.name, spare.name]),
     entry: context.history.entry.line,
-    node: inForce(context, name),
+    ...(succession === undefined ? { node: certifier } : { succession, certifier }),
     spare,
     ...counterRoom(context.deployment, context.history),
+  };
+}
+
+/** The spare that is to take over, and its succession file. */
+function successorOf({ history }: Context, name: string) {
+  const { inForce: token, spare, succession } = history.tokensOf(name);
+  if (spare !== undefined) return { successor: spare, succession };
+  const cause = token === name ? '' : `${token} has taken over already, and `;
+  return fail('not-allowed', `${cause}${name} has no spare: "holdfast deploy spare" makes one`);
+}
+
+/** @param names sites whose spares open with the same cards */
+export function takeOverParameters(context: Context, names: readonly string[]): object {
+  const [first = fail('alarm', 'a takeover without a site'), ...others] = names.map((name) => {
+    const { successor, succession } = successorOf(context, name);
+    return { succession, successor: existing(context, successor) };
+  });
+  return {
+    ...attendedByHolders(context, [first.successor.name, ...others.map(({ successor }) => successor.name)]),
+    entry: context.history.entry.line,
+    ...first,
+    ...(others.length > 0 && { others }),
   };
 }
 
 /** @param isDead whether the token in force is gone */
 export function replaceParameters(context: Context, name: string, isDead: boolean): object {
   const site = siteNamed(context, name);
-  const { spare: successor, succession } = context.history.tokensOf(name);
-  if (successor === undefined)
-    return fail('not-allowed', `${name} has no spare: "holdfast deploy spare" makes one`);
+  const { successor, succession } = successorOf(context, name);
   const spare = newSpare(context, site);
   if (!isDead && context.history.tpmCustodyOf(successor))
     fail(

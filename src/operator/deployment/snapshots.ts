@@ -5,12 +5,14 @@ import { readConfiguration, readSecret, writeAtomically } from '#platform/system
 import { jsonText, systemRandom, toHex, utf8 } from '#protocol/base';
 import { type FleetEntry, makeEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import type { Snapshot } from '#protocol/snapshot';
 import { hash } from '#protocol/statements';
 import { fleetsOf } from '../publish/draft.ts';
 import { pinnedEntryFor, type RestorePlan, restorePlan } from '../snapshot/proposal.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';
 import { CEREMONIES, SNAPSHOT_SECRET } from './layout.ts';
+import { signedRoots } from './logged/roots.ts';
 import type { Release } from './release.ts';
 
 /** Earlier nodes refuse a configuration with the digest. */
@@ -30,6 +32,24 @@ export function withSnapshotSecret(deployment: Deployment, release: Release): De
   const snapshotSecretDigest = hash(utf8(readSecret(file, SNAPSHOT_SECRET)));
   return { ...deployment, node: { snapshotSecretDigest, ...deployment.node } };
 }
+
+/** The sealing keys of the spares that open the latest snapshot. */
+const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;
+
+/** A snapshot without records, as of spares that were readmitted empty, takes the place of no earlier one. */
+export function recordSnapshot({ at }: Deployment, { parts, recipients }: Snapshot): void {
+  if (parts.every(({ records }) => records === 0)) return;
+  writeAtomically(at(SNAPSHOT_SPARES), jsonText(recipients.map(({ to }) => toHex(to))), { isPublic: true });
+}
+
+/** Whether the latest snapshot is for the node's present spare, and so does not need its token in force. */
+export function hasSnapshotFor({ at }: Deployment, history: History, node: string): boolean {
+  const spare = history.successionOf(node)?.incarnations[history.tokensOf(node).replaced + 1];
+  if (spare === undefined || !existsSync(at(SNAPSHOT_SPARES))) return false;
+  return readConfiguration(at(SNAPSHOT_SPARES), v.array(v.string())).value.includes(toHex(spare.sealingKey));
+}
+
+export const isPinned = (deployment: Deployment): boolean => signedRoots(deployment).length === 0;
 
 /** Of a pinned fleet. It is beside the transcripts, of which the operator keeps copies. */
 const RESTORES = `${CEREMONIES}/restores.json`;
@@ -51,6 +71,13 @@ export function approvePinnedRestore(deployment: Deployment, plan: RestorePlan):
   const { plans } = readRestores(deployment);
   if (!isDeepStrictEqual(plans.at(-1), plan))
     saveRestores(deployment, { plans: [...plans, plan], isReadmitting: true });
+}
+
+/** Whether the restore under way had an earlier approval, for other sites. */
+export function hasChangedApproval(deployment: Deployment): boolean {
+  const { plans, isReadmitting } = readRestores(deployment);
+  const snapshot = plans.at(-1)?.restore.snapshot;
+  return isReadmitting && plans.filter(({ restore }) => restore.snapshot === snapshot).length > 1;
 }
 
 export function endPinnedReadmission(deployment: Deployment): void {

@@ -14,12 +14,14 @@ import { spareDuty } from './fleet.ts';
 import { checkNames } from './network.ts';
 import { checkProvider } from './provider.ts';
 import { checkSpread } from './spread.ts';
+import { checkPlannedClasses } from './token-classes.ts';
 
 /** Checks all that the first ceremony makes permanent, or needs. */
 export async function checkPlanned(report: Report, deployment: Deployment): Promise<void> {
   const { sites, organisation, level, login, tls, signing, at } = deployment;
   const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
   checkSpread(report, sites, spread, level === 'logged' ? 'error' : 'warning');
+  checkPlannedClasses(report, sites);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
   const inReach = sites.filter(({ custody }) => custody === 'cards');

@@ -16,11 +16,12 @@ import { Report } from '../report.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
 import { checkCustodians, checkPlanned, checkVendors } from './deployment.ts';
-import { checkFleet } from './fleet.ts';
+import { checkFleet, type FleetState } from './fleet.ts';
 import { checkHost, type HostOptions } from './host.ts';
 import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
+import { checkRestore } from './restore.ts';
 import { checkStandby } from './standby.ts';
 
 export interface DoctorOptions extends HostOptions {
@@ -68,14 +69,14 @@ async function checkProfile(
   { metrics }: DoctorOptions,
   measurement?: string,
   made?: FleetEntry,
-): Promise<void> {
+): Promise<FleetState[]> {
   const profile = await readPublishedProfile(file);
   const { accounts } = profile;
   if (typeof accounts !== 'string') {
     const provider = { ...accounts, caFile: accounts.caFile ?? profile.caFile };
     await checkProvider(report, provider, { bindsTokens: accounts.exchange === undefined });
   }
-  await checkFleet(report, profile, metrics, measurement, made);
+  return checkFleet(report, profile, metrics, measurement, made);
 }
 
 /** After the ceremony, the generated files say what there is. */
@@ -94,8 +95,11 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   const entry = tryVerify(() => history?.entry);
-  await checkProfile(report, profile, options, release?.measurement, entry);
+  const fleets = await checkProfile(report, profile, options, release?.measurement, entry);
   if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
+  const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
+  if (history && own)
+    await report.check('restore', () => checkRestore(report, { deployment, history, ...own }));
   const operator = deployment.at(OPERATOR_CONFIG);
   if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
   if (history) await report.check('standby', () => checkStandby(report, deployment, history));

@@ -19,7 +19,9 @@ import { snapshotDuties } from '../snapshot/duties.ts';
 import { FleetMonitor } from '../status-page/monitor.ts';
 import type { Expiry } from '../status-page/overview.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
+import { adviseFleet, adviseHost, type NamedState } from './lost-quorum.ts';
 import { checkClock, isExample } from './network.ts';
+import { checkListedClasses } from './token-classes.ts';
 
 const ANSWER_MS = 10_000;
 
@@ -28,6 +30,11 @@ export type Pinned = { readonly caFile?: string | undefined } & (
   | { readonly entryFile: string }
   | { readonly rootFile: string; readonly urls: readonly string[]; readonly thirdParties?: number }
 );
+
+export interface FleetState {
+  readonly listed: EntryFleet;
+  readonly nodes: readonly NamedState[];
+}
 
 /**
  * @param metrics the addresses of the nodes' metrics, by name
@@ -40,13 +47,16 @@ export async function checkFleet(
   metrics: ReadonlyMap<string, string>,
   measurement?: string,
   made?: FleetEntry,
-) {
+): Promise<FleetState[]> {
   const { caFile } = pinned;
-  if (caFile !== undefined && !(await checkAuthorities(report, 'nodes', caFile))) return;
+  if (caFile !== undefined && !(await checkAuthorities(report, 'nodes', caFile))) return [];
   const ca = caFile && readAuthorities(caFile, 'caFile');
   const served = await report.check('fleet keys', () => keysOf(pinned, ca));
   const keys: typeof served = served ?? (made && { entry: made });
-  if (keys === undefined) return listCertificates(report, 'urls' in pinned ? pinned.urls : []);
+  if (keys === undefined) {
+    await listCertificates(report, 'urls' in pinned ? pinned.urls : []);
+    return [];
+  }
   const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
   const read = async (url: string) => {
     const askedMs = Date.now();
@@ -55,10 +65,12 @@ export async function checkFleet(
       checkClock(report, new URL(url).host, headers.date, askedMs);
     return { status, text: body.toString() };
   };
+  const states: FleetState[] = [];
   const running = keys.entry.fleets.filter(({ state }) => state !== 'retired');
   for (const [i, listed] of running.entries()) {
     const fleet = { ...listed, nodes: listed.nodes.filter((node) => !isAbsent(listed, node)) };
     report.add('ok', 'spread', describeSpread(listed.nodes, listed.fleet.threshold));
+    checkListedClasses(report, listed);
     if (fleet.nodes.some(({ url }) => isExample(hostOf(url)))) {
       report.add('warning', 'nodes', 'they have names for examples, and were not asked');
       continue;
@@ -69,15 +81,8 @@ export async function checkFleet(
     await monitor.poll();
     const { nodes = [], endings = [], keysFault } = monitor.overview ?? {};
     for (const node of nodes) reportNode(report, node.name, node);
-    // A successor that has not heard enough others yet calls itself "starting".
-    const quarantined = nodes.filter(
-      ({ membership, troubles = [] }) =>
-        membership === 'quarantined' || troubles.map(troubleName).includes('resync-waits'),
-    );
-    // A resynchronisation needs n-q+1 voters.
-    if (nodes.length - quarantined.length <= listed.nodes.length - listed.fleet.quorum)
-      for (const { name } of quarantined)
-        report.advise(name, readmissionAdvice(listed, 'rootFile' in pinned));
+    adviseFleet(report, listed, nodes, 'rootFile' in pinned);
+    states.push({ listed, nodes });
     for (const [name, runs] of monitor.measurements)
       if (measurement !== undefined && runs !== measurement)
         report.add(
@@ -92,14 +97,7 @@ export async function checkFleet(
   }
   await client.close();
   await checkSpares(report, [...metrics.values()]);
-}
-
-function readmissionAdvice({ custody }: EntryFleet, isLogged: boolean): string {
-  const first = custody
-    ? 'After a power cut, hosts go on by themselves within minutes. Otherwise waiting'
-    : 'Waiting';
-  const how = isLogged ? '"holdfast operator publish --readmit"' : '"readmitted" in the pinned entry';
-  return `${first} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${how}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore".`;
+  return states;
 }
 
 /** If no node gave the keys, their certificates are a likely cause. */
@@ -202,6 +200,7 @@ export async function checkRunningNode(
   report: Report,
   name: string,
   { host, port }: Address,
+  fleet: EntryFleet | undefined,
 ): Promise<boolean> {
   const local = ['0.0.0.0', '::'].includes(host) ? '127.0.0.1' : host;
   const url = `http://${local.includes(':') ? `[${local}]` : local}:${port}`;
@@ -217,6 +216,7 @@ export async function checkRunningNode(
   if (troubles[0]?.startsWith('waits-for-custodians'))
     report.add('warning', name, troubles[0], REMEDIES['waits-for-custodians']);
   else reportNode(report, name, state);
+  if (fleet !== undefined) adviseHost(report, fleet, { name, ...state });
   if (ready) await checkSpares(report, [url]);
   return true;
 }

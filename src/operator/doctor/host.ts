@@ -27,8 +27,10 @@ import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import type { Report } from '../report.ts';
 import { checkChain } from './certificates.ts';
 import { checkRunningNode } from './fleet.ts';
+import { RESTORE } from './lost-quorum.ts';
 import { checkNames } from './network.ts';
 import { checkProvider } from './provider.ts';
+import { checkListedClasses } from './token-classes.ts';
 
 export const PARTS = ['core', 'server'] as const;
 export type Part = (typeof PARTS)[number];
@@ -62,6 +64,7 @@ export async function checkHost(
     `it names ${config.self} and its peers`,
   );
   await report.check('root', () => publicationPolicy(config));
+  if (fleet !== undefined) checkListedClasses(report, fleet);
   const host = { report, config, entry, fleet };
   if (parts.includes('core')) {
     await checkInstalled(host, release, join(dirname(file), 'release-keys'));
@@ -102,12 +105,15 @@ async function checkInstalled({ report, config, entry, fleet }: Host, release: s
 /** The unit sets this variable for the core, and a shell does not. */
 const SOFTHSM_CONF = '/var/lib/holdfast/softhsm2.conf';
 
+const MISSING_TOKEN = `Connect the token. If it is lost for good, the operator runs "holdfast deploy replace", or if most tokens are lost, ${RESTORE}. Then install this host's new folder.`;
+
 async function checkCore({ report, config, entry }: Host): Promise<void> {
   const { core, token, tenants } = config;
   await report.check('files of the core', () => checkCoreFiles(config), 'this user can use them');
   const beside = token.pinFile === undefined ? SOFTHSM_CONF : join(dirname(token.pinFile), 'softhsm2.conf');
   if (existsSync(beside)) process.env['SOFTHSM2_CONF'] ??= beside;
   await report.check('token', () => checkToken(config, entry), `${token.label} is there`);
+  report.advise('token', MISSING_TOKEN);
   if (token.pinFile !== undefined) report.add('warning', 'token', 'its PIN is in a file, in the clear');
   if (core === undefined)
     report.add('warning', 'core', 'without the key "core", the server runs as the user who has the PIN');
@@ -128,6 +134,6 @@ async function checkServer({ report, config, entry, fleet }: Host): Promise<void
   if (database !== undefined) await (await import('./database.ts')).checkDatabase(report, database);
   if (metrics === undefined)
     report.add('warning', 'metrics', 'without the key "metrics", nothing says why this node is not ready');
-  else if (await checkRunningNode(report, self, metrics)) return;
+  else if (await checkRunningNode(report, self, metrics, fleet)) return;
   await report.check('addresses', () => checkAddresses([clients, peer, metrics]), 'all are free');
 }

@@ -14,6 +14,7 @@ import { signNote } from '#protocol/notes';
 import { hash, verifyP256 } from '#protocol/statements';
 import { entryText } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
+import { changedSuccessions } from '../ceremony/plans/kind.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { connectNodes } from '../clients/nodes.ts';
 import { connectWitness } from '../clients/witness.ts';
@@ -112,9 +113,10 @@ export function plannedOf({
     url,
   }));
   const share = weight !== undefined && { weight };
-  const spares = successions.map((file) => {
-    const found = verifyTranscript(readConfiguredFile(file, 'fleets.successions')).succession;
-    return found !== undefined && entry.fleets.some(({ nodes }) => nodes.some(({ id }) => id === found.node))
+  const known = entry.fleets.flatMap(({ nodes }) => nodes.map(({ id }): string => id));
+  const spares = successions.flatMap((file) => {
+    const found = changedSuccessions(verifyTranscript(readConfiguredFile(file, 'fleets.successions')));
+    return found.length > 0 && found.every(({ node }) => known.includes(node))
       ? found
       : fail('configuration', 'fleets.successions: this ceremony made no spare for this fleet', { file });
   });

@@ -24,19 +24,39 @@ export const proposalOf = ({ fleet, restore }: RestorePlan): Proposal => ({
   change: { kind: 'restore', ...restore },
 });
 
-/** @throws unless a quorum runs, with at least one spare of this snapshot, and with enough shares to open a key */
+export interface RunningToken {
+  /** Its site or its listener, for messages. */
+  readonly name: string;
+  readonly node: Id;
+  readonly sealingKey: Uint8Array;
+  readonly isNewSuccessor: boolean;
+}
+
+/** @throws as `planRestoreBy`, and the errors of the nodes */
 export async function planRestore(
-  { entryFleet: { fleet, nodes: listed }, digest, parts, recipients }: Omit<SnapshotFile, 'pages'>,
+  snapshot: Omit<SnapshotFile, 'pages'>,
   nodes: readonly SnapshotNode[],
 ): Promise<RestorePlan> {
+  const tokens: RunningToken[] = [];
+  for (const { url, call } of nodes) {
+    const { node, sealingKey = new Uint8Array(), isNewSuccessor } = await call('restoreState', {});
+    tokens.push({ name: url, node, sealingKey, isNewSuccessor });
+  }
+  return planRestoreBy(snapshot, tokens);
+}
+
+/** @throws unless a quorum runs, with at least one spare of this snapshot, and with enough shares to open a key */
+export function planRestoreBy(
+  { entryFleet: { fleet, nodes: listed }, digest, parts, recipients }: Omit<SnapshotFile, 'pages'>,
+  present: readonly RunningToken[],
+): RestorePlan {
   if (parts.every(({ records }) => records === 0)) fail('not-found', 'this snapshot has no records');
   const running = new Map<Id, Uint8Array>();
   const withoutShares: string[] = [];
-  for (const { url, call } of nodes) {
-    const { node, sealingKey = new Uint8Array(), isNewSuccessor } = await call('restoreState', {});
-    if (nodeOf(fleet, node) === undefined) fail('wrong-fleet', `${url} is no node of the snapshot's fleet`);
+  for (const { name, node, sealingKey, isNewSuccessor } of present) {
+    if (nodeOf(fleet, node) === undefined) fail('wrong-fleet', `${name} is no node of the snapshot's fleet`);
     running.set(node, sealingKey);
-    if (isNewSuccessor && !recipients.some(({ to }) => equalBytes(to, sealingKey))) withoutShares.push(url);
+    if (isNewSuccessor && !recipients.some(({ to }) => equalBytes(to, sealingKey))) withoutShares.push(name);
   }
   if (running.size < fleet.quorum) fail('no-quorum', `a restore needs ${fleet.quorum} running nodes`);
   // By key, because the replacement of a withdrawn spare has the same incarnation.

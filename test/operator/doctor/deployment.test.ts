@@ -31,6 +31,30 @@ test('a sound file has no error, and one organisation is reported as one', async
   expect(report).toMatch(/^ok: spread: .*One organisation, Acme, runs 3/m);
 });
 
+test('only three nodes with a token of class host get a warning for that', async () => {
+  const modules = {
+    hsm: { path: '/nowhere.so', hardware: { class: 'device', reason: 'We saw the partition in lunacm.' } },
+  };
+  const onDevices = (count: number) => ({
+    modules,
+    ...sites((i) => (i < count ? { token: { module: 'hsm', slot: i } } : {})),
+  });
+  const more = [4, 5].map((n) => ({ ...file.sites[0], name: `node-${n}`, url: `https://node-${n}.example` }));
+  for (const changes of [{}, onDevices(2)]) expect(await found(changes)).toMatch(/^warning: token classes/m);
+  for (const changes of [
+    onDevices(3),
+    {
+      organisation: 'Acme',
+      sites: [...file.sites, ...more].map((site) => ({
+        ...site,
+        operator: undefined,
+        custodians: undefined,
+      })),
+    },
+  ])
+    expect(await found(changes)).not.toContain('token classes');
+});
+
 test.each<[RegExp, object]>([
   [
     /^warning: spread: one operator .*: Acme\. A transparency log refuses/m,

@@ -17,10 +17,20 @@ export interface Outcome {
   readonly entry?: FleetEntry;
   /** For the next entry, if a node got a spare. */
   readonly succession?: PublishedSuccession;
-  /** The same, if the nodes of a new fleet got their spares with it. */
+  /** The same, if the nodes of a new fleet got their spares with it, or several spares took over. */
   readonly successions?: readonly PublishedSuccession[];
   readonly custody?: readonly TpmCustody[];
   readonly proposedSpare?: ProposedSpare;
+}
+
+/** What a ceremony on an existing fleet has made of its nodes' tokens. */
+export function changedSuccessions({
+  entry,
+  succession,
+  successions = [],
+}: Partial<Outcome> = {}): readonly PublishedSuccession[] {
+  if (succession !== undefined) return [succession];
+  return entry === undefined ? successions : [];
 }
 
 /** Runs an earlier ceremony that this one depends on. @returns its derived files */

@@ -10,6 +10,7 @@ import { firstFleetKind } from './first-fleet.ts';
 import { handOverKind } from './hand-over.ts';
 import type { CeremonyKind } from './kind.ts';
 import { nextRootKind } from './next-root.ts';
+import { nextSpareKind } from './next-spare.ts';
 import { operatorKeysKind } from './operator-keys.ts';
 import { prepareSpareKind } from './prepare-spare.ts';
 import { proposeSpareKind } from './propose-spare.ts';
@@ -42,6 +43,7 @@ export function kindOf(name: unknown): CeremonyKind {
     enrolHostKind,
     handOverKind,
     takeOverKind,
+    nextSpareKind,
     proposeSpareKind,
     certifySpareKind,
     replaceSpareKind,

@@ -1,6 +1,6 @@
 /**
  * A site makes the spare of its node's first token, which certifies it. The node keeps running, and then
- * copies its shares for the spare. Later spares are made by replace-node.ts.
+ * copies its shares for the spare. Later spares are made by replace-node.ts and next-spare.ts.
  */
 
 import { parseEntry } from '#protocol/fleet';

@@ -63,7 +63,14 @@ const parse = parametersParser(
   ),
 );
 
-function sparePlanOf({ entry, succession, successor, spare, pages, accounts }: ReplaceNode): SparePlan {
+export function sparePlanOf({
+  entry,
+  succession,
+  successor,
+  spare,
+  pages,
+  accounts,
+}: ReplaceNode): SparePlan {
   const member = successionIn(parseEntry(entry), succession);
   if (member.succession.steps.length >= INCARNATION_MAX)
     fail('not-allowed', `this node has had its ${INCARNATION_MAX} spares: move to a new fleet`);

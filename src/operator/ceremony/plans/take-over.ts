@@ -1,6 +1,6 @@
 /**
- * A spare in TPM custody becomes its node's token. That needs no next spare, which would first have to wait in the
- * log (propose-spare.ts).
+ * The spares of one or more sites become their nodes' tokens. That needs no blank token: next spares come later
+ * (next-spare.ts, or in TPM custody propose-spare.ts).
  */
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
@@ -10,56 +10,73 @@ import { entryLine, existingToken, identifyNodeStep, successionIn } from '../ste
 import { publishedSuccession, successorSteps } from '../steps/replacement.ts';
 import { lastOf } from '../steps/spare.ts';
 import { requestStepId, requestsOf } from '../steps/tls-request.ts';
-import { type CeremonyKind, cardsOf, locationsOf } from './kind.ts';
+import { type CeremonyKind, cardsOf, locationsOf, namesIn } from './kind.ts';
 import { asFacts, parametersParser } from './parameters.ts';
 
 export const TAKE_OVER = 'take-over';
+
+const siteParameters = { succession: v.string(), successor: existingToken };
 
 const parse = parametersParser(
   v.pipe(
     v.strictObject({
       ...attendedParameters,
       entry: entryLine,
-      succession: v.string(),
-      successor: existingToken,
+      ...siteParameters,
+      /** Further sites with the same custodians. Release 0.5 verifies only transcripts without them. */
+      others: v.optional(v.list(v.strictObject(siteParameters), 1, 6)),
     }),
     v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
   ),
 );
 
+function sitesIn(params: ReturnType<typeof parse>) {
+  const entry = parseEntry(params.entry);
+  return [params, ...(params.others ?? [])].map(({ successor, succession }) => ({
+    ...successor,
+    ...successionIn(entry, succession),
+  }));
+}
+
 export const takeOverKind: CeremonyKind = {
   name: TAKE_OVER,
-  description: "make a node's spare in TPM custody its token",
+  description: "make spares their nodes' tokens",
   plan: (value) => {
     const params = parse(value);
-    const { name } = params.successor;
-    const { node, succession } = successionIn(parseEntry(params.entry), params.succession);
+    const sites = sitesIn(params);
+    const changes = sites.map(({ name, node }) => `${name} replaces the token of ${node.name}`);
     return {
       name: TAKE_OVER,
-      title: `${name} replaces the token of ${node.name}: ${params.ceremony}`,
+      title: `${changes.join(', ')}: ${params.ceremony}`,
       participants: { ...params.people, custodians: params.custody.custodians },
       parameters: asFacts(params),
       steps: [
         openingStep(params),
-        unlockStep(params, [name]),
-        identifyTokenStep(name),
-        identifyNodeStep(name, lastOf(succession)),
-        ...successorSteps({ node, certifier: name }),
-        closingStep([requestStepId(name)]),
+        unlockStep(params, namesIn(sites)),
+        ...sites.flatMap(({ name, node, succession }) => [
+          identifyTokenStep(name),
+          identifyNodeStep(name, lastOf(succession)),
+          ...successorSteps({ node, certifier: name }),
+        ]),
+        closingStep(namesIn(sites).map(requestStepId)),
       ],
     };
   },
   derive: (value, recorded) => {
-    const params = parse(value);
-    const { succession } = successionIn(parseEntry(params.entry), params.succession);
+    const sites = sitesIn(parse(value));
+    const successions = sites.map(({ succession }) => ({
+      ...publishedSuccession(succession),
+      takenOver: {},
+    }));
+    const [succession, second] = successions;
     return {
-      files: requestsOf([params.successor.name], recorded),
-      succession: { ...publishedSuccession(succession), takenOver: {} },
+      files: requestsOf(namesIn(sites), recorded),
+      ...(succession && !second ? { succession } : { successions }),
     };
   },
   attended: {
     parse,
-    locations: (params) => locationsOf([parse(params).successor]),
-    cards: (params) => cardsOf([parse(params).successor]),
+    locations: (params) => locationsOf(sitesIn(parse(params))),
+    cards: (params) => cardsOf(sitesIn(parse(params))),
   },
 };

@@ -23,6 +23,7 @@ import {
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
+import { spareStep } from '../../deployment/restore/next-steps.ts';
 
 export function showGenerated(deployment: Deployment, history: History, release: Release): void {
   const { at, sites, runtime, level } = deployment;
@@ -92,7 +93,7 @@ function standbySteps(deployment: Deployment, { policy }: History): string[] {
     : [];
 }
 
-/** What is left to do after a takeover in TPM custody, or for a new spare. */
+/** What is left to do after a takeover, or for a new spare. */
 function custodySteps(site: Site, history: History): string[] {
   const { name } = site;
   const { spare, replaced } = history.tokensOf(name);
@@ -105,6 +106,7 @@ function custodySteps(site: Site, history: History): string[] {
       `${spare} gets its shares once ${name} is installed. When "holdfast operator shares" calls it current, take a snapshot, and drill it.`,
     ];
   if (spare !== undefined || replaced === 0) return [];
+  if (site.custody === 'cards') return [spareStep(name)];
   return [
     `If the old host of ${name} still works, have it destroy its keys: holdfast appliance retire ${history.nameOf(name, replaced - 1)} --key KEY`,
     `${name} has no spare. Name a new host in "spare.agent", and run: holdfast deploy spare ${name}`,

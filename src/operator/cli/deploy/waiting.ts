@@ -1,4 +1,4 @@
-/** How `deploy up` and `deploy upgrade` wait for other parties. */
+/** How `deploy up`, `upgrade` and `restore` wait for other parties. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { EXIT, print, say } from '#platform/output';
 import { HoldfastError } from '#protocol/base';
@@ -40,7 +40,12 @@ export async function withWaiting(waits: boolean, work: (wait: Wait) => Promise<
     await work(waits ? keepWaiting : postpone);
   } catch (error) {
     if (!(error instanceof Postponed)) throw error;
-    print(`${error.message} Then run this command again.`);
-    process.exitCode = EXIT.waiting;
+    exitWaiting(error.message);
   }
+}
+
+/** @param step what people must do first, as a sentence */
+export function exitWaiting(step: string): void {
+  print(`${step} Then run this command again.`);
+  process.exitCode = EXIT.waiting;
 }

@@ -1,4 +1,4 @@
-/** The parameters of the ceremonies by which a site in TPM custody gets a spare, or lets it take over. */
+/** The parameters of the ceremonies by which a site in TPM custody gets a spare. */
 import { passGate } from '#node/appliance';
 import { fail, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
 import { INCARNATION_MAX } from '#protocol/statements';
@@ -30,12 +30,6 @@ export async function hasGate(history: History, token: string | undefined): Prom
   // The ceremony says it if the host does not answer.
   const status = await fetchStatus(held.appliance.url).catch(() => undefined);
   return status?.custody?.gate !== undefined;
-}
-
-export function takeOverParameters(context: Context, node: string): object {
-  const { spare = fail('alarm', 'a takeover without a spare'), succession } = context.history.tokensOf(node);
-  const entry = context.history.entry.line;
-  return { ...attendedByHolders(context, [spare]), entry, succession, successor: existing(context, spare) };
 }
 
 /**

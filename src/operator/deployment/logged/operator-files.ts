@@ -10,11 +10,12 @@ import { changesOf, IMAGE_SOURCES, imageEvidence, type Proposal } from '#protoco
 import { fail, type Id, jsonText, toId } from '#protocol/base';
 import { makeRequest } from '#transparency/witness';
 import { IMAGE } from '../../appliance/build.ts';
+import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import { type OperatorConfig, VALID_DAYS_MAX } from '../../config.ts';
 import { tokenConfig } from '../configs.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
-import type { History } from '../history.ts';
+import type { Ceremony, History } from '../history.ts';
 import {
   ATTESTATIONS,
   type Files,
@@ -72,17 +73,18 @@ export function fleetConfig(
   // During an upgrade the file names the new image first.
   const waiting =
     tpmCustody.length > 0 && new Set(measurements).size > 1 ? measurements.slice(0, 1).map(toId) : [];
-  const transcripts = (what: 'entry' | 'succession' | 'custody'): string[] =>
-    ceremonies.flatMap(({ folder, verified }) =>
-      verified?.[what] ? path(join(folder, TRANSCRIPT_FILE)) : [],
-    );
+  const transcriptOf = ({ folder }: Ceremony): string => path(join(folder, TRANSCRIPT_FILE));
+  const transcripts = (what: 'entry' | 'custody'): string[] =>
+    ceremonies.filter(({ verified }) => verified?.[what]).map(transcriptOf);
   const { attestationsUrl } = loggedOf(deployment);
   const attestations = globSync('*/*', { cwd: deployment.at(ATTESTATIONS) }).sort();
   if (attestations.length > 0 && attestationsUrl === undefined)
     fail('configuration', `${deployment.file}: logged.attestationsUrl: say where ${ATTESTATIONS}/ is served`);
   return {
     transcript: transcripts('entry')[0] ?? '',
-    successions: transcripts('succession'),
+    successions: ceremonies
+      .filter(({ verified }) => changedSuccessions(verified).length > 0)
+      .map(transcriptOf),
     custody: transcripts('custody'),
     waiting,
     ...(policy && { policy, proposed: proposedChanges(deployment, history) }),

@@ -1,0 +1,49 @@
+/** `holdfast deploy replace`: chooses the ceremony in which a site's spare takes over. */
+import { say } from '#platform/output';
+import { fail } from '#protocol/base';
+import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
+import { hasGate } from '../../deployment/custody/spares.ts';
+import {
+  type Context,
+  replaceParameters,
+  siteNamed,
+  takeOverParameters,
+} from '../../deployment/later-ceremonies.ts';
+import { requireReplaceable } from '../../deployment/replacement-guard.ts';
+import { hasSnapshots } from '../../deployment/snapshots.ts';
+import { type HoldOptions, hold, type LoadOptions, load, requireCopiesOf } from './steps.ts';
+
+export interface ReplaceOptions extends LoadOptions, HoldOptions {
+  readonly dead?: true;
+  readonly again?: true;
+  readonly metrics?: string;
+  /** False after `--no-spare`. */
+  readonly spare?: boolean;
+}
+
+export async function replaceToken(node: string, options: ReplaceOptions): Promise<void> {
+  const loaded = await load(options);
+  if (!options.again && !options.script) await requireReplaceable(loaded, node, options);
+  if (options.copies && !options.script && !loaded.history.unfinished)
+    await requireCopiesOf(node, options.copies);
+  if (options.dead)
+    say(
+      `Shares of ${node} that "holdfast operator shares" counts as without a copy are lost with its token.`,
+    );
+  if (options.dead && (await leavesOutSpare(loaded, node, options)))
+    return hold(loaded, TAKE_OVER, takeOverParameters(loaded, [node]), options);
+  return hold(loaded, 'replace-node', replaceParameters(loaded, node, options.dead === true), options);
+}
+
+async function leavesOutSpare(loaded: Context, node: string, { spare }: ReplaceOptions): Promise<boolean> {
+  const { history, release } = loaded;
+  if (await hasGate(history, history.tokensOf(node).spare)) return true;
+  if (spare !== false && siteNamed(loaded, node).spare !== undefined) return false;
+  // Successors without a spare came in the same release as snapshots.
+  if (!hasSnapshots(release))
+    fail(
+      'configuration',
+      `release ${release.version} needs a next spare: give ${node} a blank token as "spare" in the file`,
+    );
+  return true;
+}

@@ -1,0 +1,95 @@
+/** One run of `holdfast deploy restore`, and the files that it writes. */
+import { writeAtomically } from '#platform/system';
+import { jsonText } from '#protocol/base';
+import { generate } from '../../deployment/generate.ts';
+import { History } from '../../deployment/history.ts';
+import type { Context } from '../../deployment/later-ceremonies.ts';
+import { RESTORE_FILE, withDeploymentLock } from '../../deployment/layout.ts';
+import { DEPLOYMENT_FILE } from '../../deployment/read.ts';
+import type { ScannedSnapshot } from '../../deployment/restore/plan.ts';
+import { type RestoreProgress, saveProgress } from '../../deployment/restore/progress.ts';
+import { approvePinnedRestore, isPinned } from '../../deployment/snapshots.ts';
+import { proposalOf, type RestorePlan } from '../../snapshot/proposal.ts';
+import type { AccessOptions } from './snapshot.ts';
+import type { HoldOptions } from './steps.ts';
+import type { Wait } from './waiting.ts';
+
+export interface RestoreOptions extends AccessOptions, HoldOptions {
+  readonly dead?: readonly string[];
+  readonly site?: string;
+  readonly wait?: true;
+}
+
+interface RestoreRequest {
+  readonly path: string;
+  readonly snapshot: ScannedSnapshot;
+  readonly options: RestoreOptions;
+  readonly wait: Wait;
+}
+
+export class RestoreRun {
+  readonly request: RestoreRequest;
+  #context: Context;
+
+  constructor(context: Context, request: RestoreRequest) {
+    this.#context = context;
+    this.request = request;
+  }
+
+  get context(): Context {
+    return this.#context;
+  }
+
+  rereadHistory(): void {
+    this.#context = { ...this.#context, history: new History(this.#context.deployment) };
+  }
+
+  /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
+  propose(plan: RestorePlan): void {
+    const { deployment } = this.#context;
+    this.record(plan, 'begun');
+    if (isPinned(deployment)) approvePinnedRestore(deployment, plan);
+    else writeAtomically(deployment.at(RESTORE_FILE), jsonText([proposalOf(plan)]), { isPublic: true });
+  }
+
+  /** Leaves the certificates alone, so it needs no key of the authority. */
+  writeFiles(): Promise<void> {
+    const { deployment, release } = this.#context;
+    return withDeploymentLock(deployment, async () => generate(deployment, new History(deployment), release));
+  }
+
+  record(plan: RestorePlan, state: 'begun' | 'finished'): void {
+    const restore = {
+      snapshot: plan.restore.snapshot,
+      command: commandOf(this.request),
+      sites: this.sitesOf(plan),
+    };
+    saveProgress(this.#context.deployment, restore, state);
+  }
+
+  sitesOf({ restore, absent }: RestorePlan): RestoreProgress['sites'] {
+    const { history } = this.#context;
+    return this.request.snapshot.entryFleet.nodes
+      .filter(({ id }) => !absent.some((node) => node.id === id))
+      .sort((a, b) => (a.name < b.name ? -1 : 1))
+      .map(({ id, name }) => {
+        const named = restore.tokens.find(({ node }) => node === id);
+        const token = named ? history.nameOf(name, named.incarnation) : history.tokensOf(name).inForce;
+        return { name, token, imports: named !== undefined };
+      });
+  }
+}
+
+function commandOf({ path, options: { file, dead, without, metrics } }: RestoreRequest): string {
+  const given = Object.entries({
+    dead,
+    without,
+    metrics,
+    file: file === DEPLOYMENT_FILE ? undefined : [file],
+  });
+  const words = [path, ...given.flatMap(([name, values]) => (values ? [`--${name}`, ...values] : []))];
+  return `holdfast deploy restore ${words.map(quoted).join(' ')}`;
+}
+
+const quoted = (word: string): string =>
+  /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

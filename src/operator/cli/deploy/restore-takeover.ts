@@ -1,0 +1,117 @@
+/** The first half of `holdfast deploy restore --dead`: the ceremonies, the hosts' folders, and the wait for the hosts. */
+import { print, say } from '#platform/output';
+import { fail } from '#protocol/base';
+import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
+import { tokenConfig } from '../../deployment/configs.ts';
+import { requireSameFleet } from '../../deployment/generate.ts';
+import { type Context, siteNamed, takeOverParameters } from '../../deployment/later-ceremonies.ts';
+import { CEREMONIES } from '../../deployment/layout.ts';
+import { inspectHosts } from '../../deployment/restore/hosts.ts';
+import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
+import { groupByCards, type PlannedSite, planFromHistory } from '../../deployment/restore/plan.ts';
+import { unfinishedRestore } from '../../deployment/restore/progress.ts';
+import { isReady } from '../../deployment/site-state.ts';
+import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
+import type { SnapshotNode } from '../../snapshot/client.ts';
+import { showPlan } from '../operator/snapshot.ts';
+import type { RestoreRun } from './restore-run.ts';
+import { listenersAt, metricsOf, NEEDS_METRICS } from './snapshot.ts';
+import { hold, perform, writeFiles } from './steps.ts';
+import { exitWaiting } from './waiting.ts';
+
+/** @returns the nodes, once all run as planned; undefined if this run ends before */
+export async function startSpares(
+  run: RestoreRun,
+  dead: readonly string[],
+): Promise<SnapshotNode[] | undefined> {
+  const { snapshot, options } = run.request;
+  const { deployment, history, release } = run.context;
+  requireSameFleet(deployment, history);
+  const { plan, sites } = planFromHistory(history, snapshot, { dead, without: options.without ?? [] });
+  const due = sites.filter(({ needsTakeover }) => needsTakeover);
+  const now = due.filter(({ name }) => name === (options.site ?? name));
+  const ceremonies = groupByCards(history, now);
+  for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
+  if (options.script || options.check) return void (await preview(run, ceremonies));
+
+  // A repetition may find the spares restored already.
+  const isResumed = unfinishedRestore(deployment)?.snapshot === snapshot.digest;
+  await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
+  showPlan(snapshot, plan);
+  makeSnapshotSecret(deployment, release);
+  for (const names of ceremonies) {
+    await perform(run.context, TAKE_OVER, takeOverParameters(run.context, names), options);
+    run.rereadHistory();
+    run.record(plan, 'begun');
+  }
+  run.propose(plan);
+  await writeFiles(run.context);
+  if (ceremonies.length > 0) {
+    print(`\nThe files are written. Keep copies of ${CEREMONIES} in two places.`);
+    if (!isPinned(deployment)) print(SEND_TO_WITNESS);
+  }
+
+  const later = due.filter((site) => !now.includes(site)).map(({ name }) => name);
+  if (later.length === 0) return waitForHosts(run, sites);
+  for (const { name } of now) print(installStep(deployment, name));
+  exitWaiting(`Bring this folder to the ceremony of ${later.join(' or ')}, and name that site in --site.`);
+  return undefined;
+}
+
+async function preview(
+  { context, request: { options } }: RestoreRun,
+  ceremonies: readonly string[][],
+): Promise<void> {
+  if (ceremonies.length === 0) say('No ceremony is due.');
+  // A script is one document, and an unfinished ceremony comes before all others.
+  const shown = options.script || context.history.unfinished ? ceremonies.slice(0, 1) : ceremonies;
+  for (const names of shown) await hold(context, TAKE_OVER, takeOverParameters(context, names), options);
+}
+
+/** The same line, typed again when the file holds a newer snapshot, must not restore a fleet that works. */
+async function requireDown({ deployment }: Context, names: readonly string[]): Promise<void> {
+  const answers = await Promise.all(names.map((name) => isReady(deployment, name)));
+  const ready = names.filter((_, i) => answers[i]);
+  if (ready.length > 0)
+    fail(
+      'not-allowed',
+      `--dead: these nodes are ready, so their tokens work: ${ready.join(', ')}. To restore them all the same, stop them first`,
+    );
+}
+
+/** Only warns, because a host may reach the token in another way than the ceremony's machine did. */
+function warnOfOtherToken(context: Context, { name, token }: PlannedSite): void {
+  const { history } = context;
+  if (history.tpmCustodyOf(token)) return;
+  const made = tokenConfig({ name: token, token: history.locationOf(token) }, '');
+  const named = tokenConfig({ name: token, token: siteNamed(context, name).token.token }, '');
+  const key = ['module', 'label', 'serial'].find(
+    (one) => named[one] !== undefined && named[one] !== made[one],
+  );
+  if (key !== undefined)
+    say(
+      `Warning: the "token" of ${name} in the file has another ${key} than ${token}. Point it to the spare, and run this again before you install.`,
+    );
+}
+
+async function waitForHosts(
+  { context, request }: RestoreRun,
+  sites: readonly PlannedSite[],
+): Promise<SnapshotNode[] | undefined> {
+  const { deployment } = context;
+  const metrics = metricsOf(deployment, request.options);
+  if (metrics === undefined) {
+    for (const { name } of sites) print(installStep(deployment, name));
+    exitWaiting(`${NEEDS_METRICS}.`);
+    return undefined;
+  }
+  const listeners = listenersAt(deployment, metrics);
+  let nodes: SnapshotNode[] = [];
+  await request.wait(async () => {
+    const hosts = await inspectHosts(context, request.snapshot.digest, sites, listeners);
+    nodes = hosts.nodes;
+    if (hosts.obstacles.length === 0) return undefined;
+    return [...hosts.obstacles, 'If a site cannot start, name it in --without and not in --dead.'].join('\n');
+  });
+  return nodes;
+}

@@ -1,0 +1,124 @@
+/**
+ * `holdfast deploy restore` (docs/operate/restore.md). It may be cut short and repeated, because the transcripts, the
+ * nodes and the witness say how far it is.
+ */
+import type { Command } from 'commander';
+import { withLockFile } from '#platform/deployment';
+import { print, say } from '#platform/output';
+import { fail } from '#protocol/base';
+import { GIVE_TO_PUBLISH, OPERATOR_CONFIG } from '../../deployment/layout.ts';
+import { END_READMISSION, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
+import { isRestored } from '../../deployment/restore/progress.ts';
+import { endPinnedReadmission, isPinned } from '../../deployment/snapshots.ts';
+import { publish, refresh } from '../../publish/publish.ts';
+import type { SnapshotNode } from '../../snapshot/client.ts';
+import { scanSnapshot } from '../../snapshot/file.ts';
+import { planRestore, proposalOf, type RestorePlan } from '../../snapshot/proposal.ts';
+import { restoreSnapshot } from '../../snapshot/restore.ts';
+import { runPublishing } from '../operator/publish.ts';
+import { RESTORED, showPlan } from '../operator/snapshot.ts';
+import { isApproved } from './publishing.ts';
+import { type RestoreOptions, RestoreRun } from './restore-run.ts';
+import { startSpares } from './restore-takeover.ts';
+import { INSTALL, loadForSnapshots, METRICS_HELP, reachNodes, requireSites } from './snapshot.ts';
+import { withWaiting } from './waiting.ts';
+
+/** @param command one that has the options of a ceremony */
+export function defineRestore(command: Command): void {
+  command
+    .option('--dead <node...>', 'all sites whose spares take the place of dead tokens')
+    .option('--without <node...>', 'nodes that do not run')
+    .option('--site <node>', "hold only this site's ceremony now")
+    .option('--metrics <url...>', METRICS_HELP)
+    .option('--wait', 'wait for the hosts and the witness, where it would exit with code 6')
+    .action((path: string, options: RestoreOptions) => {
+      const { dead, site, check, script, metrics, without } = options;
+      if (!dead && (check || script || (metrics && without)))
+        command.error('error: --check, --script, and --without beside --metrics need --dead');
+      if (site !== undefined && !dead?.includes(site)) command.error('error: --site must be one of --dead');
+      return restoreFleet(path, options);
+    });
+}
+
+async function restoreFleet(path: string, options: RestoreOptions): Promise<void> {
+  const context = await loadForSnapshots(options);
+  requireSites(context.deployment, '--dead', options.dead);
+  const snapshot = await scanSnapshot(path);
+  if (snapshot.entryFleet.fleet.id !== context.history.fleetId)
+    fail('wrong-fleet', `${path} is of another fleet`);
+  // Two imports at once would each end the other.
+  await withLockFile(`${context.deployment.file}.restore.lock`, () =>
+    withWaiting(options.wait === true, (wait) =>
+      restore(new RestoreRun(context, { path, snapshot, options, wait })),
+    ),
+  );
+}
+
+async function restore(run: RestoreRun): Promise<void> {
+  const { path, snapshot, options } = run.request;
+  const { deployment } = run.context;
+  if (options.dead && isRestored(deployment, snapshot.digest))
+    return print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
+  const nodes = options.dead ? await startSpares(run, options.dead) : reachNodes(run.context, options);
+  if (nodes === undefined) return;
+  const plan = await planRestore(snapshot, nodes);
+  await getApproval(run, plan, nodes);
+  await restoreSnapshot(path, nodes, say);
+  await finish(run, plan);
+}
+
+async function getApproval(
+  run: RestoreRun,
+  plan: RestorePlan,
+  nodes: readonly SnapshotNode[],
+): Promise<void> {
+  const { snapshot, options, wait } = run.request;
+  const { deployment } = run.context;
+  const haveApproval = async (): Promise<boolean> => {
+    const states = await Promise.all(nodes.map((node) => node.call('restoreState', {})));
+    return states.every((state) => state.snapshot === snapshot.digest);
+  };
+  if (await haveApproval()) return;
+  if (!options.dead) {
+    showPlan(snapshot, plan);
+    run.propose(plan);
+    if (isPinned(deployment)) await run.writeFiles();
+  }
+  if (isPinned(deployment))
+    return wait(async () =>
+      (await haveApproval()) ? undefined : `The nodes' new entry approves this restore. ${INSTALL}.`,
+    );
+
+  // Custodians need not come before the witness has approved.
+  await wait(async () =>
+    (await isApproved(run.context, proposalOf(plan).change)) ? undefined : SEND_TO_WITNESS,
+  );
+  say(`If this waits, custodians run: ${GIVE_TO_PUBLISH}`);
+  await runPublishing({ config: deployment.at(OPERATOR_CONFIG) }, async (context) => {
+    // A new node signs an entry only if it has the one before.
+    await refresh(context);
+    return publish(context, {
+      restore: { fleet: plan.fleet, ...plan.restore },
+      without: plan.absent.map(({ id }) => id),
+    });
+  });
+}
+
+async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
+  const { deployment, history, release } = run.context;
+  // While a node is absent, the others need the readmission at each start.
+  const endsReadmission = plan.absent.length === 0;
+  if (endsReadmission && isPinned(deployment)) {
+    endPinnedReadmission(deployment);
+    await run.writeFiles();
+  }
+  run.record(plan, 'finished');
+
+  print(RESTORED);
+  if (endsReadmission && !isPinned(deployment)) print(END_READMISSION);
+  // Later nodes end it by themselves.
+  else if (endsReadmission && release.version.startsWith('0.5.'))
+    print(`${INSTALL} once more, one at a time. That ends the readmission.`);
+  for (const { name } of run.sitesOf(plan))
+    if (history.tokensOf(name).spare === undefined) print(spareStep(name));
+}

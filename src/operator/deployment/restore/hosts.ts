@@ -1,0 +1,59 @@
+/** Finds out which hosts do not yet run what a restore has planned for them. */
+import { equalBytes, type Id } from '#protocol/base';
+import { reachableListeners } from '../../clients/readiness.ts';
+import type { SnapshotNode } from '../../snapshot/client.ts';
+import type { Context } from '../later-ceremonies.ts';
+import { runningEntry } from '../site-state.ts';
+import { hasChangedApproval, isPinned, pinnedEntryOf } from '../snapshots.ts';
+import { installStep } from './next-steps.ts';
+import type { PlannedSite } from './plan.ts';
+
+interface Hosts {
+  /** The listeners of the sites that are as planned. */
+  readonly nodes: SnapshotNode[];
+  /** What is wrong with the others, and what to do. */
+  readonly obstacles: string[];
+}
+
+/** Listeners may be tunnels, so only its answer says which site one belongs to. */
+export async function inspectHosts(
+  { deployment, history }: Context,
+  snapshot: Id,
+  sites: readonly PlannedSite[],
+  listeners: readonly SnapshotNode[],
+): Promise<Hosts> {
+  const { states, failures } = await askListeners(listeners);
+  const whyNot = async ({ name, node, token, sealingKey }: PlannedSite): Promise<string | undefined> => {
+    const state = states.find((one) => one.node === node);
+    if (state === undefined) return 'does not answer at its metrics listener';
+    if (!state.sealingKey || !equalBytes(state.sealingKey, sealingKey)) return `does not run on ${token}`;
+    if (!isPinned(deployment)) return undefined;
+    if (state.snapshot !== snapshot) return 'lacks the approval';
+    // Nodes name only the snapshot. With different approvals of it they would wait for different peers.
+    if (!hasChangedApproval(deployment)) return undefined;
+    const isCurrent = (await runningEntry(deployment, name)) === pinnedEntryOf(deployment, history).digest;
+    return isCurrent ? undefined : 'does not show the latest approval at its public address';
+  };
+
+  const hosts: Hosts = { nodes: [], obstacles: [] };
+  for (const site of sites) {
+    const why = await whyNot(site);
+    if (why !== undefined) hosts.obstacles.push(`${site.name} ${why}. ${installStep(deployment, site.name)}`);
+    else hosts.nodes.push(...states.filter(({ node }) => node === site.node).map(({ listener }) => listener));
+  }
+  if (hosts.obstacles.length > 0) hosts.obstacles.push(...failures);
+  return hosts;
+}
+
+async function askListeners(listeners: readonly SnapshotNode[]) {
+  const reachable = await reachableListeners(listeners.map(({ url }) => url));
+  const answers = await Promise.allSettled(
+    listeners
+      .filter(({ url }) => reachable.includes(url))
+      .map(async (listener) => ({ listener, ...(await listener.call('restoreState', {})) })),
+  );
+  return {
+    states: answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : [])),
+    failures: answers.flatMap((answer) => (answer.status === 'rejected' ? `${answer.reason.message}.` : [])),
+  };
+}

@@ -1,0 +1,25 @@
+/** The steps of a restore that people take. `deploy restore` and `doctor` both name them. */
+import { existsSync } from 'node:fs';
+import type { Deployment } from '../deployment.ts';
+import { HOSTS, OPERATOR_CONFIG, RESTORE_FILE } from '../layout.ts';
+
+export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
+export const END_READMISSION = `End the readmission: holdfast operator publish --end-readmission --config ${OPERATOR_CONFIG}`;
+
+export function installStep({ at, runtime, tls, sites }: Deployment, name: string): string {
+  const folder = `${HOSTS}/${name}`;
+  const hasCustodians = sites.some((site) => site.name === name && site.custody === 'cards');
+  const unlock = hasCustodians ? ' Its custodians then unlock it.' : '';
+  const install = {
+    systemd: `Bring ${folder} to its host, and run "sh ${name}/install.sh --unlock" there.`,
+    compose: `Bring ${folder} to its host, and run "sh ${name}/install.sh" there.${unlock}`,
+    kubernetes: `Run "kubectl apply -k ${folder}".${unlock}`,
+    appliance: `Run "holdfast appliance install ${name} --key KEY".${unlock}`,
+  }[runtime];
+  return tls.acme !== undefined || existsSync(at(`${folder}/tls.pem`))
+    ? install
+    : `Have ${folder}/tls.csr certified, and put the chain beside it as tls.pem. ${install}`;
+}
+
+export const spareStep = (name: string): string =>
+  `Name a blank token or host as the "spare" of ${name}, and run: holdfast deploy spare ${name}`;

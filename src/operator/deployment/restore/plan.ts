@@ -1,0 +1,87 @@
+/**
+ * Plans a restore from the transcripts, before any spare runs. So the hosts get their tokens and the approval in one
+ * installation, and the ceremony's machine needs no network.
+ */
+import { equalBytes, fail } from '#protocol/base';
+import type { EntryNode } from '#protocol/fleet';
+import type { SnapshotFile } from '#protocol/snapshot';
+import { weakQuorum } from '#protocol/votes';
+import { planRestoreBy, type RestorePlan, type RunningToken } from '../../snapshot/proposal.ts';
+import type { History } from '../history.ts';
+
+export type ScannedSnapshot = Omit<SnapshotFile, 'pages'>;
+
+export interface Losses {
+  /** The sites whose spares import the snapshot. */
+  readonly dead: readonly string[];
+  /** The sites that stay down. */
+  readonly without: readonly string[];
+}
+
+/** The token on which a site must run for the restore. */
+export interface PlannedSite extends RunningToken {
+  readonly token: string;
+  readonly needsTakeover: boolean;
+}
+
+/**
+ * The snapshot decides which token a dead site runs on. So a repetition finds that one in force, and never moves on to
+ * the next spare.
+ * @throws `not-allowed` if no restore is needed or possible, and as `planRestoreBy`
+ */
+export function planFromHistory(
+  history: History,
+  snapshot: ScannedSnapshot,
+  { dead, without }: Losses,
+): { plan: RestorePlan; sites: PlannedSite[] } {
+  const both = dead.find((name) => without.includes(name));
+  if (both !== undefined) fail('configuration', `${both} is in both --dead and --without`);
+  const { fleet, nodes } = snapshot.entryFleet;
+  const present = nodes
+    .filter(({ name }) => !without.includes(name))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  if (present.filter(({ name }) => !dead.includes(name)).length >= weakQuorum(fleet))
+    fail(
+      'not-allowed',
+      'so many sites are left that "holdfast deploy replace" repairs the fleet, at no cost to users. If more are lost, name them all in --dead or --without',
+    );
+  const sites = present.map((node) => planSite(history, snapshot, node, dead.includes(node.name)));
+  return { plan: planRestoreBy(snapshot, sites), sites };
+}
+
+function planSite(
+  history: History,
+  { recipients, takenMs }: ScannedSnapshot,
+  node: EntryNode,
+  isDead: boolean,
+): PlannedSite {
+  const { name } = node;
+  const { replaced } = history.tokensOf(name);
+  const keys = (history.successionOf(name)?.incarnations ?? [node]).map(({ sealingKey }) => sealingKey);
+  const opening = keys.findIndex((key) => recipients.some(({ to }) => equalBytes(to, key)));
+  const incarnation = isDead ? opening : replaced;
+  const sealingKey = keys[incarnation];
+  if (sealingKey === undefined || incarnation < replaced)
+    return fail(
+      'not-allowed',
+      `${name} has no spare that opens this snapshot: use a later snapshot, or name ${name} in --without`,
+    );
+  return {
+    name,
+    node: node.id,
+    sealingKey,
+    // Only its node knows whether it has resynchronised since.
+    isNewSuccessor: (history.lastTakeoverOf(name)?.endedMs ?? 0) > takenMs,
+    token: history.nameOf(name, incarnation),
+    needsTakeover: incarnation > replaced,
+  };
+}
+
+/** Sites whose spares open with the same cards share a ceremony. */
+export function groupByCards(history: History, sites: readonly PlannedSite[]): string[][] {
+  const groups = Map.groupBy(sites, ({ token }) => {
+    const { role, threshold, shares } = history.custodyOf(token);
+    return JSON.stringify([role, threshold, shares.map(({ recipient }) => recipient).sort()]);
+  });
+  return [...groups.values()].map((group) => group.map(({ name }) => name));
+}

@@ -1,0 +1,35 @@
+/** Asks a site's node at its public address, which every deployment file has. */
+import { HttpClient } from '#platform/http';
+import { decodeText, nodeStatement } from '#protocol/api';
+import { type Id, systemRandom, toHex } from '#protocol/base';
+import { decodeMessage } from '#protocol/statements';
+import { hostOf } from '../clients/https.ts';
+import { isExample } from '../doctor/network.ts';
+import type { Deployment } from './deployment.ts';
+import { readAuthority } from './layout.ts';
+
+const ANSWER_MS = 10_000;
+
+/** @returns undefined unless it answers with status 200 */
+async function ask({ at, tls, sites }: Deployment, name: string, path: string): Promise<string | undefined> {
+  const url = sites.find((site) => site.name === name)?.url;
+  if (url === undefined || isExample(hostOf(url))) return undefined;
+  const ca = tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile');
+  const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
+  const answer = await client.read(`${url}${path}`).catch(() => undefined);
+  await client.close();
+  return answer?.status === 200 ? answer.body.toString() : undefined;
+}
+
+/** A ready node has a token that works, and a quorum in reach. Silence proves nothing. */
+export async function isReady(deployment: Deployment, name: string): Promise<boolean> {
+  return (await ask(deployment, name, '/ready')) !== undefined;
+}
+
+/** The digest of the entry that it runs with. This finds an outdated folder, and no liar, so nothing is verified. */
+export async function runningEntry(deployment: Deployment, name: string): Promise<Id | undefined> {
+  const text = await ask(deployment, name, `/v1/live?nonce=${toHex(systemRandom(32))}`);
+  if (text === undefined) return undefined;
+  return decodeMessage('node/live', decodeText(nodeStatement, text, `the answer of ${name}`).signed.bytes)
+    .entry;
+}

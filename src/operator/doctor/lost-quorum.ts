@@ -1,0 +1,75 @@
+/** Advice for nodes that wait in vain, because too few others vote. It needs no deployment file. */
+import type { NodeState } from '#protocol/api';
+import { troubleName } from '#protocol/base';
+import type { EntryFleet } from '#protocol/fleet';
+import { weakQuorum } from '#protocol/votes';
+import type { Report } from '../report.ts';
+
+export type NamedState = NodeState & { readonly name: string };
+
+export const RESTORE = '"holdfast deploy restore SNAPSHOT --dead NODE..."';
+
+export const hasTrouble = ({ troubles = [] }: NodeState, name: string): boolean =>
+  troubles.map(troubleName).includes(name);
+
+/** A successor that has not heard enough others yet calls itself "starting". */
+export const isQuarantined = (node: NodeState): boolean =>
+  node.membership === 'quarantined' || hasTrouble(node, 'resync-waits');
+
+export const isDown = (node: NodeState): boolean => node.silent !== undefined || node.token === false;
+
+/** @param nodes those that the entry does not state as absent */
+export function adviseFleet(
+  report: Report,
+  { fleet, custody }: EntryFleet,
+  nodes: readonly NamedState[],
+  isLogged: boolean,
+): void {
+  const readmit = isLogged ? '"holdfast operator publish --readmit"' : '"readmitted" in the pinned entry';
+  const quarantined = nodes.filter(isQuarantined);
+  const running = nodes.filter((node) => !isDown(node));
+  const waiting = custody
+    ? 'After a power cut, hosts go on by themselves within minutes. Otherwise waiting'
+    : 'Waiting';
+  if (nodes.length - quarantined.length < weakQuorum(fleet))
+    for (const { name } of quarantined)
+      report.advise(
+        name,
+        `${waiting} does not help, because too few nodes vote to resynchronise this one. Readmit them: ${readmit}. But if they are spares with empty stores, restore a snapshot instead: "holdfast deploy restore".`,
+      );
+  if (running.length < fleet.quorum)
+    return report.add(
+      'error',
+      'quorum',
+      'too few nodes answer with a token that works',
+      `Start and unlock the nodes that are down. If their tokens are lost for good, run ${RESTORE}.`,
+    );
+  // Too few others are left to vouch for a node.
+  if (running.length - 1 < weakQuorum(fleet))
+    for (const node of running)
+      if (node.membership === 'starting' && !isQuarantined(node))
+        report.advise(
+          node.name,
+          `Start the nodes that are down. If they are lost for good, readmit the others: ${readmit}.`,
+        );
+}
+
+/** A host knows only its own entry, and what its node says of the peers. */
+export function adviseHost(
+  report: Report,
+  { fleet, restored, readmitted }: EntryFleet,
+  node: NamedState,
+): void {
+  if (isDown(node) || !isQuarantined(node)) return;
+  const obstacles = node.troubles?.find((trouble) => troubleName(trouble) === 'resync-waits') ?? '';
+  const notVoting = obstacles.match(/is no full voter/g)?.length ?? 0;
+  if ((node.inReach ?? 1) - 1 - notVoting >= weakQuorum(fleet)) return;
+  const isApproved = restored !== undefined && restored.entry === readmitted?.entry;
+  const restore = isApproved
+    ? 'This host has the approval of a restore. Once all hosts run, the operator runs "holdfast deploy restore" again.'
+    : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore".';
+  report.advise(
+    node.name,
+    `Too few nodes vote to resynchronise this one. ${restore} Beside the deployment file, "holdfast doctor" names the next step for the whole fleet.`,
+  );
+}

@@ -1,0 +1,135 @@
+/** Names the next step of a restore, from the deployment's files and the nodes' answers (docs/operate/restore.md). */
+import { existsSync } from 'node:fs';
+import { readText } from '#platform/system';
+import { REMEDIES } from '#protocol/base';
+import { isAbsent } from '#protocol/spares';
+import { weakQuorum } from '#protocol/votes';
+import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
+import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import type { Deployment } from '../deployment/deployment.ts';
+import type { History } from '../deployment/history.ts';
+import { HOSTS } from '../deployment/layout.ts';
+import { isRecentlyReplaced } from '../deployment/replacement-guard.ts';
+import {
+  END_READMISSION,
+  installStep,
+  SEND_TO_WITNESS,
+  spareStep,
+} from '../deployment/restore/next-steps.ts';
+import { type RestoreProgress, unfinishedRestore } from '../deployment/restore/progress.ts';
+import { runningEntry } from '../deployment/site-state.ts';
+import { hasSnapshotFor, isPinned, pinnedEntryOf } from '../deployment/snapshots.ts';
+import type { Report } from '../report.ts';
+import type { FleetState } from './fleet.ts';
+import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './lost-quorum.ts';
+
+interface Examined extends FleetState {
+  readonly deployment: Deployment;
+  readonly history: History;
+}
+
+export async function checkRestore(report: Report, examined: Examined): Promise<void> {
+  const { unfinished } = examined.history;
+  const progress = unfinishedRestore(examined.deployment);
+  if (unfinished?.plan === TAKE_OVER) {
+    const next =
+      'Run the command that began the ceremony again. If one of its spares is dead, remove that folder, and go on without that site.';
+    report.add('warning', 'ceremony', `the takeover in ${unfinished.folder} is unfinished`, next);
+    report.advise('quorum', next);
+  } else if (progress !== undefined) await adviseUnfinished(report, examined, progress);
+  else if (examined.nodes.some(({ ready }) => ready)) adviseAfterwards(report, examined);
+  else adviseSuccessors(report, examined);
+}
+
+async function adviseUnfinished(
+  report: Report,
+  examined: Examined,
+  progress: RestoreProgress,
+): Promise<void> {
+  const { deployment, listed, nodes } = examined;
+  const { command, sites, snapshot } = progress;
+  const areWritten = sites.every((site) => isWritten(examined, site, snapshot));
+  const missing: string[] = [];
+  for (const node of nodes) {
+    const takesPart = sites.some(({ name }) => name === node.name);
+    const step = takesPart && areWritten ? await hostStep(examined, node) : undefined;
+    if (step !== undefined) missing.push(step);
+    report.advise(
+      node.name,
+      step ??
+        (takesPart
+          ? 'It waits for the restore. Do not readmit it.'
+          : 'Leave it down until the restore has ended.'),
+    );
+  }
+  if (areWritten && !isPinned(deployment) && listed.restored?.snapshot !== snapshot)
+    missing.push(`Unless it has approved: ${SEND_TO_WITNESS}`);
+  for (const subject of ['quorum', 'fleet keys', 'spares']) report.advise(subject, 'Finish the restore.');
+  const next = [...missing, `${missing.length > 0 ? 'Then run' : 'Run'}: ${command}`].join(' ');
+  report.add(
+    'warning',
+    'restore',
+    `the restore of the snapshot ${snapshot.slice(0, 12)} is unfinished`,
+    next,
+  );
+}
+
+/** Whether the site has had its ceremony, and its folder is from after that and after the approval. */
+function isWritten(
+  { deployment, history }: Examined,
+  { name, token }: RestoreProgress['sites'][number],
+  snapshot: string,
+): boolean {
+  const has = (path: string, text: string | undefined): boolean => {
+    const file = deployment.at(`${HOSTS}/${name}/${path}`);
+    return text !== undefined && existsSync(file) && readText(file).includes(text);
+  };
+  return (
+    has('tls.csr', history.files(`${token}/tls.csr`)[0]) &&
+    (!isPinned(deployment) || has(`etc/${ENTRY_FILE}`, snapshot))
+  );
+}
+
+async function hostStep({ deployment, history }: Examined, node: NamedState): Promise<string | undefined> {
+  if (hasTrouble(node, 'waits-for-custodians')) return `${node.name}: ${REMEDIES['waits-for-custodians']}`;
+  if (isDown(node)) return installStep(deployment, node.name);
+  if (!isPinned(deployment)) return undefined;
+  const isCurrent = (await runningEntry(deployment, node.name)) === pinnedEntryOf(deployment, history).digest;
+  return isCurrent ? undefined : installStep(deployment, node.name);
+}
+
+/** After `deploy replace` at too many sites, a readmission would open the fleet with no accounts. */
+function adviseSuccessors(report: Report, { deployment, history, listed, nodes }: Examined): void {
+  const voters = nodes.filter((node) => !isDown(node) && !isQuarantined(node));
+  if (voters.length >= weakQuorum(listed.fleet)) return;
+  for (const { name } of nodes.filter(isQuarantined))
+    if (isRecentlyReplaced(history, name) && !hasSnapshotFor(deployment, history, name))
+      report.advise(
+        name,
+        `Too few nodes vote to resynchronise this successor. Start the nodes that are down. If most tokens are lost, run ${RESTORE}. Readmit it only if it has voted before.`,
+      );
+}
+
+function adviseAfterwards(report: Report, { deployment, history, listed, nodes }: Examined): void {
+  const { restored, readmitted } = listed;
+  const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
+  if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
+    report.add('warning', 'restore', 'its readmission is still in force', END_READMISSION);
+  for (const { name } of nodes.filter(({ ready }) => ready)) {
+    const { spare, replaced } = history.tokensOf(name);
+    const isProposed = deployment.sites.some((site) => site.name === name && history.proposedSpareOf(site));
+    if (replaced > 0 && spare === undefined && !isProposed)
+      report.add('warning', `spare of ${name}`, 'it has had none since its takeover', spareStep(name));
+    else if (
+      spare !== undefined &&
+      isRecentlyReplaced(history, name) &&
+      !hasSnapshotFor(deployment, history, name)
+    )
+      report.add(
+        'warning',
+        'snapshot',
+        'this folder knows of none for the new spares',
+        REMEDIES['snapshot-old'],
+      );
+  }
+}

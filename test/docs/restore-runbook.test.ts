@@ -1,0 +1,210 @@
+/**
+ * Types "Restore a fleet" of docs/operate/restore.md for the pinned fleet of the production guide, and counts its commands and
+ * prompts. `doctor` is asked between the steps.
+ * @needs build
+ */
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { builtRelease } from '../built-release.ts';
+import { type Machine, pathWithCommand, user } from './machines.ts';
+import { codeBlocks, commandsUnder, indentedCommand } from './pages.ts';
+import { commandsOf, GUIDE, NODES, PATIENT, ProductionFleet, SITES } from './production-fleet.ts';
+import { onRelease } from './released-device.ts';
+import { whyNoSandbox } from './sandbox.ts';
+import { moveToLoopback } from './trial-deployment.ts';
+
+const PAGE = 'docs/operate/restore.md';
+const [begin = '', ...atHost] = ['1.', '2.'].flatMap((step) => commandsUnder(PAGE, step));
+const [finish = '', ...further] = commandsUnder(PAGE, '3.');
+const LONG = { tags: 'long' };
+
+test('the restore of three hosts takes 8 commands, and those for a host are the usual ones', () => {
+  expect([atHost, further]).toEqual([commandsOf('5.'), []]);
+  expect([begin, ...NODES.flatMap(() => atHost), finish]).toHaveLength(8);
+});
+
+const obstacle = await whyNoSandbox();
+
+describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
+  let fleet: ProductionFleet;
+  let operator: Machine;
+  let hasFailed = false;
+  let promptsBefore = 0;
+  const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
+
+  const prompts = (): number => [operator, ...fleet.hosts].reduce((sum, machine) => sum + machine.prompts, 0);
+  const invocations = () => Promise.all(fleet.hosts.map((host) => host.invocations()));
+  const doctor = async (): Promise<string> => (await operator.try('holdfast doctor')).screen;
+  const doctorAt = async (site: number): Promise<string> =>
+    (await fleet.host(site).try('holdfast doctor /etc/holdfast/node.json')).screen;
+  const waiting = (words: string) => ({ code: 6, screen: expect.stringContaining(words) });
+
+  function saveFile(spare: object | undefined): void {
+    const sites = file.sites.map((site: object) => ({ ...site, spare }));
+    writeFileSync(
+      fleet.vault('holdfast.yaml'),
+      stringify({ ...file, sites }, { aliasDuplicateObjects: false }),
+    );
+  }
+
+  /** The nodes learn of spares, and copy shares for them, in the background. */
+  async function takeSnapshot(): Promise<void> {
+    const command = `rm -f monday.snapshot; ${indentedCommand(PAGE, 'holdfast deploy snapshot')}`;
+    await expect.poll(() => operator.type(command), PATIENT).not.toContain('warning');
+  }
+
+  async function loseTokens(sites: readonly number[]): Promise<void> {
+    for (const site of sites)
+      await fleet
+        .host(site)
+        .type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast/tokens/* ~/node-?');
+  }
+
+  beforeEach(({ skip, onTestFailed }) => {
+    skip(obstacle !== undefined, obstacle);
+    skip(hasFailed, 'an earlier step failed');
+    onTestFailed(() => {
+      hasFailed = true;
+    });
+  });
+  beforeAll(async () => {
+    if (obstacle !== undefined) return;
+    fleet = await ProductionFleet.create();
+    ({ operator } = fleet);
+    await Promise.all(fleet.hosts.map((host) => host.boot()));
+  });
+  afterAll(() => fleet?.close());
+
+  test('a fleet keeps a key, and is not restored while it works', async () => {
+    const release = builtRelease(operator.home);
+    cpSync(release, fleet.vault(basename(release)));
+    await operator.type(`export PATH='${pathWithCommand(operator.home)}' && cd ~/vault`);
+    const [observerKey = '', init = ''] = commandsOf('2.');
+    file.people.observers[0].key = (await operator.type(observerKey)).trim();
+    expect(await operator.type(init)).toContain('only for a trial');
+    file.people.operator.key = parse(readFileSync(fleet.vault('holdfast.yaml'), 'utf8')).people.operator.key;
+    Object.assign(file, { release: basename(release), pages: 1 });
+    file.login.issuer = fleet.provider.issuer;
+    moveToLoopback(file.sites, fleet.ports);
+    saveFile({ module: 'softhsm' });
+    await fleet.type(commandsOf('3.')[0]!);
+    await fleet.installAll();
+    await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
+    for (const line of commandsOf('6.')) await operator.type(line, user());
+    await takeSnapshot();
+    expect((await operator.try(begin)).screen).toContain('these nodes are ready');
+  });
+
+  test('step 1 is one ceremony without a blank token, also if it is repeated', async () => {
+    await loseTokens(SITES);
+    saveFile(undefined);
+    expect(await doctorAt(0)).toMatch(/next: Connect the token.*deploy restore/);
+    promptsBefore = prompts();
+    expect(await operator.try(begin, fleet.room.person)).toEqual(waiting('sh node-3/install.sh --unlock'));
+    expect(await operator.try(begin)).toEqual(waiting('sh node-1/install.sh --unlock'));
+  });
+
+  test('during step 2, doctor names the hosts that are left, and then the command', async () => {
+    await fleet.install(0);
+    await fleet.until(0, 'resync-waits');
+    expect(await doctorAt(0)).toContain('This host has the approval of a restore');
+    expect(await doctor()).toMatch(
+      /next: Bring hosts\/node-2 .*hosts\/node-3 .*Then run: holdfast deploy restore/,
+    );
+    for (const site of [1, 2]) await fleet.install(site);
+    await fleet.until(2, 'is no full voter');
+    expect(await doctorAt(2)).toContain('This host has the approval of a restore');
+    const screen = await doctor();
+    expect(screen).toContain(`next: Run: ${begin}`);
+    expect(screen).not.toMatch(/Readmit|Wait:/);
+  });
+
+  test('step 3 restarts no node, and the key opens', async () => {
+    const before = await invocations();
+    expect(await operator.type(finish)).toContain('The fleet is restored');
+    await fleet.allVote();
+    expect(prompts() - promptsBefore).toBe(27);
+    expect(await invocations()).toEqual(before);
+    expect(await operator.type(begin)).toContain('restored already');
+    expect(await operator.type('holdfast doctor')).toMatch(/only for a trial.*holdfast deploy spare node-1/s);
+    await fleet.useNewDevice();
+    await fleet.expectBackupOpens();
+  });
+
+  test.for(['0.3', '0.4', '0.5'])(
+    'release %s opens the key while no site has a spare',
+    LONG,
+    async (version) => {
+      const onDevice = onRelease(operator, version);
+      await onDevice('setup --profile clients/profile.json');
+      expect(await onDevice(`restore ~/backups --to ~/restored-${version}`)).toContain('Passcode');
+    },
+  );
+
+  test('at its next start a node rejoins as usual, although its file still readmits it', LONG, async () => {
+    expect(await doctorAt(0)).toMatch(/spare of node-1: none.*deploy spare node-1/);
+    await fleet.host(0).type('systemctl restart holdfast-core holdfast-server');
+    await fleet.unlock(0);
+    await fleet.allVote();
+    const events = (await fleet.host(0).journal('holdfast-core')).match(/"(rejoined|readmitted)"/g);
+    expect(events?.at(-1)).toBe('"rejoined"');
+  });
+
+  test('the sites get their next spares', LONG, async () => {
+    saveFile({ module: 'softhsm' });
+    const [spare = ''] = commandsUnder(PAGE, 'After a restore');
+    for (const site of SITES) await fleet.typeAt(site, [`${spare} ${fleet.softHsmOption(site)}`]);
+    await fleet.installAll();
+    expect(await doctor()).toContain('next: Run "holdfast deploy snapshot"');
+    await takeSnapshot();
+  });
+
+  test(
+    'the commands of release 0.5 restore it again, and their repetition discards no spare',
+    LONG,
+    async () => {
+      const replace = 'holdfast deploy replace node-1 --dead';
+      const restore = 'holdfast deploy restore monday.snapshot';
+      await loseTokens(SITES);
+      for (const site of SITES) {
+        await fleet.typeAt(site, [replace]);
+        await fleet.install(site);
+      }
+      for (const site of SITES) await fleet.until(site, 'is no full voter');
+      expect((await operator.try(replace)).screen).toContain('no node answers that votes');
+      expect(await doctor()).toMatch(/this successor.*deploy restore/);
+      expect(await doctorAt(0)).toContain('do not readmit it');
+      expect(await operator.try(restore)).toEqual(waiting('Install the folders'));
+      for (const site of SITES) await fleet.install(site);
+      for (const site of SITES) await fleet.until(site, 'resync-waits');
+      await operator.type(restore);
+      await fleet.allVote();
+      expect((await operator.try(replace)).screen).toContain('its node is ready');
+      await fleet.expectBackupOpens();
+      await takeSnapshot();
+    },
+  );
+
+  test('a survivor and one spare go on when the other spare does not start', LONG, async () => {
+    await loseTokens([0, 1]);
+    const first = begin.replace(' node-3', '');
+    expect(await operator.try(first, fleet.room.person)).toEqual(waiting('node-3 lacks the approval'));
+    await fleet.install(0);
+    await fleet.until(0, 'resync-waits');
+    const second = first.replace('node-2', '--without node-2');
+    expect(await operator.try(second)).toEqual(waiting('node-1 does not show the latest approval'));
+    for (const site of [0, 2]) await fleet.install(site);
+    await operator.type(`${second} --wait`);
+    await fleet.expectBackupOpens();
+  });
+
+  test('the absent site joins later', LONG, async () => {
+    await fleet.install(1);
+    await fleet.allVote();
+    await operator.type('holdfast deploy restore monday.snapshot');
+    expect(readFileSync(fleet.vault('hosts/node-1/etc/fleet-entry.json'), 'utf8')).not.toContain('absent');
+    await fleet.without(0, () => fleet.expectBackupOpens());
+  });
+});
