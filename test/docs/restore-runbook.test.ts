@@ -173,7 +173,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
         await fleet.install(site);
       }
       for (const site of SITES) await fleet.until(site, 'is no full voter');
-      expect((await operator.try(replace)).screen).toContain('no node answers that votes');
+      expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
       expect(await doctor()).toMatch(/this successor.*deploy restore/);
       expect(await doctorAt(0)).toContain('do not readmit it');
       expect(await operator.try(restore)).toEqual(waiting('Install the folders'));
@@ -181,7 +181,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
       for (const site of SITES) await fleet.until(site, 'resync-waits');
       await operator.type(restore);
       await fleet.allVote();
-      expect((await operator.try(replace)).screen).toContain('its node is ready');
+      expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
       await fleet.expectBackupOpens();
       await takeSnapshot();
     },
@@ -203,6 +203,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
   test('the absent site joins later', LONG, async () => {
     await fleet.install(1);
     await fleet.allVote();
+    expect(await doctor()).toContain('all sites are back');
     await operator.type('holdfast deploy restore monday.snapshot');
     expect(readFileSync(fleet.vault('hosts/node-1/etc/fleet-entry.json'), 'utf8')).not.toContain('absent');
     await fleet.without(0, () => fleet.expectBackupOpens());

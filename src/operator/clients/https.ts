@@ -78,3 +78,7 @@ function refused(url: string, status: number, bytes: Uint8Array): never {
 /** @param url or host:port */
 export const hostOf = (url: string): string =>
   new URL(url.includes('://') ? url : `https://${url}`).hostname.replace(/^\[(.*)\]$/, '$1');
+
+/** Names for documentation (RFC 2606, sections 2 and 3). Nobody is asked about them. */
+export const isExample = (host: string): boolean =>
+  /(^|\.)(example\.(com|net|org)|example|invalid|test)\.?$/i.test(host);

@@ -36,16 +36,13 @@ export async function fetchReadiness(
 
 const REACH_TIMEOUT_MS = 10_000;
 
-/**
- * Counts and imports may take minutes, so their timeouts are too long for a listener behind a firewall.
- * @param membership what a node must report; by default any answer will do
- */
-export async function reachableListeners(urls: readonly string[], membership?: string): Promise<string[]> {
+/** Counts and imports may take minutes, so their timeouts are too long for a listener behind a firewall. */
+export async function reachableListeners(urls: readonly string[]): Promise<string[]> {
   const client = new HttpClient({ timeoutMs: REACH_TIMEOUT_MS });
   const answers = await Promise.allSettled(
     [...new Set(urls)].map(async (url) => {
-      const state = await fetchReadiness(new URL('/ready', url).href, client);
-      return membership === undefined || state.membership === membership ? [url] : [];
+      await client.read(new URL('/ready', url).href);
+      return url;
     }),
   );
   await client.close();

@@ -14,22 +14,16 @@ interface Sources {
   readonly metrics: readonly string[];
   /** A file from `holdfast node export-copies`. */
   readonly copies?: string | undefined;
-  /** If so, the stores may be empty or half imported, and a spare that lacks none of their shares proves nothing. */
-  readonly mayBeRestore?: boolean;
 }
 
 /** @returns undefined if the replacement is known to be finished */
 export async function whyMaybeUnfinished(
   succession: Succession,
-  { metrics, copies, mayBeRestore = false }: Sources,
+  { metrics, copies }: Sources,
 ): Promise<string | undefined> {
   if (copies !== undefined && (await hasAllForSpare(copies, succession))) return undefined;
-  const listeners = await reachableListeners(metrics, mayBeRestore ? 'voting' : undefined);
-  const counts = await fetchCounts(listeners.map((url) => new URL('/shares', url).href)).catch(
-    () => undefined,
-  );
-  if (mayBeRestore && !counts?.slots.some((count) => count > 0))
-    return 'no node answers that votes and has accounts (--metrics names one)';
+  const urls = (await reachableListeners(metrics)).map((url) => new URL('/shares', url).href);
+  const counts = await fetchCounts(urls).catch(() => undefined);
   const site = counts?.spares?.find(({ node }) => node === succession.node);
   if (site === undefined && counts?.silent.length) return 'too few nodes answer';
   if (site === undefined) return 'no metrics listener of this fleet answers (--metrics names one)';

@@ -4,12 +4,10 @@
  */
 import { fail } from '#protocol/base';
 import { DAY_MS } from '../report.ts';
-import type { History } from './history.ts';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 import type { Context } from './later-ceremonies.ts';
-import { unfinishedRestore } from './restore/progress.ts';
-import { isReady } from './site-state.ts';
-import { hasSnapshotFor } from './snapshots.ts';
+import { latestRestore, unfinishedRestore } from './restore/progress.ts';
+import { hasSnapshotFor, hasSnapshots } from './snapshots.ts';
 
 /** Later than this, the command is about another failure, and must work on a machine that reaches no node. */
 const RECENT_MS = 30 * DAY_MS;
@@ -19,50 +17,57 @@ interface Evidence {
   readonly copies?: string;
 }
 
-export const isRecentlyReplaced = (history: History, node: string): boolean =>
-  (history.lastTakeoverOf(node)?.endedMs ?? 0) > Date.now() - RECENT_MS;
+/** Whether the site's token has taken over lately, and no snapshot is known for its own spare. */
+export function isRecentSuccessor(
+  { deployment, history }: Pick<Context, 'deployment' | 'history'>,
+  node: string,
+): boolean {
+  const endedMs = history.lastTakeoverOf(node)?.endedMs ?? 0;
+  return endedMs > Date.now() - RECENT_MS && !hasSnapshotFor(deployment, history, node);
+}
 
 /** @throws `not-allowed` */
 export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
-  const { deployment, history } = context;
-  // It passed this check when it began, and no other ceremony can begin before its end.
-  if (history.unfinished !== undefined) return;
-  const { inForce, spare } = history.tokensOf(node);
-  if (spare === undefined) return;
-  const restore = unfinishedRestore(deployment);
-  if (restore?.sites.some(({ token, imports }) => imports && token === inForce))
-    fail(
-      'not-allowed',
-      `an unfinished restore needs ${inForce}: go on with "${restore.command}". If that token is dead too, give --again`,
-    );
-  const why = await whyStillNeeded(context, node, evidence);
+  const { history } = context;
+  // An unfinished ceremony passed this check when it began, and no other can begin before its end.
+  if (history.unfinished !== undefined || history.tokensOf(node).spare === undefined) return;
+  const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
   if (why !== undefined)
-    fail(
-      'not-allowed',
-      `${inForce} has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current, or if most tokens are lost, go on with "holdfast deploy restore". To replace the successor without this check, give --again`,
-    );
+    fail('not-allowed', `${why}. To replace the successor without this check, give --again`);
 }
 
-async function whyStillNeeded(
-  { deployment, history }: Context,
+/** Counts of shares prove nothing here: before an import the stores are empty, and so no spare lacks a share. */
+function whySnapshotNeedsIt(context: Context, node: string): string | undefined {
+  const { deployment, history, release } = context;
+  const { inForce } = history.tokensOf(node);
+  const restore = latestRestore(deployment);
+  const isNamed = restore?.sites.some(({ token, imports }) => imports && token === inForce);
+  if (isNamed && unfinishedRestore(deployment))
+    return `an unfinished restore needs ${inForce}: go on with "${restore?.command}"`;
+  if (!hasSnapshots(release) || !isRecentSuccessor(context, node)) return undefined;
+  const recent = deployment.sites.filter(({ name }) => isRecentSuccessor(context, name));
+  return isNamed || 2 * recent.length > deployment.sites.length
+    ? `${inForce} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first`
+    : undefined;
+}
+
+async function whySharesNeedIt(
+  context: Context,
   node: string,
   { metrics, copies }: Evidence,
 ): Promise<string | undefined> {
+  const { deployment, history } = context;
+  const { inForce } = history.tokensOf(node);
   const succession = history.successionOf(node);
-  const takeover = history.lastTakeoverOf(node);
-  if (succession === undefined || takeover === undefined) return undefined;
-  const { sites } = deployment;
-  const unsettled = sites
-    .map(({ name }) => name)
-    .filter((name) => isRecentlyReplaced(history, name) && !hasSnapshotFor(deployment, history, name));
-  const isInARow = takeover === history.ceremonies.at(-1)?.verified;
+  const isInARow = history.lastTakeoverOf(node) === history.ceremonies.at(-1)?.verified;
   // A spare in TPM custody waits in the log for a week, under an entry that the successor has signed.
-  const hasWaited = history.policy !== undefined && history.tpmCustodyOf(history.tokensOf(node).inForce);
-  if (!isInARow && (hasWaited || !unsettled.includes(node))) return undefined;
-
-  const mayBeRestore = 2 * unsettled.length > sites.length;
-  if (mayBeRestore && copies === undefined && (await isReady(deployment, node)))
-    return 'its node is ready, and "holdfast deploy snapshot" has taken no snapshot for its new spare';
-  const listeners = metrics ? [metrics] : sites.map((site) => `http://${site.metrics}`);
-  return whyMaybeUnfinished(succession, { metrics: listeners, copies, mayBeRestore });
+  const hasWaited = history.policy !== undefined && history.tpmCustodyOf(inForce) !== undefined;
+  const needsEvidence = isInARow || (!hasWaited && isRecentSuccessor(context, node));
+  if (succession === undefined || !needsEvidence) return undefined;
+  const listeners = metrics ? [metrics] : deployment.sites.map((site) => `http://${site.metrics}`);
+  const why = await whyMaybeUnfinished(succession, { metrics: listeners, copies });
+  return (
+    why &&
+    `${inForce} has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current`
+  );
 }

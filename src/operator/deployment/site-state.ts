@@ -2,9 +2,10 @@
 import { HttpClient } from '#platform/http';
 import { decodeText, nodeStatement } from '#protocol/api';
 import { type Id, systemRandom, toHex } from '#protocol/base';
+import type { FleetEntry } from '#protocol/fleet';
 import { decodeMessage } from '#protocol/statements';
-import { hostOf } from '../clients/https.ts';
-import { isExample } from '../doctor/network.ts';
+import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import { hostOf, isExample } from '../clients/https.ts';
 import type { Deployment } from './deployment.ts';
 import { readAuthority } from './layout.ts';
 
@@ -32,4 +33,10 @@ export async function runningEntry(deployment: Deployment, name: string): Promis
   if (text === undefined) return undefined;
   return decodeMessage('node/live', decodeText(nodeStatement, text, `the answer of ${name}`).signed.bytes)
     .entry;
+}
+
+/** The entry of the bundle that a node of a logged fleet serves, unverified as above. */
+export async function servedEntry(deployment: Deployment, name: string): Promise<FleetEntry | undefined> {
+  const text = await ask(deployment, name, '/v1/bundle');
+  return text === undefined ? undefined : parseSignedEntry(parseBundle(text).entry).entry;
 }

@@ -53,7 +53,12 @@ export const isPinned = (deployment: Deployment): boolean => signedRoots(deploym
 
 /** Of a pinned fleet. It is beside the transcripts, of which the operator keeps copies. */
 const RESTORES = `${CEREMONIES}/restores.json`;
-const restoresSchema = v.strictObject({ plans: v.array(restorePlan), isReadmitting: v.boolean() });
+const restoresSchema = v.strictObject({
+  plans: v.array(restorePlan),
+  isReadmitting: v.boolean(),
+  /** How many plans count, if the later ones are abandoned. Those stay, because a token may have used their numbers. */
+  inForce: v.optional(v.int(0)),
+});
 type Restores = v.Output<typeof restoresSchema>;
 
 function readRestores({ at }: Deployment): Restores {
@@ -68,8 +73,8 @@ function saveRestores({ at }: Deployment, restores: Restores): void {
 
 /** Repeating the last plan changes nothing, because each new approval cuts the guesses again. */
 export function approvePinnedRestore(deployment: Deployment, plan: RestorePlan): void {
-  const { plans } = readRestores(deployment);
-  if (!isDeepStrictEqual(plans.at(-1), plan))
+  const { plans, inForce } = readRestores(deployment);
+  if (inForce !== undefined || !isDeepStrictEqual(plans.at(-1), plan))
     saveRestores(deployment, { plans: [...plans, plan], isReadmitting: true });
 }
 
@@ -80,15 +85,30 @@ export function hasChangedApproval(deployment: Deployment): boolean {
   return isReadmitting && plans.filter(({ restore }) => restore.snapshot === snapshot).length > 1;
 }
 
+interface ApprovalState {
+  readonly inForce: number;
+  readonly isReadmitting: boolean;
+}
+
+export function approvalState(deployment: Deployment): ApprovalState {
+  const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
+  return { inForce, isReadmitting };
+}
+
+export function revertApprovals(deployment: Deployment, before: ApprovalState): void {
+  const { plans } = readRestores(deployment);
+  if (plans.length > before.inForce) saveRestores(deployment, { plans, ...before });
+}
+
 export function endPinnedReadmission(deployment: Deployment): void {
   saveRestores(deployment, { ...readRestores(deployment), isReadmitting: false });
 }
 
 /** The entry for the nodes of a pinned fleet. Clients keep that of the ceremony. */
 export function pinnedEntryOf(deployment: Deployment, history: History): FleetEntry {
-  const { plans, isReadmitting } = readRestores(deployment);
-  const entry = plans.reduce(pinnedEntryFor, history.entry);
-  if (plans.length === 0 || isReadmitting) return entry;
+  const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
+  const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, history.entry);
+  if (inForce === 0 || isReadmitting) return entry;
   const fleets = fleetsOf(entry).map(({ readmitted: _, absent: __, ...fleet }) => fleet);
   return makeEntry({ ...JSON.parse(entry.line), fleets });
 }

@@ -1,10 +1,9 @@
 import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '../appliance/client.ts';
 import { type HostRole, refusesOperator, troublesOf } from '../appliance/status.ts';
-import { hostOf } from '../clients/https.ts';
+import { hostOf, isExample } from '../clients/https.ts';
 import type { Deployment, Site } from '../deployment/deployment.ts';
 import type { History } from '../deployment/history.ts';
 import { describe, type Report } from '../report.ts';
-import { isExample } from './network.ts';
 import { sharedFates } from './shared-fate.ts';
 
 const ANSWER_MS = 10_000;

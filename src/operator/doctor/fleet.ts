@@ -10,7 +10,7 @@ import { type EntryFleet, type FleetEntry, parseEntry } from '#protocol/fleet';
 import { parse } from '#protocol/schema';
 import { isAbsent } from '#protocol/spares';
 import { describeSpread } from '#protocol/trust';
-import { hostOf } from '../clients/https.ts';
+import { hostOf, isExample } from '../clients/https.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCounts } from '../clients/shares.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
@@ -20,7 +20,7 @@ import { FleetMonitor } from '../status-page/monitor.ts';
 import type { Expiry } from '../status-page/overview.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
 import { adviseFleet, adviseHost, type NamedState } from './lost-quorum.ts';
-import { checkClock, isExample } from './network.ts';
+import { checkClock } from './network.ts';
 import { checkListedClasses } from './token-classes.ts';
 
 const ANSWER_MS = 10_000;

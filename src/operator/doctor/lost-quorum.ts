@@ -66,7 +66,7 @@ export function adviseHost(
   if ((node.inReach ?? 1) - 1 - notVoting >= weakQuorum(fleet)) return;
   const isApproved = restored !== undefined && restored.entry === readmitted?.entry;
   const restore = isApproved
-    ? 'This host has the approval of a restore. Once all hosts run, the operator runs "holdfast deploy restore" again.'
+    ? 'This host has the approval of a restore. If that is unfinished, the operator runs "holdfast deploy restore" again once all hosts run. If this node has voted since, start the others, or have the nodes readmitted.'
     : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore".';
   report.advise(
     node.name,

@@ -1,12 +1,8 @@
 /** Checks of names and of the clock. */
 import { lookup } from 'node:dns/promises';
 import { SKEW_MAX_MS } from '#node/preflight';
-import { hostOf } from '../clients/https.ts';
+import { hostOf, isExample } from '../clients/https.ts';
 import type { Report } from '../report.ts';
-
-/** Names for documentation (RFC 2606, sections 2 and 3). Nobody is asked about them. */
-export const isExample = (host: string): boolean =>
-  /(^|\.)(example\.(com|net|org)|example|invalid|test)\.?$/i.test(host);
 
 /** Only warns: the names may be entered later, or exist in another network. */
 export async function checkNames(report: Report, subject: string, urls: readonly string[]): Promise<void> {

@@ -8,12 +8,11 @@ import { parseCheckpoint, parseProof } from '#protocol/tlog';
 import { parseBundle } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
-import { hostOf, Web } from '../clients/https.ts';
+import { hostOf, isExample, Web } from '../clients/https.ts';
 import { type OperatorConfig, readOperatorConfig } from '../config.ts';
 import { OperatorState } from '../publish/state.ts';
 import { describe, type Level, type Report } from '../report.ts';
 import { checkFleet } from './fleet.ts';
-import { isExample } from './network.ts';
 import { checkSpread } from './spread.ts';
 
 /** @throws `configuration` if the file or the roots are invalid */

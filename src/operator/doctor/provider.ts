@@ -1,10 +1,10 @@
 /** Asks an OpenID provider for its metadata and its keys, as a node's core does. */
 import { type FetchDocument, fetcherFor, issuerKeys } from '#node/preflight';
 import { fail } from '#protocol/base';
-import { hostOf } from '../clients/https.ts';
+import { hostOf, isExample } from '../clients/https.ts';
 import { describe, type Report } from '../report.ts';
 import { checkAuthorities } from './certificates.ts';
-import { checkClock, isExample } from './network.ts';
+import { checkClock } from './network.ts';
 
 export interface Provider {
   readonly issuer: string;

@@ -9,7 +9,7 @@ import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import type { History } from '../deployment/history.ts';
 import { HOSTS } from '../deployment/layout.ts';
-import { isRecentlyReplaced } from '../deployment/replacement-guard.ts';
+import { isRecentSuccessor } from '../deployment/replacement-guard.ts';
 import {
   END_READMISSION,
   installStep,
@@ -18,7 +18,7 @@ import {
 } from '../deployment/restore/next-steps.ts';
 import { type RestoreProgress, unfinishedRestore } from '../deployment/restore/progress.ts';
 import { runningEntry } from '../deployment/site-state.ts';
-import { hasSnapshotFor, isPinned, pinnedEntryOf } from '../deployment/snapshots.ts';
+import { approvalState, isPinned, pinnedEntryOf } from '../deployment/snapshots.ts';
 import type { Report } from '../report.ts';
 import type { FleetState } from './fleet.ts';
 import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './lost-quorum.ts';
@@ -46,35 +46,46 @@ async function adviseUnfinished(
   examined: Examined,
   progress: RestoreProgress,
 ): Promise<void> {
-  const { deployment, listed, nodes } = examined;
-  const { command, sites, snapshot } = progress;
-  const areWritten = sites.every((site) => isWritten(examined, site, snapshot));
-  const missing: string[] = [];
-  for (const node of nodes) {
-    const takesPart = sites.some(({ name }) => name === node.name);
-    const step = takesPart && areWritten ? await hostStep(examined, node) : undefined;
-    if (step !== undefined) missing.push(step);
-    report.advise(
-      node.name,
-      step ??
-        (takesPart
-          ? 'It waits for the restore. Do not readmit it.'
-          : 'Leave it down until the restore has ended.'),
+  const { deployment, history, listed, nodes } = examined;
+  const { command, sites, snapshot, state } = progress;
+  const message = `the restore of the snapshot ${snapshot.slice(0, 12)} is unfinished`;
+  if (nodes.some(({ ready }) => ready)) {
+    const ifNeedless = state === 'planned' ? ' But if the old tokens have come back, add --abandon.' : '';
+    return report.add(
+      'warning',
+      'restore',
+      `${message}, and nodes are ready.${ifNeedless}`,
+      `Run: ${command}`,
     );
   }
-  if (areWritten && !isPinned(deployment) && listed.restored?.snapshot !== snapshot)
-    missing.push(`Unless it has approved: ${SEND_TO_WITNESS}`);
+
+  const written = sites.filter((site) => isWritten(examined, site, snapshot)).map(({ name }) => name);
+  const steps: string[] = [];
+  for (const node of nodes) {
+    const step = written.includes(node.name) ? await hostStep(examined, node) : undefined;
+    if (step !== undefined) steps.push(step);
+    const otherwise = sites.some(({ name }) => name === node.name)
+      ? 'It waits for the restore. Do not readmit it.'
+      : 'Leave it down until the restore has ended.';
+    report.advise(node.name, step ?? otherwise);
+  }
+  const due = sites
+    .filter(({ name, token }) => history.tokensOf(name).spare === token)
+    .map(({ name }) => name);
+  if (due.length > 0)
+    steps.push(`The ceremony is still due for ${due.join(', ')}: add --site to hold it for one.`);
+  else if (!isPinned(deployment) && listed.restored?.snapshot !== snapshot)
+    steps.push(`Unless it has approved: ${SEND_TO_WITNESS}`);
   for (const subject of ['quorum', 'fleet keys', 'spares']) report.advise(subject, 'Finish the restore.');
-  const next = [...missing, `${missing.length > 0 ? 'Then run' : 'Run'}: ${command}`].join(' ');
   report.add(
     'warning',
     'restore',
-    `the restore of the snapshot ${snapshot.slice(0, 12)} is unfinished`,
-    next,
+    message,
+    [...steps, `${steps.length > 0 ? 'Then run' : 'Run'}: ${command}`].join(' '),
   );
 }
 
-/** Whether the site has had its ceremony, and its folder is from after that and after the approval. */
+/** Whether the site has had its ceremony, and its folder is from after that and after the latest approval. */
 function isWritten(
   { deployment, history }: Examined,
   { name, token }: RestoreProgress['sites'][number],
@@ -84,10 +95,10 @@ function isWritten(
     const file = deployment.at(`${HOSTS}/${name}/${path}`);
     return text !== undefined && existsSync(file) && readText(file).includes(text);
   };
-  return (
-    has('tls.csr', history.files(`${token}/tls.csr`)[0]) &&
-    (!isPinned(deployment) || has(`etc/${ENTRY_FILE}`, snapshot))
-  );
+  if (!has('tls.csr', history.files(`${token}/tls.csr`)[0])) return false;
+  if (!isPinned(deployment)) return true;
+  const { line, fleets } = pinnedEntryOf(deployment, history);
+  return fleets[0]?.restored?.snapshot === snapshot && has(`etc/${ENTRY_FILE}`, line);
 }
 
 async function hostStep({ deployment, history }: Examined, node: NamedState): Promise<string | undefined> {
@@ -103,7 +114,7 @@ function adviseSuccessors(report: Report, { deployment, history, listed, nodes }
   const voters = nodes.filter((node) => !isDown(node) && !isQuarantined(node));
   if (voters.length >= weakQuorum(listed.fleet)) return;
   for (const { name } of nodes.filter(isQuarantined))
-    if (isRecentlyReplaced(history, name) && !hasSnapshotFor(deployment, history, name))
+    if (isRecentSuccessor({ deployment, history }, name))
       report.advise(
         name,
         `Too few nodes vote to resynchronise this successor. Start the nodes that are down. If most tokens are lost, run ${RESTORE}. Readmit it only if it has voted before.`,
@@ -115,16 +126,19 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
   const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
   if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
     report.add('warning', 'restore', 'its readmission is still in force', END_READMISSION);
+  if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
+    report.add(
+      'warning',
+      'restore',
+      'all sites are back, and its readmission is still in force',
+      'Run "holdfast deploy restore SNAPSHOT" without --dead, and install all folders.',
+    );
   for (const { name } of nodes.filter(({ ready }) => ready)) {
     const { spare, replaced } = history.tokensOf(name);
     const isProposed = deployment.sites.some((site) => site.name === name && history.proposedSpareOf(site));
     if (replaced > 0 && spare === undefined && !isProposed)
       report.add('warning', `spare of ${name}`, 'it has had none since its takeover', spareStep(name));
-    else if (
-      spare !== undefined &&
-      isRecentlyReplaced(history, name) &&
-      !hasSnapshotFor(deployment, history, name)
-    )
+    else if (spare !== undefined && isRecentSuccessor({ deployment, history }, name))
       report.add(
         'warning',
         'snapshot',

@@ -13,12 +13,17 @@ import { NEXT_SPARE } from '../../../src/operator/ceremony/plans/next-spare.ts';
 import { type ReplaceOptions, replaceToken } from '../../../src/operator/cli/deploy/replace.ts';
 import { type RestoreOptions, RestoreRun } from '../../../src/operator/cli/deploy/restore-run.ts';
 import { startSpares } from '../../../src/operator/cli/deploy/restore-takeover.ts';
-import { hold, load } from '../../../src/operator/cli/deploy/steps.ts';
+import { hold, load, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
 import { withWaiting } from '../../../src/operator/cli/deploy/waiting.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { spareParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { requireReplaceable } from '../../../src/operator/deployment/replacement-guard.ts';
 import type { ScannedSnapshot } from '../../../src/operator/deployment/restore/plan.ts';
+import {
+  abandonRestore,
+  latestRestore,
+  saveProgress,
+} from '../../../src/operator/deployment/restore/progress.ts';
 import { recordSnapshot } from '../../../src/operator/deployment/snapshots.ts';
 import { examine } from '../../../src/operator/doctor/doctor.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
@@ -139,7 +144,7 @@ test('a site that acts first has its final folder, and sites with the same cards
   const entry = onHost('node-3', 'fleet-entry.json');
   expect(installedTokens()).toEqual(['node-1', 'node-2', 'node-3-spare-1']);
   expect(await adviceOn('restore')).toMatch(
-    /^Run: holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3/,
+    /hosts\/node-3 .*due for node-1, node-2.*Then run: holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3/,
   );
   await restore();
   expect(await adviceOn('node-1')).toMatch(/tls.csr certified.*install.sh --unlock/);
@@ -171,6 +176,29 @@ test('a successor is kept until a snapshot needs it no more, a month has passed,
   await expect(replace('node-1')).rejects.toThrow(/an unfinished restore needs node-1-spare-1/);
   await replace('node-1', { again: true });
   await expect(restore()).rejects.toThrow(/node-1 has no spare that opens this snapshot/);
+});
+
+test('a restore can be abandoned until it is sent, and no number of an approval is used twice', async () => {
+  const twoSites = { dead: ['node-1', 'node-2'] };
+  const entry = onHost('node-3', 'fleet-entry.json');
+  await restore(twoSites);
+  const context = await load({ file });
+  const { deployment } = context;
+  const abandon = () => abandonRestore(deployment, snapshot.digest);
+  for (const _ of ['first', 'again']) abandon();
+  await writeFiles(context);
+  expect([onHost('node-3', 'fleet-entry.json'), await adviceOn('restore')]).toEqual([entry, undefined]);
+
+  await restore(twoSites);
+  saveProgress(deployment, { ...latestRestore(deployment)!, state: 'sent' });
+  await restore(twoSites);
+  expect(abandon).toThrow(/finish it/);
+  saveProgress(deployment, { ...latestRestore(deployment)!, state: 'finished' });
+  await restore({ ...twoSites, without: ['node-3'] });
+  expect(approvalAt('node-3')?.entry).toBe(3);
+  // A further loss may need the same snapshot again.
+  await restore({ dead: ['node-3'], without: ['node-1'] });
+  expect(approvalAt('node-3')?.entry).toBe(4);
 });
 
 const COMMANDS = {

@@ -10,7 +10,7 @@ import type { ScannedSnapshot } from '../../deployment/restore/plan.ts';
 import { type RestoreProgress, saveProgress } from '../../deployment/restore/progress.ts';
 import { approvePinnedRestore, isPinned } from '../../deployment/snapshots.ts';
 import { proposalOf, type RestorePlan } from '../../snapshot/proposal.ts';
-import type { AccessOptions } from './snapshot.ts';
+import { type AccessOptions, loadForSnapshots } from './snapshot.ts';
 import type { HoldOptions } from './steps.ts';
 import type { Wait } from './waiting.ts';
 
@@ -18,6 +18,7 @@ export interface RestoreOptions extends AccessOptions, HoldOptions {
   readonly dead?: readonly string[];
   readonly site?: string;
   readonly wait?: true;
+  readonly abandon?: true;
 }
 
 interface RestoreRequest {
@@ -47,24 +48,26 @@ export class RestoreRun {
   /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
   propose(plan: RestorePlan): void {
     const { deployment } = this.#context;
-    this.record(plan, 'begun');
+    this.record(plan, 'planned');
     if (isPinned(deployment)) approvePinnedRestore(deployment, plan);
     else writeAtomically(deployment.at(RESTORE_FILE), jsonText([proposalOf(plan)]), { isPublic: true });
   }
 
-  /** Leaves the certificates alone, so it needs no key of the authority. */
+  /** Reads the file again, which may have changed during a wait. It certifies nothing, and so needs no key. */
   writeFiles(): Promise<void> {
-    const { deployment, release } = this.#context;
-    return withDeploymentLock(deployment, async () => generate(deployment, new History(deployment), release));
+    return withDeploymentLock(this.#context.deployment, async () => {
+      const { deployment, history, release } = await loadForSnapshots(this.request.options);
+      generate(deployment, history, release);
+    });
   }
 
-  record(plan: RestorePlan, state: 'begun' | 'finished'): void {
+  record(plan: RestorePlan, state: RestoreProgress['state']): void {
     const restore = {
       snapshot: plan.restore.snapshot,
       command: commandOf(this.request),
       sites: this.sitesOf(plan),
     };
-    saveProgress(this.#context.deployment, restore, state);
+    saveProgress(this.#context.deployment, { ...restore, state });
   }
 
   sitesOf({ restore, absent }: RestorePlan): RestoreProgress['sites'] {

@@ -1,4 +1,5 @@
 /** The first half of `holdfast deploy restore --dead`: the ceremonies, the hosts' folders, and the wait for the hosts. */
+import { isDeepStrictEqual } from 'node:util';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
@@ -9,7 +10,7 @@ import { CEREMONIES } from '../../deployment/layout.ts';
 import { inspectHosts } from '../../deployment/restore/hosts.ts';
 import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
 import { groupByCards, type PlannedSite, planFromHistory } from '../../deployment/restore/plan.ts';
-import { unfinishedRestore } from '../../deployment/restore/progress.ts';
+import { isRestored, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isReady } from '../../deployment/site-state.ts';
 import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
 import type { SnapshotNode } from '../../snapshot/client.ts';
@@ -29,20 +30,23 @@ export async function startSpares(
   requireSameFleet(deployment, history);
   const { plan, sites } = planFromHistory(history, snapshot, { dead, without: options.without ?? [] });
   const due = sites.filter(({ needsTakeover }) => needsTakeover);
+  if (due.length === 0 && isRestored(deployment, snapshot.digest))
+    return void print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
   const now = due.filter(({ name }) => name === (options.site ?? name));
   const ceremonies = groupByCards(history, now);
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
   if (options.script || options.check) return void (await preview(run, ceremonies));
 
   // A repetition may find the spares restored already.
-  const isResumed = unfinishedRestore(deployment)?.snapshot === snapshot.digest;
+  const begun = unfinishedRestore(deployment);
+  const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
   showPlan(snapshot, plan);
   makeSnapshotSecret(deployment, release);
   for (const names of ceremonies) {
     await perform(run.context, TAKE_OVER, takeOverParameters(run.context, names), options);
     run.rereadHistory();
-    run.record(plan, 'begun');
+    run.record(plan, 'planned');
   }
   run.propose(plan);
   await writeFiles(run.context);
@@ -75,7 +79,7 @@ async function requireDown({ deployment }: Context, names: readonly string[]): P
   if (ready.length > 0)
     fail(
       'not-allowed',
-      `--dead: these nodes are ready, so their tokens work: ${ready.join(', ')}. To restore them all the same, stop them first`,
+      `--dead: these nodes are ready, so their tokens work: ${ready.join(', ')}. If they have just imported this snapshot, leave out --dead. To restore them all the same, stop them first`,
     );
 }
 

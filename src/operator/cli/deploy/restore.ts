@@ -2,13 +2,15 @@
  * `holdfast deploy restore` (docs/operate/restore.md). It may be cut short and repeated, because the transcripts, the
  * nodes and the witness say how far it is.
  */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { withLockFile } from '#platform/deployment';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
+import { isSameRestore } from '#transparency/admission';
 import { GIVE_TO_PUBLISH, OPERATOR_CONFIG } from '../../deployment/layout.ts';
 import { END_READMISSION, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
-import { isRestored } from '../../deployment/restore/progress.ts';
+import { abandonRestore, unfinishedRestore } from '../../deployment/restore/progress.ts';
+import { servedEntry } from '../../deployment/site-state.ts';
 import { endPinnedReadmission, isPinned } from '../../deployment/snapshots.ts';
 import { publish, refresh } from '../../publish/publish.ts';
 import type { SnapshotNode } from '../../snapshot/client.ts';
@@ -31,6 +33,12 @@ export function defineRestore(command: Command): void {
     .option('--site <node>', "hold only this site's ceremony now")
     .option('--metrics <url...>', METRICS_HELP)
     .option('--wait', 'wait for the hosts and the witness, where it would exit with code 6')
+    .addOption(
+      new Option('--abandon', 'call off a restore whose snapshot has not been sent').conflicts([
+        'check',
+        'script',
+      ]),
+    )
     .action((path: string, options: RestoreOptions) => {
       const { dead, site, check, script, metrics, without } = options;
       if (!dead && (check || script || (metrics && without)))
@@ -56,15 +64,32 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
 
 async function restore(run: RestoreRun): Promise<void> {
   const { path, snapshot, options } = run.request;
-  const { deployment } = run.context;
-  if (options.dead && isRestored(deployment, snapshot.digest))
-    return print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
+  // Another command may have held a ceremony while this one read the snapshot.
+  run.rereadHistory();
+  if (options.abandon) return abandon(run);
   const nodes = options.dead ? await startSpares(run, options.dead) : reachNodes(run.context, options);
   if (nodes === undefined) return;
   const plan = await planRestore(snapshot, nodes);
   await getApproval(run, plan, nodes);
+  if (unfinishedRestore(run.context.deployment)) run.record(plan, 'sent');
   await restoreSnapshot(path, nodes, say);
   await finish(run, plan);
+}
+
+async function abandon(run: RestoreRun): Promise<void> {
+  abandonRestore(run.context.deployment, run.request.snapshot.digest);
+  await run.writeFiles();
+  print(`The restore is abandoned. Spares that have taken over stay in force. ${INSTALL}, one at a time.`);
+}
+
+/** Nodes name only the snapshot, and the log may have approved that for other tokens before. */
+async function servesOtherApproval(run: RestoreRun, plan: RestorePlan): Promise<boolean> {
+  const { deployment } = run.context;
+  if (!run.request.options.dead || isPinned(deployment)) return false;
+  const entries = await Promise.all(run.sitesOf(plan).map(({ name }) => servedEntry(deployment, name)));
+  return entries
+    .flatMap((entry) => entry?.fleets ?? [])
+    .some(({ fleet, restored }) => fleet.id === plan.fleet && !isSameRestore(plan.restore, restored));
 }
 
 async function getApproval(
@@ -78,7 +103,7 @@ async function getApproval(
     const states = await Promise.all(nodes.map((node) => node.call('restoreState', {})));
     return states.every((state) => state.snapshot === snapshot.digest);
   };
-  if (await haveApproval()) return;
+  if ((await haveApproval()) && !(await servesOtherApproval(run, plan))) return;
   if (!options.dead) {
     showPlan(snapshot, plan);
     run.propose(plan);
@@ -93,6 +118,7 @@ async function getApproval(
   await wait(async () =>
     (await isApproved(run.context, proposalOf(plan).change)) ? undefined : SEND_TO_WITNESS,
   );
+  run.record(plan, 'sent');
   say(`If this waits, custodians run: ${GIVE_TO_PUBLISH}`);
   await runPublishing({ config: deployment.at(OPERATOR_CONFIG) }, async (context) => {
     // A new node signs an entry only if it has the one before.
@@ -100,6 +126,8 @@ async function getApproval(
     return publish(context, {
       restore: { fleet: plan.fleet, ...plan.restore },
       without: plan.absent.map(({ id }) => id),
+      // An earlier approval may have left one of them out.
+      counting: plan.restore.tokens.map(({ node }) => node),
     });
   });
 }
