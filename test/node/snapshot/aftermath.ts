@@ -82,7 +82,7 @@ export function testAftermath(plan: Plan): void {
     await liveUntilDisaster(disaster, accounts.users);
     for (const user of accounts.users) await accounts.acknowledge(user);
     await accounts.expectEverywhere('before the disaster');
-    await Array.fromAsync(disaster.restore());
+    await disaster.restoreAtOnce();
     await disaster.letPass(MONTH_MS);
     for (const user of accounts.changed) {
       user.current = user.inSnapshot;
@@ -179,7 +179,7 @@ export function testAftermath(plan: Plan): void {
       await accounts.expectEverywhere('before the second disaster');
       const survivor = disaster.sites('spare')[0];
       disaster.fates = disaster.fates.map((_, site) => (site === survivor ? 'survivor' : 'spare'));
-      await Array.fromAsync(disaster.restore());
+      await disaster.restoreAtOnce();
       await accounts.expectEverywhere('after the second restore');
       expect(await user.call('new', 'status')).toMatchObject({ guessesLeft: 3 });
       await accounts.carryOn('after the second restore');

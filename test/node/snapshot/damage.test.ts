@@ -128,7 +128,7 @@ test('it knows the lost slots after a restart, and gets the other records', asyn
 });
 
 test('after a restore no lost account looks empty, and the other key opens', async () => {
-  await Array.fromAsync(disaster.restore());
+  await disaster.restoreAtOnce();
   await expectCounters([1, 2]);
   await expectLossesReported();
   for (const { name } of lost)

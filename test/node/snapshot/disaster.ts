@@ -101,6 +101,11 @@ export class Disaster {
     await untilVoting(nodes, this.running);
   }
 
+  async restoreAtOnce(): Promise<void> {
+    const steps = this.restore();
+    while (!(await steps.next()).done);
+  }
+
   /** A token's clock starts a moment after its first vote, so this repeats until all have noted the time. */
   async letPass(ms: number): Promise<void> {
     const { first: nodes } = this.fleet;

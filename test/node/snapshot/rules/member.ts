@@ -29,7 +29,7 @@ function rowsInMemory(): Rows {
     isCurrent: true,
     isFull: false,
     slots: async (names) => names.map((name) => rows.get(toHex(name))),
-    latest: async () => Math.max(0, ...rows.values().map(({ changed }) => changed)),
+    latest: async () => Math.max(0, ...Array.from(rows.values(), ({ changed }) => changed)),
     changes: async (after, limit) =>
       [...rows.values()]
         .filter(({ changed }) => changed > after)

@@ -19,7 +19,6 @@ import {
   INCARNATION_SHIFT,
   keyId,
   type Message,
-  type Sign,
   type Signed,
   signMessage,
   withChain,
@@ -33,6 +32,7 @@ import { parseRegistration } from '../../../../src/protocol/registration/registr
 import { PKCS8_SCALAR_AT, wrappingKey } from '../../../../src/protocol/registration/seal.ts';
 import { accountId, PASSCODE, slotId, type WayIn } from '../../../../src/protocol/registration/slot.ts';
 import { decodeMessage, type MessageType } from '../../../../src/protocol/statements/message.ts';
+import type { Sign } from '../../../../src/protocol/statements/signed.ts';
 
 multiplyWithOpenSsl();
 
