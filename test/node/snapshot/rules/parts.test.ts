@@ -14,6 +14,8 @@ import {
   verifySnapshot,
 } from '../../../../src/protocol/codec/snapshot.ts';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
+import { registrationOf } from '../../../../src/protocol/quorum/proofs.ts';
+import { dropShares } from '../../../../src/protocol/registration/registration.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../../src/protocol/statements/message.ts';
 import { type LoneMember, memberOf } from './member.ts';
@@ -39,6 +41,7 @@ const [first, second] = [await record(1, OLD), await record(2, OLD)];
 const forTwo = await record(1, OLD, { dealtTo: OLD });
 const forOne = await record(1, OLD, { dealtTo: ['a0'] });
 const forOthers = await record(1, OLD, { dealtTo: ['a1', 'b1', 'c1'] });
+const withoutShares = dropShares(registrationOf(first.standing, FLEET), FLEET).bytes;
 const deletion = await record(1, OLD, { isDeletion: true });
 
 async function partOf({ parts, driver }: LoneMember): Promise<Part> {
@@ -82,6 +85,7 @@ describe('a writer', () => {
     [forTwo, 1, 0],
     [forOne, 1, 1],
     [forOthers, 1, 1],
+    [{ standing: { ...first.standing, registration: withoutShares } }, 1, 1],
     [deletion, 0, 0],
     [locked(first), 0, 0],
   ])('counts the records that spares cannot open (%#)', async (proof, incomplete, unrestorable) => {
@@ -95,6 +99,15 @@ describe('a writer', () => {
       incomplete,
       unrestorable,
     });
+  });
+
+  test('counts a slot that changes meanwhile by its later record', async () => {
+    const member = await memberOf('a0');
+    await member.hold(forOne);
+    vi.spyOn(member.counters, 'unlisted').mockImplementationOnce(() =>
+      member.hold(second).then(() => undefined),
+    );
+    expect(statementOf(await partOf(member))).toMatchObject({ pages: 2, incomplete: 0 });
   });
 
   test('needs the spares of a quorum, and its vote from beginning to end', async () => {
@@ -157,11 +170,15 @@ describe('a writer', () => {
         await member.counters.commit(slot, { ...NEW_COUNTERS, voted: 2, active: 2, tried: 9, cleared: 5 });
         await member.driver.note(slot);
       }
+      const hold = vi.spyOn(member.driver.locks, 'hold');
       given.push(await partOf(member));
+      expect(hold).toHaveBeenCalledWith([slots[0]], expect.anything());
     }
     expect(statementOf(given[0]!)).toMatchObject({ lost: 33, pages: 3 });
     const spare = await spareFor(...given);
+    const hold = vi.spyOn(spare.driver.locks, 'hold');
     await spare.run();
+    expect(hold).toHaveBeenCalledWith([slots[0]], expect.anything());
     for (const slot of slots) expect(await spare.counters.read(slot)).toMatchObject({ active: 2, tried: 4 });
   });
 });

@@ -159,3 +159,35 @@ test('it shows no record meanwhile', async () => {
     { changes: [], next: 0, head: 0 },
   ]);
 });
+
+test('it drops a record once, under the lock of its slot', async () => {
+  const { stale, lists, parts, driver } = await returning([third], [change]);
+  const hold = vi.spyOn(driver.locks, 'hold');
+  for (const merged of [...lists, ...lists]) await stale.dropIfOverwritten(merged);
+  expect(parts.logEvent).toHaveBeenCalledTimes(1);
+  for (const [slots] of hold.mock.calls) expect(slots).toEqual([headOf(third).slot]);
+});
+
+test('it keeps the counters of a record that it has lost, unless it has seen that overwritten', async () => {
+  const { stale, lists, loseStore, counters, driver, holds } = await returning([third], [change]);
+  const { slot } = headOf(third);
+  await loseStore();
+  await stale.dropIfOverwritten(lists[0]!);
+  await stale.dropInChangedAccounts(running);
+  expect(await counters.read(slot)).toMatchObject({ active: 3 });
+  driver.absence.overwritten.add(slot);
+  await stale.dropIfOverwritten(lists[0]!);
+  expect(await holds(change)).toBe(true);
+});
+
+test('it stops between two slots', async () => {
+  const { stale, parts, holds, lists } = await returning([third, newCode], [first]);
+  const stop = new AbortController();
+  await stale.dropIfOverwritten(lists[0]!);
+  vi.spyOn(parts.store, 'recordsAfter').mockImplementation(async () => {
+    stop.abort();
+    return { records: [] };
+  });
+  await expect(stale.dropInChangedAccounts(stop.signal)).rejects.toThrow('aborted');
+  expect(await holds(third)).toBe(true);
+});
