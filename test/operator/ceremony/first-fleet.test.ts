@@ -220,8 +220,11 @@ describe('a transcript that somebody changed', () => {
     });
   });
 
+  const inAnotherYear = (some: string): string =>
+    some.replaceAll(/(?<="time":")\d{4}/g, (year) => `${Number(year) + 1}`);
+
   it('is refused, and the error names a line that comes from another transcript of the same plan', () => {
-    const foreign = text.replaceAll('2026', '2027').split('\n');
+    const foreign = inAnotherYear(text).split('\n');
     for (const at of [0, 5, 20])
       expect(refused(joined(all().with(at, foreign[at]!))), `line ${at + 1}`).toMatchObject({
         code: 'malformed',
@@ -238,7 +241,7 @@ describe('a transcript that somebody changed', () => {
       const previous = createHash('sha256')
         .update(made.at(-1) ?? '')
         .digest('hex');
-      const line = JSON.parse(one.replaceAll('2026', '2027')) as Line;
+      const line = JSON.parse(inAnotherYear(one)) as Line;
       made.push(JSON.stringify(made.length === 0 ? line : { ...line, previous }));
     }
     return made;
@@ -294,7 +297,7 @@ describe('a transcript that somebody changed', () => {
     expect(refused(renewed(all().toSpliced(at, 0, all()[at]!)))).toMatchObject({
       evidence: { line: at + 2, step: 'node-2/sealing' },
     });
-    const changed = all().with(at, all()[at]!.replace(/"time":"2026/, '"time":"2027'));
+    const changed = all().with(at, inAnotherYear(all()[at]!));
     const next = lines.findIndex(({ step }, i) => i > at && step === 'signature');
     expect(refused(renewed(changed))).toMatchObject({ code: 'not-signed', evidence: { line: next + 1 } });
   });

@@ -50,8 +50,12 @@ beforeAll(async () => {
   servers = await HostileServer.takeOver(fleet);
   first = servers[0]!;
 });
-afterEach(() => {
-  for (const server of servers) server.rows = 'honest';
+afterEach(async () => {
+  for (const server of servers.filter(({ rows }) => rows !== 'honest')) {
+    server.rows = 'honest';
+    // The core has looked for the withheld rows, and remembers their absence until its next server.
+    await server.restart();
+  }
 });
 afterAll(async () => {
   for (const server of servers ?? []) await server.close();
