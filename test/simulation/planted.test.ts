@@ -14,6 +14,7 @@ const SEEDS_MAX = 200;
 async function find({
   profiles,
   machines,
+  breaks,
   from = 0,
 }: Planted): Promise<{ law: string; seeds: number } | undefined> {
   let seeds = 0;
@@ -25,6 +26,8 @@ async function find({
       await new Simulation(plan, { machines }).run();
     } catch (error) {
       if (!(error instanceof LawBroken)) throw error;
+      // Many faults also stall the owner. That does not show that their own law is checked.
+      if (error.law === 'liveness' && !breaks.includes(error.law)) continue;
       return { law: error.law, seeds };
     }
   }
