@@ -8,7 +8,7 @@ import * as v from '../base/schema.ts';
 import { type EntryFleet, fleetById, parseEntry } from '../fleet/entry.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import { verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
-import type { Proof } from '../quorum/record.ts';
+import type { LostSlot, Proof } from '../quorum/record.ts';
 import { COPY_BYTES } from '../registration/copy.ts';
 import { WRAPPED_BYTES } from '../registration/sealed-share.ts';
 import { INCARNATION_MAX } from '../statements/chain.ts';
@@ -63,8 +63,6 @@ export const nextPartDigest = (before: Id, next: string): Id => hash(utf8(before
 
 const count = v.int(0, 0xffff_ffff);
 const lostSlot = v.strictObject({ slot: id, generation: count, wrongGuesses: count });
-/** What the token counts of a slot whose record is lost. */
-export type LostSlot = v.Output<typeof lostSlot>;
 
 /** What a page has of one slot. */
 export type PageItem = Proof & { readonly lost?: LostSlot };

@@ -4,7 +4,6 @@ export {
   encodeManifest,
   firstPartDigest,
   isSnapshot,
-  type LostSlot,
   nextPartDigest,
   type PageItem,
   pageItems,
@@ -19,3 +18,4 @@ export {
   type VerifiedPart,
   verifySnapshot,
 } from '../codec/snapshot.ts';
+export type { LostSlot } from '../quorum/record.ts';

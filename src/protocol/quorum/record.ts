@@ -81,6 +81,13 @@ export interface Proof {
   readonly copies?: readonly Signed[];
 }
 
+/** What a token counts of a slot whose record is lost. */
+export interface LostSlot {
+  readonly slot: Id;
+  readonly generation: number;
+  readonly wrongGuesses: number;
+}
+
 /** The latest proof of one slot. If the slot changes again, only the later change is kept. */
 export interface Change {
   /** A safe integer above 0. It rises with every change at this member. */

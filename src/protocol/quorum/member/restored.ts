@@ -1,12 +1,11 @@
 /** What members do differently after a restore from a snapshot (docs/spec/restore.md). */
 
 import type { Id } from '../../base/bytes.ts';
-import type { LostSlot } from '../../codec/snapshot.ts';
 import { maxFaulty } from '../certificate.ts';
 import { afterActivation, afterCount } from '../counters.ts';
 import { type Machine, perform } from '../effects.ts';
 import { registrationOf, verifyLock } from '../proofs.ts';
-import type { Proof } from '../record.ts';
+import type { LostSlot, Proof } from '../record.ts';
 import type { Member } from '../requests.ts';
 import { sideOfRestore } from '../restore-order.ts';
 import type { Account } from './authority.ts';
