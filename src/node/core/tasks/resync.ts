@@ -1,6 +1,6 @@
 /**
  * Raises the counters of a token in quarantine to what the lists of n-q+1 or more full voters demand
- * (docs/spec/resync.md). Counters only rise, so a run may end at any step and begin again. tasks/rejoin.ts
+ * (docs/spec/resync.md). Each run raises every slot, so it may end at any step and begin again. tasks/rejoin.ts
  * calls it, and ends the quarantine afterwards.
  */
 

@@ -56,7 +56,7 @@ function makeKeys() {
   const { privateKey: key } = generateKeyPairSync('ec', { namedCurve: CURVE });
   const identity = ecdh(Buffer.from(key.export({ format: 'jwk' }).d!, 'base64url'));
   const sealing = ecdh(systemRandom(32));
-  /** As docs/spec/token.md describes it. */
+  /** It uses the product's key derivation, so only the tests on SoftHSM check that. */
   const keyOf = ({ sealed, context, copy }: ShareCall): Uint8Array => {
     if (copy === undefined)
       return wrappingKey(sealed.sealing, sealing.computeSecret(sealed.ephemeralKey), context);
