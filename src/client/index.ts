@@ -29,6 +29,7 @@ export {
   type SlotStatus,
 } from '#protocol/client';
 export { type FleetEntry, parseEntry } from '#protocol/fleet';
+export type { VaultPrimitives } from '#protocol/native';
 export {
   ALL_WAYS,
   CONTACTS,

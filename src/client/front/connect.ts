@@ -3,6 +3,7 @@
 import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
 import type { Argon2id, Memo } from '#protocol/client';
 import { fleetById, fleetsBeside } from '#protocol/fleet';
+import type { VaultPrimitives } from '#protocol/native';
 import { checkPolicy, clientKeyJwk, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/registration';
 import { abortable } from '../abort.ts';
 import { checkPlatform } from '../check-platform.ts';
@@ -48,6 +49,8 @@ export interface ConnectOptions
   readonly fleet?: Id | 'active';
   /** The guesses, waiting times and shortest PIN of the passcodes that this app stores. */
   readonly policy?: VaultPolicy;
+  /** Native P-256 and SHA-256. They are checked against known answers, and then used by the whole process. */
+  readonly primitives?: VaultPrimitives | undefined;
   /** Replaces what is damaged in the storage. An unfinished guess may then count twice. */
   readonly resetStorage?: boolean;
   /**
@@ -85,7 +88,7 @@ export function connectOn(platform: Platform, { signal, ...options }: ConnectOpt
 
 async function open(platform: Platform, options: ConnectOptions): Promise<Vault> {
   const { profile: given, login: _, storage, stores: own, fleet: wanted, ...rest } = options;
-  const { policy: asked = {}, resetStorage = false, onUnreached, ...replaced } = rest;
+  const { policy: asked = {}, resetStorage = false, onUnreached, primitives, ...replacements } = rest;
   const policy = checkedPolicy(asked);
   const profile = parseProfile(given);
   const stores =
@@ -102,6 +105,8 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   if (argon2id === undefined && 'HermesInternal' in globalThis)
     fail('configuration', 'Argon2id in JavaScript takes minutes on Hermes: pass a native one as `argon2id`');
   await checkPlatform(options.argon2id);
+  const native = primitives && { verify: (await import('#protocol/native')).usePrimitives(primitives) };
+  const replaced = { ...native, ...replacements };
   const { entry, learned } = await loadFleetKeys({ ...replaced, profile, stores, fleet: wanted ?? 'active' });
   const clientKey = await stores.clientKey();
   const logIn = loginOf(options, profile, clientKey);

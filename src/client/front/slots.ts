@@ -12,6 +12,7 @@ import {
 } from '#protocol/registration';
 import { publicKeyOf } from '#protocol/statements';
 import { sleep } from '../abort.ts';
+import { allEnded } from '../all-ended.ts';
 import { fleetForClosing, isRemoval } from '../tombstones.ts';
 import { type Account, type BackupKey, keeps } from './account.ts';
 import { forgetChange } from './interrupted.ts';
@@ -66,7 +67,7 @@ export async function readSlots(at: Account): Promise<readonly Slot[]> {
   const ways = [...ALL_WAYS.filter((way) => way !== PASSCODE), KEY_HISTORY];
   const reading = ways.map((way) => readSlot(at, way));
   // No request may outlive this call's turn.
-  await Promise.allSettled(reading);
+  await allEnded(reading);
   const others = await Promise.all(reading);
   return [await readSlot(at, PASSCODE), ...others];
 }
