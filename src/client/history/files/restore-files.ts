@@ -1,0 +1,184 @@
+/** Restores items as files. A file gets its name only when it is whole and on the disk, and nothing is overwritten. */
+import { fail, HoldfastError, toHex } from '#protocol/base';
+import { allEnded } from '../../all-ended.ts';
+import { inTurn } from '../../front/calls.ts';
+import { inBackground, mapConcurrently } from '../concurrency.ts';
+import type { RestoreOptions, Snapshot } from '../snapshot.ts';
+import type { FailedItem, ItemInfo, Restored } from '../types.ts';
+import type { FileSystem } from './file-system.ts';
+
+export const STAGING = '.holdfast-partial';
+/** So many files wait for the disk while the download goes on. */
+const SYNCS_AT_ONCE = 32;
+/** SQLite applies these to whatever database has their name. */
+const LOG_SUFFIXES = ['-wal', '-journal'];
+/** With these, a file system refuses one name or file, and may take the others. */
+const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
+
+const refuseTaken = (): never => fail('path', 'another file is in its place');
+export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
+
+function unlessFailing<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param root an absolute path */
+export function restoreFiles(
+  files: FileSystem,
+  snapshot: Snapshot,
+  root: string,
+  options: RestoreOptions,
+): Promise<Restored> {
+  return inTurn(
+    `restore to ${root}`,
+    () => new FolderRestore(files, snapshot, root, options).run(),
+    options.signal,
+  );
+}
+
+class FolderRestore {
+  readonly #files: FileSystem;
+  readonly #snapshot: Snapshot;
+  readonly #root: string;
+  readonly #staging: string;
+  readonly #options: RestoreOptions;
+  /** Known to be folders, and no links. */
+  readonly #folders: Set<string>;
+  /** The items to download, and from where on. */
+  readonly #offsets = new Map<string, number>();
+  readonly #refused: FailedItem[] = [];
+  readonly #placed = new Set<string>();
+  readonly #placing: Promise<void>[] = [];
+
+  constructor(files: FileSystem, snapshot: Snapshot, root: string, options: RestoreOptions) {
+    this.#files = files;
+    this.#snapshot = snapshot;
+    this.#root = root;
+    this.#staging = `${root}/${STAGING}`;
+    this.#options = options;
+    this.#folders = new Set([root]);
+  }
+
+  async run(): Promise<Restored> {
+    const staging = this.#staging;
+    const parents = this.#files.makeFolders(this.#root);
+    this.#makeFolder(staging);
+    // The halves of another snapshot may take the room that this one needs.
+    this.#clear(() => true);
+    const hasParts = this.#files.list(staging).length > 0;
+    for (const item of this.#snapshot.items.filter((one) => this.#isChosen(one)))
+      await this.#plan(item, hasParts).catch((error) => this.#noteRefusal(item, error));
+    for (const parent of parents) this.#folders.add(parent);
+    const restored = await this.#download();
+    await Promise.all(this.#placing);
+    // An app restores its database first, each time. So the halves of the other items stay.
+    this.#clear((item) => !this.#isChosen(item));
+    unlessFailing(() => this.#files.remove(staging));
+    await this.#files.syncFolder(this.#root);
+    return { ...restored, failed: [...restored.failed, ...this.#refused] };
+  }
+
+  #download(): Promise<Restored> {
+    return this.#snapshot.restore(
+      (item, pieces) => this.#write(item, pieces).catch((error) => this.#noteRefusal(item, error)),
+      {
+        ...this.#options,
+        only: ({ name }) => this.#offsets.has(name),
+        offset: ({ name }) => this.#offsets.get(name) ?? 0,
+        confirm: async () => {
+          await allEnded(this.#placing);
+          await mapConcurrently([...this.#folders], (folder) => this.#files.syncFolder(folder));
+          return this.#placed;
+        },
+      },
+    );
+  }
+
+  #clear(keepsHalfOf: (item: ItemInfo) => boolean): void {
+    // Another process may have finished, and removed the folder.
+    const left = unlessFailing(() => this.#files.list(this.#staging)) ?? [];
+    if (left.length === 0) return;
+    const kept = new Set(this.#snapshot.items.filter(keepsHalfOf).map(({ name }) => this.#partOf(name)));
+    for (const part of left.map((name) => `${this.#staging}/${name}`))
+      if (!kept.has(part)) this.#files.remove(part);
+  }
+
+  #isChosen(item: ItemInfo): boolean {
+    return this.#options.only?.(item) ?? true;
+  }
+
+  async #plan({ name, bytes }: ItemInfo, hasParts: boolean): Promise<void> {
+    const compare = (file: string) =>
+      this.#snapshot.compare(name, this.#files.read(file), { signal: this.#options.signal });
+    if (name.split('/')[0]?.toLowerCase() === STAGING) fail('path', 'the restore needs this name itself');
+    const path = `${this.#root}/${name}`;
+    this.#makeFolder(parentOf(path));
+    this.#refuseLogs(name);
+    const there = this.#files.find(path);
+    if (there !== undefined) {
+      if (there.kind !== 'file' || there.bytes !== bytes || (await compare(path)) !== bytes) refuseTaken();
+      this.#placed.add(name);
+      return this.#files.syncFile(path);
+    }
+    const hasPart = hasParts && this.#files.find(this.#partOf(name))?.kind === 'file';
+    const offset = hasPart ? await compare(this.#partOf(name)) : 0;
+    this.#offsets.set(name, offset);
+  }
+
+  #refuseLogs(name: string): void {
+    for (const log of LOG_SUFFIXES.map((suffix) => name + suffix)) {
+      // With the suffix, the name may be too long for a file.
+      const there = unlessFailing(() => this.#files.find(`${this.#root}/${log}`));
+      if (
+        there?.kind === 'file' &&
+        there.bytes > 0 &&
+        !this.#snapshot.items.some((item) => item.name === log)
+      )
+        fail('path', `${log} would change it: close the database, and move that file away with its database`);
+    }
+  }
+
+  async #write(item: ItemInfo, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#files.write(this.#partOf(item.name), this.#offsets.get(item.name) ?? 0, pieces);
+    this.#placing.push(inBackground(this.#place(item).catch((error) => this.#noteRefusal(item, error))));
+    if (this.#placing.length > SYNCS_AT_ONCE) await this.#placing.shift();
+  }
+
+  async #place({ name, bytes }: ItemInfo): Promise<void> {
+    const part = this.#partOf(name);
+    await this.#files.syncFile(part);
+    this.#refuseLogs(name);
+    if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
+    // Without a pause between the two, because some file systems give two names the same place.
+    const path = `${this.#root}/${name}`;
+    if (this.#files.find(path) !== undefined) refuseTaken();
+    this.#files.rename(part, path);
+    this.#placed.add(name);
+  }
+
+  /** Two processes that share this file write the same bytes to the same places. */
+  #partOf(name: string): string {
+    return `${this.#staging}/${toHex(this.#files.sha256(this.#snapshot.info.id + name))}`;
+  }
+
+  #makeFolder(path: string): void {
+    if (this.#folders.has(path)) return;
+    this.#makeFolder(parentOf(path));
+    const there = this.#files.find(path);
+    if (there === undefined) this.#files.makeFolder(path);
+    else if (there.kind !== 'folder') fail('path', 'a file or a link is in the place of a folder');
+    this.#folders.add(path);
+  }
+
+  #noteRefusal({ name }: ItemInfo, error: Error & { readonly code?: string }): void {
+    if (error instanceof HoldfastError && error.code === 'path')
+      this.#refused.push({ name, why: error.message });
+    else if (REFUSALS.includes(error.code ?? ''))
+      this.#refused.push({ name, why: `the file system refuses it (${error.code})` });
+    else throw error;
+  }
+}

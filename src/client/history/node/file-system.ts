@@ -1,0 +1,115 @@
+/** The files of Node. Only reads, writes and syncs are worth the wait for a thread. */
+import { hash } from 'node:crypto';
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  fsync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  read,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeSync,
+  writev,
+} from 'node:fs';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { syncFolder } from '../../node/files.ts';
+import type { FileInfo, FileSystem } from '../files/file-system.ts';
+import { free } from '../memory.ts';
+
+const PIECE_BYTES = 1 << 20;
+const WRITE_BYTES = 256 << 10;
+const readAsync = promisify(read);
+const writevAsync = promisify(writev);
+const fsyncAsync = promisify(fsync);
+
+/** A program can set the time of modification back, but not that of the last change. */
+function infoOf(stats: Stats): FileInfo {
+  const { size, mtimeMs, ctimeMs, ino } = stats;
+  const kind = stats.isFile() ? 'file' : stats.isDirectory() ? 'folder' : 'other';
+  return { kind, bytes: size, changedMs: ctimeMs, stamp: `${size} ${mtimeMs} ${ctimeMs} ${ino}` };
+}
+
+function find(path: string): FileInfo | undefined {
+  const stats = lstatSync(path, { throwIfNoEntry: false });
+  return stats && infoOf(stats);
+}
+
+function makeFolders(path: string): string[] {
+  const firstMade = mkdirSync(path, { recursive: true, mode: 0o700 });
+  const changed: string[] = [];
+  for (let made = path; firstMade !== undefined && made.startsWith(firstMade); made = dirname(made))
+    changed.push(dirname(made));
+  return changed;
+}
+
+async function syncFile(path: string): Promise<void> {
+  // Windows cannot sync a file that is open only for reading.
+  const fd = openSync(path, process.platform === 'win32' ? 'r+' : 'r');
+  await fsyncAsync(fd).finally(() => closeSync(fd));
+}
+
+async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
+  const fd = openSync(path, 'r');
+  try {
+    const { size } = fstatSync(fd);
+    const buffer = Buffer.allocUnsafeSlow(Math.min(size || PIECE_BYTES, PIECE_BYTES));
+    for (let at = 0; size === 0 || at < size; ) {
+      const { bytesRead } = await readAsync(fd, buffer, 0, buffer.length, null);
+      if (bytesRead === 0) break;
+      at += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+    free(buffer);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** Joins small pieces, because each write waits for a thread. */
+async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void> {
+  const { O_WRONLY, O_CREAT, O_NOFOLLOW } = constants;
+  const fd = openSync(path, O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0), 0o600);
+  const waiting: Uint8Array[] = [];
+  let position = offset;
+  let bytes = 0;
+  const flush = async (): Promise<void> => {
+    let { bytesWritten: done } = await writevAsync(fd, waiting, position);
+    while (done < bytes) done += writeSync(fd, Buffer.concat(waiting), done, bytes - done, position + done);
+    position += bytes;
+    for (const piece of waiting.splice(0)) free(piece);
+    bytes = 0;
+  };
+  try {
+    for await (const piece of pieces) {
+      waiting.push(piece);
+      bytes += piece.length;
+      if (bytes >= WRITE_BYTES) await flush();
+    }
+    if (bytes > 0) await flush();
+  } finally {
+    closeSync(fd);
+  }
+}
+
+export const nodeFileSystem: FileSystem = {
+  stat: (path) => infoOf(statSync(path)),
+  find,
+  list: (folder) => readdirSync(folder),
+  makeFolder: (path) => mkdirSync(path, { mode: 0o700 }),
+  makeFolders,
+  read: readPieces,
+  write: writeFrom,
+  rename: (from, to) => renameSync(from, to),
+  remove: (path) => (find(path)?.kind === 'folder' ? rmdirSync(path) : rmSync(path, { force: true })),
+  syncFile,
+  syncFolder,
+  sha256: (text) => hash('sha256', text, 'buffer'),
+};
