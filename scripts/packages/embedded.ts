@@ -1,4 +1,4 @@
-/** Joins the SDK and its packages into the one script that native apps load (docs/integrate/native.md). */
+/** Joins the SDK and its packages into the one script that native apps load (docs/spec/embedded.md). */
 import { buildSync } from 'esbuild';
 
 export const EMBEDDED = 'embedded.js';

@@ -20,7 +20,7 @@ import { connect, fileStorage, nativeArgon2id } from '../../src/client/node/inde
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { Argon2idParameters } from '../../src/protocol/registration/kdf.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
-import { ENGINES, startEngine } from '../client/embedded.ts';
+import { ENGINES, startEngine } from '../client/embedded/shells.ts';
 import { HAS_HERMES, runOnHermes } from '../client/react-native/hermes.ts';
 import { reactNativePasskeys } from '../client/react-native/passkeys.ts';
 import { refused } from '../refusal.ts';

@@ -2,7 +2,7 @@
  * What the SDK needs of the web platform, and a bare engine lacks. It runs before the SDK, so it imports nothing
  * of it.
  */
-import { ask, randomHex } from './host.ts';
+import { host, type Request, request } from './host.ts';
 
 class Signal {
   aborted = false;
@@ -18,9 +18,20 @@ class Signal {
   }
 }
 
-const timers = new Set<object>();
-const bytesOf = (pairs: readonly string[] | null): number[] =>
-  (pairs ?? []).map((pair) => Number(`0x${pair}`));
+const timers = new Set<Request<unknown>>();
+const NOT_ASCII = /[\u0080-\uffff]/;
+/** Engines limit the number of arguments. */
+const ARGUMENTS_MAX = 8192;
+
+function randomBytes(length: number): Uint8Array {
+  const given = host().random(length);
+  const isHex = typeof given === 'string' && /^([0-9a-f]{2})*$/i.test(given);
+  const bytes = isHex ? Uint8Array.from(given.match(/../g) ?? [], (pair) => Number(`0x${pair}`)) : given;
+  // Too few bytes would leave zeros in a key.
+  if (!ArrayBuffer.isView(bytes) || bytes.length !== length)
+    throw new Error(`holdfastHost.random must return ${length} bytes, as they are or in hex`);
+  return bytes;
+}
 
 Object.assign(globalThis, {
   AbortController: class {
@@ -33,29 +44,36 @@ Object.assign(globalThis, {
     }
   },
   setTimeout: (run: () => void, ms = 0): object => {
-    const timer = {};
+    const timer = request('sleep', [Math.ceil(ms)]);
     timers.add(timer);
-    void ask('sleep', Math.ceil(ms)).then(() => timers.delete(timer) && run());
+    void timer.answer.then(() => timers.delete(timer) && run());
     return timer;
   },
-  clearTimeout: (timer: object): boolean => timers.delete(timer),
+  clearTimeout: (timer: Request<unknown>): void => {
+    if (timers.delete(timer)) void timer.abort();
+  },
   // Schemas only ask whether it throws. The host's HTTP client refuses what is no address.
   URL: class {},
+  // The functions for URIs convert UTF-8 strictly, and in native code.
   TextEncoder: class {
     encode(text: string): Uint8Array {
-      const bytes = encodeURIComponent(text).match(/%..|./g) ?? [];
-      return Uint8Array.from(bytes, (one) =>
-        one.length === 1 ? one.charCodeAt(0) : Number(`0x${one.slice(1)}`),
-      );
+      const binary = NOT_ASCII.test(text) ? unescape(encodeURIComponent(text)) : text;
+      const bytes = new Uint8Array(binary.length);
+      for (let at = 0; at < binary.length; at += 1) bytes[at] = binary.charCodeAt(at);
+      return bytes;
+    }
+  },
+  TextDecoder: class {
+    decode(bytes: Uint8Array): string {
+      let binary = '';
+      for (let at = 0; at < bytes.length; at += ARGUMENTS_MAX)
+        binary += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + ARGUMENTS_MAX));
+      return NOT_ASCII.test(binary) ? decodeURIComponent(escape(binary)) : binary;
     }
   },
   crypto: {
     getRandomValues: (bytes: Uint8Array): Uint8Array => {
-      const digits = randomHex(bytes.length);
-      // Too few bytes would leave zeros in a key.
-      if (digits.length !== 2 * bytes.length || !/^[0-9a-f]*$/i.test(digits))
-        throw new Error(`holdfastHost.random must return ${bytes.length} bytes in hex`);
-      bytes.set(bytesOf(digits.match(/../g)));
+      bytes.set(randomBytes(bytes.length));
       return bytes;
     },
   },

@@ -1,13 +1,23 @@
-/** The two functions of a native app, and requests to it in JSON-RPC 2.0 (docs/integrate/native.md). */
+/** The functions of a native app, and requests to it in JSON-RPC 2.0 (docs/spec/embedded.md). */
+import type { NativePrimitives } from '../mobile/platform.ts';
+
+export type FileFunctions = Readonly<Record<string, (...args: unknown[]) => unknown>>;
 
 interface Host {
-  /** @returns strong random bytes in hex */
-  random(length: number): string;
+  /** Absent in hosts that were written for release 0.4 or 0.5. */
+  readonly version?: number;
+  /** @returns strong random bytes, as they are or in hex */
+  random(length: number): Uint8Array | string;
   /** Takes a message. The host must not call `receive` before this has returned. */
-  send(message: string): void;
+  send(message: string, payload?: Uint8Array): void;
+  readonly primitives?: NativePrimitives;
+  readonly files?: FileFunctions;
 }
 
 declare const holdfastHost: Host;
+
+export const host = (): Host => holdfastHost;
+export const isVersion2 = (): boolean => (holdfastHost.version ?? 1) >= 2;
 
 export interface Reply {
   readonly id: number;
@@ -15,25 +25,62 @@ export interface Reply {
   readonly error?: { readonly message?: string };
 }
 
-const waiting = new Map<number, (reply: Reply) => void>();
-let lastId = 0;
-
-export const randomHex = (length: number): string => holdfastHost.random(length);
-
-export const send = (message: object): void =>
-  holdfastHost.send(JSON.stringify({ jsonrpc: '2.0', ...message }));
-
-/** @throws what the host answers as an error */
-export function ask<T>(method: string, ...params: readonly unknown[]): Promise<T> {
-  lastId += 1;
-  const id = lastId;
-  return new Promise((resolve, reject) => {
-    waiting.set(id, ({ result, error }) => (error ? reject(new Error(error.message)) : resolve(result as T)));
-    send({ id, method, params });
-  });
+export interface Answer<T> {
+  readonly result: T;
+  readonly payload: Uint8Array | undefined;
 }
 
-export function takeReply(reply: Reply): void {
-  waiting.get(reply.id)?.(reply);
+export interface Request<T> {
+  /** Rejects with what the host answers as an error. It stays pending after `abort`. */
+  readonly answer: Promise<Answer<T>>;
+  /** Resolves once the host has stopped its work. */
+  abort(): Promise<void>;
+}
+
+const waiting = new Map<number, (reply: Reply, payload: Uint8Array | undefined) => void>();
+let lastId = 0;
+let hasHostAborted = false;
+
+/** JNI and some shells spoil other characters. */
+const toAscii = (json: string): string =>
+  json.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+export function send(message: object, payload?: Uint8Array): void {
+  const text = toAscii(JSON.stringify({ jsonrpc: '2.0', ...message }));
+  // Some bridges count the arguments.
+  if (payload === undefined) holdfastHost.send(text);
+  else holdfastHost.send(text, payload);
+}
+
+export function request<T>(method: string, params: readonly unknown[], payload?: Uint8Array): Request<T> {
+  lastId += 1;
+  const id = lastId;
+  const answer = new Promise<Answer<T>>((resolve, reject) => {
+    waiting.set(id, ({ result, error }, bytes) =>
+      error ? reject(new Error(error.message)) : resolve({ result: result as T, payload: bytes }),
+    );
+    send({ id, method, params }, payload);
+  });
+  return { answer, abort: () => abortRequest(id) };
+}
+
+/** An earlier host may not know this request. It gets it only once it has sent one itself, and need not answer. */
+async function abortRequest(id: number): Promise<void> {
+  if (!waiting.delete(id)) return;
+  if (isVersion2()) await ask('abort', id).catch(() => undefined);
+  else if (hasHostAborted) send({ id: ++lastId, method: 'abort', params: [id] });
+}
+
+export function noteHostAborts(): void {
+  hasHostAborted = true;
+}
+
+/** @throws what the host answers as an error */
+export async function ask<T>(method: string, ...params: readonly unknown[]): Promise<T> {
+  return (await request<T>(method, params).answer).result;
+}
+
+export function takeReply(reply: Reply, payload: Uint8Array | undefined): void {
+  waiting.get(reply.id)?.(reply, payload);
   waiting.delete(reply.id);
 }

@@ -1,13 +1,15 @@
 /** The SDK as one script for JavaScriptCore, QuickJS and other bare engines. It defines `Holdfast.receive`. */
 import './globals.ts';
 import { HoldfastError } from '#protocol/base';
-import { type Reply, send, takeReply } from './host.ts';
-import { perform } from './methods.ts';
+import { isRetryable } from '../retryable.ts';
+import { CallbackError, type CallParams, callByHandle } from './handles.ts';
+import { isVersion2, noteHostAborts, type Reply, send, takeReply } from './host.ts';
+import { callSingleVault } from './single-vault.ts';
 
 interface Request {
   readonly id: unknown;
   readonly method: string;
-  readonly params?: readonly unknown[];
+  readonly params?: unknown[] | CallParams;
 }
 
 /** JSON-RPC 2.0, section 5.1: the range for errors of an implementation. */
@@ -15,26 +17,40 @@ const SERVER_ERROR = -32_000;
 
 const running = new Map<unknown, AbortController>();
 
-async function serve({ id, method, params = [] }: Request): Promise<void> {
-  const abort = new AbortController();
-  running.set(id, abort);
+function callbackBehind(error: unknown): number | undefined {
+  if (error instanceof CallbackError) return error.callback;
+  return error instanceof Error ? callbackBehind(error.cause) : undefined;
+}
+
+function dataOf(error: unknown): object | undefined {
+  const known = error instanceof HoldfastError ? { code: error.code, evidence: error.evidence } : undefined;
+  return isVersion2()
+    ? { ...known, isRetryable: isRetryable(error), callback: callbackBehind(error) }
+    : known;
+}
+
+async function serve({ id, method, params }: Request): Promise<void> {
+  const controller = new AbortController();
+  running.set(id, controller);
   try {
-    send({ id, result: await perform(method, params, { signal: abort.signal }) });
+    const result =
+      isVersion2() && params && !Array.isArray(params)
+        ? await callByHandle(method, params, controller)
+        : await callSingleVault(method, (params ?? []) as unknown[], controller.signal);
+    send({ id, result: result ?? null });
   } catch (error) {
-    const data = error instanceof HoldfastError && { data: { code: error.code, evidence: error.evidence } };
-    send({
-      id,
-      error: { code: SERVER_ERROR, message: error instanceof Error ? error.message : `${error}`, ...data },
-    });
+    const message = error instanceof Error ? error.message : `${error}`;
+    send({ id, error: { code: SERVER_ERROR, message, data: dataOf(error) } });
   }
   running.delete(id);
 }
 
-function receive(text: string): void {
+function receive(text: string, payload?: Uint8Array | null): void {
   const message = JSON.parse(text) as Request | Reply;
-  if (!('method' in message)) takeReply(message);
-  else if (message.method === 'abort') running.get(message.params?.[0])?.abort();
-  else void serve(message);
+  if (!('method' in message)) return takeReply(message, payload ?? undefined);
+  if (message.method !== 'abort') return void serve(message);
+  noteHostAborts();
+  running.get((message.params as unknown[] | undefined)?.[0])?.abort();
 }
 
 Object.assign(globalThis, { Holdfast: { receive } });

@@ -23,7 +23,7 @@ async function methods(root: string): Promise<string[]> {
 
 function callbacks(root: string): string[] {
   return globSync(join(root, 'src/client/embedded/**/*.ts'))
-    .flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/\bask(?:<\w+>)?\('(\w+)'/g)])
+    .flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/\b(?:ask|request)(?:<.+>)?\('(\w+)'/g)])
     .map(([, name]) => `callback ${name}`);
 }
 

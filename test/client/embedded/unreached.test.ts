@@ -3,14 +3,14 @@
  *
  * @needs engines
  */
-import './fast-signatures.ts';
+import '../fast-signatures.ts';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Fetch } from '../../src/client/index.ts';
-import { startEngine } from './embedded.ts';
-import { offline, plainAccount } from './rotation/account.ts';
+import type { Fetch } from '../../../src/client/index.ts';
+import { offline, plainAccount } from '../rotation/account.ts';
+import { startEngine } from './shells.ts';
 
 test('only a host that asks gets `unreached`, and its error fails no call', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-'));

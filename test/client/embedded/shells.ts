@@ -1,5 +1,5 @@
 /**
- * The host of docs/integrate/native.md, around the shell of a bare engine. Messages are lines of its standard
+ * The host of docs/spec/embedded.md, in version 1, around the shell of a bare engine. Messages are lines of its standard
  * input and output.
  *
  * @needs engines
@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import { bundleEmbedded } from '../../scripts/packages/embedded.ts';
-import type { Fetch } from '../../src/client/index.ts';
-import { nativeArgon2id } from '../../src/client/node/index.ts';
+import { bundleEmbedded } from '../../../scripts/packages/embedded.ts';
+import type { Fetch } from '../../../src/client/index.ts';
+import { nativeArgon2id } from '../../../src/client/node/index.ts';
 
-const ROOT = join(import.meta.dirname, '../..');
+const ROOT = join(import.meta.dirname, '../../..');
 const QJS = join(ROOT, 'node_modules/.quickjs/bin/qjs');
 
 /** Each shell's way to read a line, and to come back when all promises have settled. */

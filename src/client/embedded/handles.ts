@@ -1,0 +1,155 @@
+/** Runs calls on the vaults and histories that a host has opened, and ends what they began. */
+import { fail, HoldfastError } from '#protocol/base';
+import { connectMobile, type MobileVault } from '../mobile/connect.ts';
+import type { FileHistory } from '../mobile/file-history.ts';
+import { type CallBack, fieldsFromJson, toJson } from './api/convert.ts';
+import type { Method } from './api/describe.ts';
+import { API, type Target } from './api/index.ts';
+import { OpenRequests } from './open-requests.ts';
+import { platformFor } from './platform.ts';
+
+export interface CallParams {
+  /** The vault or history to call. */
+  readonly target?: number;
+  /** For the object that the call creates. The host chooses it, so that it can close it whatever became of the call. */
+  readonly handle?: number;
+  readonly args?: unknown;
+}
+
+interface Call {
+  readonly controller: AbortController;
+  readonly ended: Promise<unknown>;
+}
+
+interface Handle {
+  vault?: MobileVault;
+  history?: FileHistory;
+  /** Of a history: the handle of its vault. */
+  readonly parent: Handle | undefined;
+  /** HTTP requests and syncs. A history shares those of its vault. */
+  readonly requests: OpenRequests;
+  /** Nothing waits for these to stop, because the app may ignore an abort. */
+  readonly callbacks: OpenRequests;
+  /** A vault also has those of its histories. */
+  readonly calls: Set<Call>;
+}
+
+/** What a function of the app threw. The host has kept the original. */
+export class CallbackError extends Error {
+  readonly callback: number;
+
+  constructor(callback: number, message: string) {
+    super(message);
+    this.callback = callback;
+  }
+}
+
+const METHODS = new Map<string, Method<Target>>(
+  Object.entries(API).flatMap(([owner, methods]) =>
+    Object.entries(methods).map(([name, method]) => [`${owner}.${name}`, method] as const),
+  ),
+);
+
+const handles = new Map<number | undefined, Handle>();
+
+const refuseClosed = (what: string): never => fail('configuration', `this ${what} is closed`);
+
+function newHandle(parent: Handle | undefined): Handle {
+  const requests = parent?.requests ?? new OpenRequests();
+  return { parent, requests, callbacks: new OpenRequests(), calls: new Set() };
+}
+
+function addHandle(id: number | undefined, parent: Handle | undefined): Handle {
+  if (!Number.isInteger(id) || handles.has(id))
+    fail('malformed', '"handle" must be a number that is not in use');
+  const handle = newHandle(parent);
+  handles.set(id, handle);
+  return handle;
+}
+
+function callBackThrough(callbacks: OpenRequests): CallBack {
+  return (id, value) =>
+    callbacks.ask('callback', [id, value]).then(
+      ({ result }) => result,
+      (error: Error) =>
+        Promise.reject(error instanceof HoldfastError ? error : new CallbackError(id, error.message)),
+    );
+}
+
+/** @param handle the one that the call creates, or else its target */
+function targetOf(id: number, handle: Handle): Target {
+  return {
+    get vault() {
+      return handle.vault ?? refuseClosed('vault');
+    },
+    get history() {
+      return handle.history ?? refuseClosed('history');
+    },
+    async connect(options) {
+      handle.vault = await connectMobile(platformFor(id, handle.requests), options);
+      return handle.vault;
+    },
+    openHistory(options) {
+      handle.history = (handle.parent?.vault ?? refuseClosed('vault')).openHistory(options);
+    },
+  };
+}
+
+/** Aborts the calls of a vault or history, and resolves once they have ended. It may be closed already. */
+async function close(id: number | undefined): Promise<void> {
+  const handle = handles.get(id);
+  if (handle === undefined) return;
+  const calls = [...handle.calls];
+  for (const { controller } of calls) controller.abort();
+  release(handle);
+  await Promise.all(calls.map(({ ended }) => ended));
+  await handle.requests.stopped();
+}
+
+function release(handle: Handle): void {
+  for (const [id, other] of handles) {
+    if (other !== handle && other.parent !== handle) continue;
+    handles.delete(id);
+    other.callbacks.close();
+  }
+  if (handle.parent === undefined) handle.requests.close();
+}
+
+export async function callByHandle(
+  name: string,
+  params: CallParams,
+  controller: AbortController,
+): Promise<unknown> {
+  if (name === 'close') return close(params.target);
+  const method = METHODS.get(name) ?? fail('malformed', `there is no method "${name}"`);
+  const [owner = ''] = name.split('.');
+  const target = owner === 'holdfast' ? undefined : (handles.get(params.target) ?? refuseClosed(owner));
+  const handle = method.creates ? addHandle(params.handle, target) : (target ?? newHandle(undefined));
+  const vault = handle.parent ?? handle;
+  const callbacks = method.creates ? handle.callbacks : new OpenRequests();
+
+  const run = async (): Promise<unknown> => {
+    const args = fieldsFromJson(method.params, params.args ?? {}, name, callBackThrough(callbacks));
+    return method.run(targetOf(params.handle ?? 0, handle), { ...args, signal: controller.signal });
+  };
+  const running = run();
+  const call = { controller, ended: running.catch(() => undefined) };
+  for (const { calls } of [handle, vault]) calls.add(call);
+  try {
+    return toJson(method.result, await running);
+  } catch (error) {
+    // Such as the other uploads, after one has failed.
+    controller.abort();
+    if (method.creates) release(handle);
+    throw error;
+  } finally {
+    for (const { calls } of [handle, vault]) calls.delete(call);
+    if (!method.creates) callbacks.close();
+    if (controller.signal.aborted) {
+      // The calls of a vault share some requests, such as the renewal of the login.
+      for (const idle of [handle, vault].filter(({ calls }) => calls.size === 0)) idle.callbacks.abortAll();
+      if (vault.calls.size === 0) vault.requests.abortAll();
+      await vault.requests.stopped();
+    }
+  }
+}

@@ -1,0 +1,83 @@
+/** HTTP, files and cryptography, as a host of version 2 gives them. */
+import { fail, fromBase64url, HoldfastError, toBase64url, utf8 } from '#protocol/base';
+import type { Argon2id } from '#protocol/client';
+import type { DeviceFiles } from '../mobile/files.ts';
+import type { MobilePlatform } from '../mobile/platform.ts';
+import { ask, type FileFunctions, host, isVersion2 } from './host.ts';
+import type { OpenRequests } from './open-requests.ts';
+
+/** More than any answer but a range of an object may have. */
+const BODY_BYTES_MAX = 8 << 20;
+
+export interface ResponseHead {
+  readonly status: number;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** Has only what the SDK reads. */
+export function responseOf({ status, headers }: ResponseHead, body: Uint8Array): Response {
+  const steps = [{ done: false, value: body }];
+  const reader = { read: async () => steps.pop() ?? { done: true }, cancel: async () => undefined };
+  return {
+    ok: status >= 200 && status < 300,
+    status,
+    headers: new Map(Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value])),
+    body: { getReader: () => reader },
+  } as unknown as Response;
+}
+
+function fetchOf(vault: number, requests: OpenRequests): MobilePlatform['fetch'] {
+  return async (url, { method = 'GET', headers = {}, body, signal }) => {
+    const [, first = 0, last = 0] =
+      /(\d+)-(\d+)/.exec((headers as Record<string, string>)['range'] ?? '') ?? [];
+    const bytesMax = Math.max(BODY_BYTES_MAX, Number(last) - Number(first) + 1);
+    const payload = typeof body === 'string' ? utf8(body) : (body as Uint8Array | undefined);
+    const params = [{ vault, method, url, headers, bytesMax }];
+    const answer = await requests.ask<ResponseHead>('fetch', params, { payload, signal });
+    return responseOf(answer.result, answer.payload ?? new Uint8Array());
+  };
+}
+
+export const argon2id: Argon2id = async (password, salt, { memoryKiB, passes, parallelism }) => {
+  const input = { password: toBase64url(password), salt: toBase64url(salt), memoryKiB, passes, parallelism };
+  return fromBase64url(await ask('argon2id', input));
+};
+
+/** No bridge carries more of an error than its message, so that begins with the name of the POSIX error. */
+function rethrowWithCode(error: unknown): never {
+  if (error instanceof HoldfastError) throw error;
+  const message = error instanceof Error ? error.message : String(error);
+  throw Object.assign(new Error(message), { code: /^E[A-Z]+\b/.exec(message)?.[0] ?? 'EIO' });
+}
+
+function filesOf(functions: FileFunctions, requests: OpenRequests): DeviceFiles {
+  function call<T>(name: string, ...args: unknown[]): T {
+    if (functions[name] === undefined) fail('configuration', `holdfastHost.files lacks "${name}"`);
+    try {
+      return functions[name](...args) as T;
+    } catch (error) {
+      return rethrowWithCode(error);
+    }
+  }
+  return {
+    stat: (path, followsLinks) => JSON.parse(call('stat', path, followsLinks)),
+    list: (path) => JSON.parse(call('list', path)),
+    makeFolder: (path) => call('makeFolder', path),
+    read: (path, offset, length) => call('read', path, offset, length),
+    write: (path, offset, bytes) => call('write', path, offset, bytes),
+    rename: (from, to) => call('rename', from, to),
+    remove: (path) => call('remove', path),
+    sync: (path) => requests.ask('syncFile', [path]).then(() => undefined, rethrowWithCode),
+  };
+}
+
+/** @param vault its handle, by which the host chooses the HTTP client */
+export function platformFor(vault: number, requests: OpenRequests): MobilePlatform {
+  const { primitives, files } = host();
+  if (!isVersion2() || !primitives || !files)
+    return fail(
+      'configuration',
+      'this call needs a holdfastHost of version 2, with "primitives" and "files"',
+    );
+  return { primitives, argon2id, fetch: fetchOf(vault, requests), files: filesOf(files, requests) };
+}

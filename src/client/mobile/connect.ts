@@ -1,0 +1,42 @@
+/** `connect` for a phone, which gives a folder and its native code. */
+import { type ConnectOptions, connect } from '../front/connect.ts';
+import type { Vault } from '../front/vault.ts';
+import {
+  type FileHistory,
+  type FileHistoryOptions,
+  openFileHistory,
+  withoutLastSlash,
+} from './file-history.ts';
+import type { MobilePlatform } from './platform.ts';
+import { textsIn } from './state-folder.ts';
+
+/** Options of `connect` on a phone. */
+export interface MobileConnectOptions extends Omit<ConnectOptions, 'fetch' | 'primitives'> {
+  /** For this device's state. Keep it out of the system's cloud backup. */
+  readonly folder: string;
+}
+
+/** A vault that also opens the person's message history. */
+export interface MobileVault extends Vault {
+  /**
+   * Opens a history, which may still be empty. It makes no request.
+   * @param options the key, and your app's server
+   * @returns the history
+   * @throws `malformed` for a key or a name that is none
+   */
+  openHistory(options: FileHistoryOptions): FileHistory;
+}
+
+export async function connectMobile(
+  platform: MobilePlatform,
+  { folder, ...options }: MobileConnectOptions,
+): Promise<MobileVault> {
+  const { files, ...native } = platform;
+  const root = withoutLastSlash(folder);
+  const vault = await connect({ ...native, storage: textsIn(files, `${root}/vault`), ...options });
+  // Several people may log in on one phone.
+  const histories = `${root}/histories/${vault.account.id}`;
+  return Object.assign(vault, {
+    openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, histories, history),
+  });
+}

@@ -1,0 +1,121 @@
+/** A file system from the few calls that every phone has. None of them leaves a file open. */
+import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
+import { sleep } from '../abort.ts';
+import type { FileInfo, FileSystem } from '../history/files/file-system.ts';
+import { parentOf } from '../history/files/restore-files.ts';
+import { free } from '../history/memory.ts';
+
+/** An error has the name of the POSIX error as its `code`, and `ENOENT` only if the entry is known to be missing. */
+export interface DeviceFiles {
+  stat(path: string, followsLinks: boolean): FileInfo;
+  list(folder: string): readonly string[];
+  /** Its parent exists. */
+  makeFolder(path: string): void;
+  /** Gives fewer bytes only at the end of the file. */
+  read(path: string, offset: number, length: number): Uint8Array;
+  /** Makes the file only if the offset is 0, and never shortens it. */
+  write(path: string, offset: number, bytes: Uint8Array): void;
+  /** Replaces what has the new name. */
+  rename(from: string, to: string): void;
+  /** Takes a file or an empty folder. */
+  remove(path: string): void;
+  /** Takes a file or a folder. */
+  sync(path: string): Promise<void>;
+}
+
+/** Java's collectors handle larger arrays badly. */
+const PIECE_BYTES = 256 << 10;
+/** Shorter turns would cost more than they gain: a timer of React Native waits for the next frame. */
+const TURN_MS = 50;
+
+const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
+
+export function unlessMissing<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return undefined;
+    throw error;
+  }
+}
+
+/** For `catch`. `disk-full` would make an app prune its backups, so a full device is `device-storage` too. */
+export function explainFileError(error: unknown): never {
+  const errno = codeOf(error);
+  if (error instanceof HoldfastError || typeof errno !== 'string' || !/^E[A-Z]+$/.test(errno)) throw error;
+  return fail(
+    'device-storage',
+    `the storage of this device fails: ${(error as Error).message}`,
+    { errno },
+    error,
+  );
+}
+
+let turnBeganMs = 0;
+
+/** Work that never waits for I/O would keep the engine from seeing an abort, or another call. */
+export async function yieldToEventLoop(): Promise<void> {
+  if (Math.abs(Date.now() - turnBeganMs) < TURN_MS) return;
+  await sleep(0, undefined);
+  turnBeganMs = Date.now();
+}
+
+export function makeFolders(device: DeviceFiles, path: string): string[] {
+  if (path === '' || unlessMissing(() => device.stat(path, true)) !== undefined) return [];
+  const changed = [...makeFolders(device, parentOf(path)), parentOf(path)];
+  device.makeFolder(path);
+  return changed;
+}
+
+/** Not every system can sync a folder. */
+export const syncFolder = (device: DeviceFiles, path: string): Promise<void> =>
+  device.sync(path).catch((error) => (error instanceof HoldfastError ? Promise.reject(error) : undefined));
+
+export function fileSystemOf(device: DeviceFiles, sha256: (data: Uint8Array) => Uint8Array): FileSystem {
+  return {
+    stat: (path) => device.stat(path, true),
+    find: (path) => unlessMissing(() => device.stat(path, false)),
+    list: (folder) => device.list(folder),
+    makeFolder: (path) => device.makeFolder(path),
+    makeFolders: (path) => makeFolders(device, path),
+    rename: (from, to) => device.rename(from, to),
+    remove: (path) => unlessMissing(() => device.remove(path)),
+    syncFile: (path) => device.sync(path),
+    syncFolder: (path) => syncFolder(device, path),
+    sha256: (text) => sha256(utf8(text)),
+
+    async *read(path) {
+      const { kind, bytes } = device.stat(path, true);
+      // To read a pipe would stop the engine.
+      if (kind !== 'file') fail('path', `${path} is not a regular file`);
+      for (let offset = 0; offset < bytes; ) {
+        await yieldToEventLoop();
+        const piece = device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));
+        // It has shrunk, which its fingerprint shows.
+        if (piece.length === 0) return;
+        offset += piece.length;
+        yield piece;
+        free(piece);
+      }
+    },
+
+    async write(path, start, pieces) {
+      const waiting: Uint8Array[] = [];
+      let offset = start;
+      let end = start;
+      const flush = (): void => {
+        const joined = waiting.length === 1 ? (waiting[0] as Uint8Array) : concatBytes(...waiting);
+        device.write(path, offset, joined);
+        for (const piece of [joined, ...waiting.splice(0)]) free(piece);
+        offset = end;
+      };
+      for await (const piece of pieces) {
+        waiting.push(piece);
+        end += piece.length;
+        if (end - offset >= PIECE_BYTES) flush();
+        await yieldToEventLoop();
+      }
+      if (end > offset || end === 0) flush();
+    },
+  };
+}

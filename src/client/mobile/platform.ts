@@ -1,0 +1,14 @@
+/** What the SDK needs of a phone. The embedded script and React Native each provide it. */
+import type { Argon2id } from '#protocol/client';
+import type { VaultPrimitives } from '#protocol/native';
+import type { Primitives } from '../history/primitives.ts';
+import type { DeviceFiles } from './files.ts';
+
+export type NativePrimitives = VaultPrimitives & Primitives;
+
+export interface MobilePlatform {
+  readonly primitives: NativePrimitives;
+  readonly argon2id: Argon2id;
+  readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
+  readonly files: DeviceFiles;
+}

@@ -1,0 +1,117 @@
+/** One scenario for the app of each language. embedded-program.ts shows what each step does. */
+import { hash, randomBytes } from 'node:crypto';
+import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Backend, type Command, runApp, type Settings, startApp } from './backend.ts';
+
+const MB = 1_000_000;
+const PATIENT = { timeout: 300_000 };
+
+export const TOUR = {
+  statusAtFirst: 'nothing',
+  weakPasscode: 'weak-passcode',
+  guessesAfterWrong: 9,
+  recovered: true,
+  printsKey: false,
+  recoveredWithCode: true,
+  showErrorIsRethrown: true,
+  recoveredWithPasskey: true,
+  contacts: ['Zoë 🙂'],
+  recoveredWithContacts: true,
+  secret: [0, 255, 128],
+  methods: ['contacts', 'passcode', 'passkey', 'recovery-code', 'secrets'],
+  endedByRotation: ['contacts', 'recovery-code'],
+  oldKey: 'replaced',
+  keepsEarlierKey: true,
+  moved: 0,
+  secretsAfterRemoval: 0,
+  statusAtLast: 'nothing',
+  afterClose: 'configuration',
+  unusableFolder: 'device-storage',
+};
+
+export function writeData({ data }: Settings, videos: number): void {
+  const files = {
+    'messages.db': randomBytes(150_000).toString('hex'),
+    'media/empty': '',
+    'media/2027/Zoë 100% #1 🙂.jpg': randomBytes(70_000),
+    ...Object.fromEntries(
+      Array.from({ length: videos }, (_, at) => [`media/${at}.mp4`, randomBytes(3 * MB)]),
+    ),
+  };
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(data, name)), { recursive: true });
+    writeFileSync(join(data, name), content);
+  }
+}
+
+export function digestsOf({ data }: Pick<Settings, 'data'>): Record<string, string> {
+  const paths = readdirSync(data, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name));
+  return Object.fromEntries(paths.map((path) => [relative(data, path), hash('sha256', readFileSync(path))]));
+}
+
+const openFilesOf = (pid: number): string[] =>
+  readdirSync(`/proc/${pid}/fd`).map((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`));
+
+/** @param builds each gives the command of one language's app. Each app's backup is restored by the next one. */
+export function describeApps(builds: Record<string, () => Promise<Command>>): void {
+  const names = Object.keys(builds);
+  const apps: Record<string, Command> = {};
+  let backend: Backend;
+
+  beforeAll(async () => {
+    for (const name of names) apps[name] = await builds[name]!();
+    backend = await Backend.up();
+  }, 1_500_000);
+  afterAll(() => backend?.down());
+
+  const stallAfter = (bytes: number): void => {
+    backend.gate.limitBytes = backend.gate.uploadedBytes + bytes;
+  };
+  const stalled = () => vi.waitUntil(() => backend.gate.stalled.size > 0, PATIENT);
+
+  describe.each(names)('%s', { timeout: 900_000 }, (name) => {
+    const next = names[(names.indexOf(name) + 1) % names.length]!;
+
+    it('uses every recovery method, keeps secrets, and rotates the key', async () => {
+      expect(await runApp(apps[name]!, 'tour', backend.newDevice(`${name}-tour`))).toEqual(TOUR);
+    });
+
+    it(`resumes a killed backup, whose key and files the next app gets back`, async () => {
+      const phone = backend.newDevice(`${name}-killed`);
+      writeData(phone, 20);
+      stallAfter(45 * MB);
+      const killed = startApp(apps[name]!, 'backup', phone);
+      await Promise.race([stalled(), killed.result]);
+      killed.child.kill('SIGKILL');
+      await expect(killed.result).rejects.toThrow('SIGKILL');
+      stallAfter(Number.POSITIVE_INFINITY);
+      const { key, uploadedBytes, done } = await runApp(apps[name]!, 'backup', phone);
+      expect(uploadedBytes).toBeLessThan(45 * MB);
+      expect(done).toBe(23);
+
+      const newPhone = backend.newDevice(phone.user);
+      expect(await runApp(apps[next]!, 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
+      expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
+    });
+
+    it('has closed its requests and files when a cancelled backup ends, and goes on', async () => {
+      const phone = backend.newDevice(`${name}-cancelled`);
+      writeData(phone, 8);
+      stallAfter(6 * MB);
+      const { child, result } = startApp(apps[name]!, 'cancel', phone);
+      backend.routes.set('/stalled', () => stalled().then(String));
+      backend.routes.set('/cancelled', async () => {
+        const files = await vi.waitFor(() => openFilesOf(child.pid!));
+        // The end of a connection comes after all that it has sent.
+        await vi.waitUntil(() => backend.gate.stalled.size === 0, { timeout: 20_000 });
+        stallAfter(Number.POSITIVE_INFINITY);
+        return files.filter((path) => path.startsWith(phone.data) || path.startsWith(phone.folder)).join();
+      });
+      expect(await result).toEqual({ wasCancelled: true, leftOpen: '', snapshots: 1 });
+    });
+  });
+}
