@@ -13,6 +13,7 @@
 #   scripts/setup.sh --model      also spin and tcc, for the model of the protocol
 #   scripts/setup.sh --tools      also other backup programs, for tests of `holdfast exec`
 #   scripts/setup.sh --sqlcipher  also SQLCipher, for the recipe that backs up its databases
+#   scripts/setup.sh --argon2     also the reference program of Argon2, for the benchmark of the packages for phones
 #   scripts/setup.sh --shells     also zsh and fish, for tests of completion
 #   scripts/setup.sh --clock      also libfaketime, for tests of a node whose clock is wrong
 #   scripts/setup.sh --appliance  also what builds the image of an appliance, and QEMU with a software TPM to run it
@@ -69,6 +70,7 @@ for flag in "$@"; do
     --model) tools+=(spin tcc) ;;
     --tools) tools+=(restic borgbackup rclone duplicity) ;;
     --sqlcipher) tools+=(sqlcipher) ;;
+    --argon2) tools+=(argon2) ;;
     --shells) tools+=(zsh fish) ;;
     --clock) tools+=(libfaketime) ;;
     --appliance) tools+=(qemu-system-x86 ovmf swtpm swtpm-tools tpm2-tools libtss2-tcti-swtpm0 socat erofs-utils cryptsetup-bin mtools fdisk cpio kmod) ;;

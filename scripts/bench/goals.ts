@@ -12,6 +12,15 @@ interface Goal {
 
 const RAW = { nodes: 3, clients: 'raw', deviceMs: 0 };
 const RECOVERIES = { bench: 'fleet-recoveries', where: RAW };
+const NATIVE = [
+  ['recover: CPU / script of 0.5', 'vault', 'recoverRatio', 0.4],
+  ['rotate: CPU / script of 0.5', 'vault', 'rotateRatio', 0.4],
+  ['Argon2id: time / reference library', 'vault', 'argon2idRatio', 2],
+  ['first backup: time / Node', 'history', 'backupRatio', 3],
+  ['restore: time / Node', 'history', 'restoreRatio', 3],
+  ['backup of 1 GB: MiB above idle', 'history', 'memoryMiB', 100],
+  ['MB added to an app', 'size', 'addedMB', 3],
+] as const;
 const GOALS: readonly Goal[] = [
   {
     measure: 'time of Argon2id: browser / native',
@@ -159,6 +168,14 @@ const GOALS: readonly Goal[] = [
     figure: 'memoryMiB',
     goal: '<= 100',
   },
+  ...['kotlin', 'swift'].flatMap((language) =>
+    NATIVE.map(([measure, part, figure, most]) => ({
+      measure: `${language}, ${measure}`,
+      bench: `${language}-${part}`,
+      figure,
+      goal: `<= ${most}`,
+    })),
+  ),
 ];
 
 /**

@@ -1,0 +1,89 @@
+/**
+ * Measures a package for phones beside the script of release 0.5, Node, and the reference library of Argon2.
+ * Each app is started as in test/native/backend.ts, and prints a list of times with one entry for each round.
+ */
+import { execFileSync } from 'node:child_process';
+import { cpSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DEFAULT_KDF } from '../../../src/client/index.ts';
+import { scriptOf } from '../../../test/compat/embedded/host.ts';
+import { Backend, type Command, runApp } from '../../../test/native/backend.ts';
+import { closing } from '../cleanup.ts';
+import { generate } from '../history/messenger-data.ts';
+import { type Figures, logProgress, percentile, report, round } from '../report.ts';
+
+const ROOT = join(import.meta.dirname, '../../..');
+const RELEASE_0_5 = 'c297bf8a';
+const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
+
+/** The median of the later half, when a JVM is warm. */
+const warm = (times: readonly number[]): number => percentile(times.slice(times.length >> 1), 0.49);
+
+function compared(name: string, own: readonly number[], other: readonly number[]): Figures {
+  return {
+    [`${name}FirstMs`]: round(own[0] ?? 0),
+    [`${name}Ms`]: warm(own),
+    [`${name}Ratio`]: round(warm(own) / warm(other)),
+  };
+}
+
+function referenceArgon2Ms(): number {
+  const { memoryKiB, passes, parallelism } = DEFAULT_KDF;
+  const costs = ['-k', memoryKiB, '-t', passes, '-p', parallelism].map(String);
+  const began = performance.now();
+  execFileSync('argon2', ['sixteen-byte-salt', '-id', '-r', ...costs], { input: 'password' });
+  return performance.now() - began;
+}
+
+async function measureVault(backend: Backend, app: Command, rounds: number): Promise<Figures> {
+  const checkout = execFileSync(join(ROOT, 'scripts/checkout-release'), [RELEASE_0_5], { encoding: 'utf8' });
+  const script = join(backend.fleet.folder, 'embedded.js');
+  writeFileSync(script, await scriptOf(checkout.trim()));
+  const run = (step: string, user: string, more: object) =>
+    runApp(app, step, { ...backend.newDevice(user), ...more });
+  const today = await run('vault', 'today', { rounds });
+  const earlier = await run('vault', 'earlier', { rounds: Math.ceil(rounds / 2), script });
+  const { ms } = await run('argon2id', 'hasher', { rounds, ...DEFAULT_KDF });
+  return {
+    ...compared('recover', today.recoverMs, earlier.recoverMs),
+    ...compared('rotate', today.rotateMs, earlier.rotateMs),
+    ...compared('argon2id', ms, Array.from({ length: rounds }, referenceArgon2Ms)),
+  };
+}
+
+async function measureHistory(backend: Backend, app: Command, quick: boolean): Promise<Figures> {
+  const rounds = quick ? 1 : 3;
+  const scale = quick ? 0.1 : 1;
+  const phone = { ...backend.newDevice('phone'), rounds };
+  const laptop = { ...backend.newDevice('laptop'), rounds };
+  generate(phone.data, { messages: 100_000 * scale, files: 1000 * scale, meanFileBytes: 200_000 });
+  cpSync(phone.data, laptop.data, { recursive: true });
+  const own = await runApp(app, 'history', phone);
+  const node = await runApp(NODE_APP, 'history', laptop);
+
+  const full = { ...backend.newDevice('full'), rounds };
+  generate(full.data, { messages: 500_000 * scale, files: 4500 * scale, meanFileBytes: 200_000 });
+  const { idleMiB, peakMiB } = await runApp(app, 'memory', full);
+  return {
+    ...compared('backup', own.backupMs, node.backupMs),
+    ...compared('restore', own.restoreMs, node.restoreMs),
+    idleMiB: round(idleMiB),
+    memoryMiB: round(peakMiB - idleMiB),
+  };
+}
+
+export async function nativeBench(
+  language: 'kotlin' | 'swift',
+  build: () => Promise<{ command: Command; addedBytes: number }>,
+  quick: boolean,
+): Promise<void> {
+  execFileSync(join(ROOT, 'scripts/setup.sh'), ['--strict', '--store', '--argon2', `--${language}`]);
+  logProgress(`building the ${language} app`);
+  const { command, addedBytes } = await build();
+  const backend = await Backend.up(false);
+  const stop = closing(() => backend.down());
+  report(`${language}-vault`, await measureVault(backend, command, quick ? 2 : 6));
+  report(`${language}-history`, await measureHistory(backend, command, quick));
+  report(`${language}-size`, { addedMB: round(addedBytes / 1e6) });
+  await stop();
+}

@@ -1,0 +1,58 @@
+/** The step `history` of the benchmark's apps, with the SDK on Node. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { fileItem, folderStorage, restoreToFolder } from '../../../src/client/history/node/index.ts';
+import { openHistory, serverStorage } from '../../../src/client/history/node/main.ts';
+import { generateKey } from '../../../src/client/index.ts';
+import { connect, fileStorage } from '../../../src/client/node/index.ts';
+import type { Settings } from '../../../test/native/backend.ts';
+
+const settings: Settings & { rounds: number } = JSON.parse(readFileSync(process.argv[3] ?? '', 'utf8'));
+const { profile, server, user, passcode, folder, data, rounds } = settings;
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const began = performance.now();
+  await work();
+  return performance.now() - began;
+}
+
+const vault = await connect({
+  profile,
+  storage: fileStorage(folder),
+  async login({ clientKey }) {
+    const init = {
+      method: 'POST',
+      headers: { authorization: `Bearer ${user}` },
+      body: JSON.stringify(clientKey),
+    };
+    return (await fetch(`${server}/login`, init)).text();
+  },
+});
+const key = generateKey();
+await vault.store(passcode, key);
+
+const items = [
+  fileItem('messages.db', `${data}/messages.db`, { inPlace: true }),
+  ...readdirSync(`${data}/media`).map((name) =>
+    fileItem(`media/${name}`, `${data}/media/${name}`, { version: '1' }),
+  ),
+];
+const backupMs: number[] = [];
+const restoreMs: number[] = [];
+for (let round = 0; round < rounds; round += 1) {
+  const storage = serverStorage({
+    url: `${server}/history`,
+    headers: () => ({ authorization: `Bearer ${user}-${round}` }),
+  });
+  const home = `${folder}/${round}`;
+  const history = openHistory({
+    vault,
+    key,
+    storage,
+    state: fileStorage(home),
+    cache: folderStorage(home),
+    format: 2,
+  });
+  backupMs.push(await timed(() => history.backup(items)));
+  restoreMs.push(await timed(async () => restoreToFolder(await history.open(), `${data}-${round}`)));
+}
+console.log(JSON.stringify({ backupMs, restoreMs }));
