@@ -24,6 +24,8 @@ export interface Source {
   readonly isNew: boolean;
   /** The device has begun to restore it as a whole, and so lacks the other items, even if it had them once. */
   readonly isRestoring?: boolean;
+  /** How many calls of `open` have begun since, and not returned. */
+  readonly unfinishedOpens?: number;
 }
 
 /** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
@@ -52,6 +54,7 @@ const activity: v.Schema<Activity> = v.object({
       ranges: v.exactOptional(v.array(v.int(0))),
       isNew: v.boolean(),
       isRestoring: v.exactOptional(v.boolean()),
+      unfinishedOpens: v.exactOptional(v.int(0)),
     }),
   ),
   abandoned: texts,

@@ -10,6 +10,7 @@ import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
 import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
+import { whileOpening } from './lineage/sources.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
@@ -167,6 +168,27 @@ function setupsOf(options: HistoryOptions): Record<'writing' | 'reading', Setup>
   };
 }
 
+async function openSnapshot(
+  reading: Setup,
+  session: Session,
+  call: OpenOptions | undefined,
+): Promise<Snapshot> {
+  const catalogue = await readCatalogue(session);
+  const entry = chooseEntry(catalogue, call?.id);
+  const manifest = await new ManifestReader(session, catalogue, () => false).read(entry, call?.partial);
+  const { ancestry, entries, keys } = catalogue;
+  const rivals = entries.filter(
+    ({ id }) => ancestry.heads.includes(id) && !ancestry.withAncestors([id]).has(entry.id),
+  );
+  return snapshotOf(
+    reading,
+    keys,
+    manifest,
+    describeEntry(catalogue, entry),
+    rivals.map((rival) => describeEntry(catalogue, rival)),
+  );
+}
+
 /**
  * Opens a history, which may still be empty. It makes no request.
  * @param options the storage, the key and the vault
@@ -199,20 +221,7 @@ export function openHistory(options: HistoryOptions): History {
     async open(call) {
       // No fault of the device's cache may hold up a restore.
       const session = await begin({ ...reading, cache: new Cache() }, call);
-      const catalogue = await readCatalogue(session);
-      const entry = chooseEntry(catalogue, call?.id);
-      const manifest = await new ManifestReader(session, catalogue, () => false).read(entry, call?.partial);
-      const { ancestry, entries, keys } = catalogue;
-      const rivals = entries.filter(
-        ({ id }) => ancestry.heads.includes(id) && !ancestry.withAncestors([id]).has(entry.id),
-      );
-      return snapshotOf(
-        reading,
-        keys,
-        manifest,
-        describeEntry(catalogue, entry),
-        rivals.map((rival) => describeEntry(catalogue, rival)),
-      );
+      return whileOpening(reading, () => openSnapshot(reading, session, call));
     },
   };
 }

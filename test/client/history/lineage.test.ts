@@ -163,3 +163,18 @@ it('neither another database nor a damaged manifest hides the loss of the messag
   await night(phone, [database(1, 'new'), ...PHOTOS, index]);
   expect(await site.restored(id)).toEqual(contentOf([...FULL, index]));
 });
+
+it.each([
+  ['a new database', true, 8, 1],
+  ['a day of messages', false, 8, 0],
+  ['a day of messages, in a large database', true, 80, 0],
+])('an `open` that was cut puts a small database in doubt: %s', async (_, isCut, pages, rivals) => {
+  const phone = new Site().device();
+  await night(phone, [database(pages)]);
+  if (isCut) await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
+  await phone.open();
+  for (const added of [1, 2]) {
+    const result = await night(phone, [database(pages + added)]);
+    expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
+  }
+});

@@ -159,8 +159,6 @@ class Year {
     const isFirst = phone.restoreStage === 'put off';
     const isCut = this.#dice.oneIn(2);
     if (isFirst) phone.wipe();
-    // As the manual says. A restore that finishes must do without it.
-    if (isFirst && isCut) rmSync(join(phone.home, 'state'), { recursive: true, force: true });
     phone.restoreStage = 'cut';
     const history = this.#historyOf(phone, isCut ? 15 + this.#dice.below(30) : undefined);
     const finish = ({ failed }: { failed: unknown[] }): void => {

@@ -44,6 +44,20 @@ export function itemsOfSource({ ranges }: Source, { items }: Manifest): (name: s
   return (name) => had.has(name);
 }
 
+/** An app may have deleted its data to make room for a restore, which is then cut before it knows its snapshot. */
+export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T>): Promise<T> {
+  const count = (step: number): Promise<void> =>
+    activity.update(({ sources }) => ({
+      sources: sources.map(({ unfinishedOpens: before = 0, ...source }) =>
+        source.isNew || before + step <= 0 ? source : { ...source, unfinishedOpens: before + step },
+      ),
+    }));
+  await count(1);
+  const opened = await open();
+  await count(-1);
+  return opened;
+}
+
 export class RestoredItems {
   readonly #setup: Setup;
   readonly #id: string;

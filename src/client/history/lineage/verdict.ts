@@ -36,6 +36,12 @@ const isReset = (change: Change): boolean =>
   change.before.inPlace &&
   (2 * keptBytesOf(change) < change.before.bytes || (change.sharedBytes === 0 && hasShrunk(change)));
 
+/** Its content cannot rule out that it is a new item of that name. Small databases have their empty pages in common. */
+const mayBeNew = (change: Change): boolean =>
+  change.sharedBytes === 0 ||
+  (change.before.inPlace &&
+    (change.before.bytes < LARGE_DATABASE_BYTES || hasShrunk(change) || isRewritten(change)));
+
 /** The state may outlive the data. Then an item that a restore has not reached was not deleted. */
 function isAwaited(name: string, all: readonly Origin[]): boolean {
   const restored = all.filter(({ source }) => source.ranges !== undefined);
@@ -50,7 +56,7 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
   if (change.after === undefined) return isAwaited(name, all) ? 'differs' : 'continues';
-  const { isNew, id } = origin.source;
+  const { isNew, id, unfinishedOpens = 0 } = origin.source;
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {
     const competes = (isNew || other.source.isNew) && other.had(name) && !other.ancestors.has(id);
@@ -67,7 +73,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   // The app may have read the item only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
   // It may have deleted its own item to make room for a restore that was then cut.
-  if (change.sharedBytes === 0 && isAwaited(name, all)) verdicts.push('resembles');
+  const isRestoreCut = isAwaited(name, all) || (unfinishedOpens > 0 && change.before.inPlace);
+  if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
   return worst(verdicts);
 }
 
