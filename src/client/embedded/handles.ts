@@ -52,6 +52,8 @@ const METHODS = new Map<string, Method<Target>>(
 
 const handles = new Map<number | undefined, Handle>();
 
+let closing = Promise.resolve();
+
 const refuseClosed = (what: string): never => fail('configuration', `this ${what} is closed`);
 
 function newHandle(parent: Handle | undefined): Handle {
@@ -98,12 +100,15 @@ function targetOf(id: number, handle: Handle): Target {
 /** Aborts the calls of a vault or history, and resolves once they have ended. It may be closed already. */
 async function close(id: number | undefined): Promise<void> {
   const handle = handles.get(id);
-  if (handle === undefined) return;
-  const calls = [...handle.calls];
-  for (const { controller } of calls) controller.abort();
-  release(handle);
-  await Promise.all(calls.map(({ ended }) => ended));
-  await handle.requests.stopped();
+  if (handle !== undefined) {
+    for (const { controller } of handle.calls) controller.abort();
+    release(handle);
+    const ended = Promise.all([...handle.calls].map((call) => call.ended)).then(() =>
+      handle.requests.stopped(),
+    );
+    closing = closing.then(() => ended);
+  }
+  await closing;
 }
 
 function release(handle: Handle): void {
@@ -135,21 +140,23 @@ export async function callByHandle(
   const running = run();
   const call = { controller, ended: running.catch(() => undefined) };
   for (const { calls } of [handle, vault]) calls.add(call);
+  let isAborted = false;
   try {
     return toJson(method.result, await running);
   } catch (error) {
-    // Such as the other uploads, after one has failed.
+    isAborted = controller.signal.aborted;
+    // Ends the other uploads after one has failed.
     controller.abort();
     if (method.creates) release(handle);
     throw error;
   } finally {
     for (const { calls } of [handle, vault]) calls.delete(call);
     if (!method.creates) callbacks.close();
-    if (controller.signal.aborted) {
-      // The calls of a vault share some requests, such as the renewal of the login.
-      for (const idle of [handle, vault].filter(({ calls }) => calls.size === 0)) idle.callbacks.abortAll();
-      if (vault.calls.size === 0) vault.requests.abortAll();
-      await vault.requests.stopped();
+    // The calls of a vault share some requests, such as the renewal of the login.
+    for (const idle of [handle, vault].filter(({ calls }) => isAborted && calls.size === 0)) {
+      idle.callbacks.abortAll();
+      if (idle === vault) vault.requests.abortAll();
     }
+    await vault.requests.stopped();
   }
 }

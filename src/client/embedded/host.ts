@@ -39,7 +39,7 @@ export interface Request<T> {
 
 const waiting = new Map<number, (reply: Reply, payload: Uint8Array | undefined) => void>();
 let lastId = 0;
-let hasHostAborted = false;
+let isHostAborting = false;
 
 /** JNI and some shells spoil other characters. */
 const toAscii = (json: string): string =>
@@ -64,15 +64,15 @@ export function request<T>(method: string, params: readonly unknown[], payload?:
   return { answer, abort: () => abortRequest(id) };
 }
 
-/** An earlier host may not know this request. It gets it only once it has sent one itself, and need not answer. */
+/** An earlier host may not know this request. It gets it only in answer to its own, and need not answer. */
 async function abortRequest(id: number): Promise<void> {
   if (!waiting.delete(id)) return;
   if (isVersion2()) await ask('abort', id).catch(() => undefined);
-  else if (hasHostAborted) send({ id: ++lastId, method: 'abort', params: [id] });
+  else if (isHostAborting) send({ id: ++lastId, method: 'abort', params: [id] });
 }
 
-export function noteHostAborts(): void {
-  hasHostAborted = true;
+export function noteMessage(isAbort: boolean): void {
+  isHostAborting = isAbort;
 }
 
 /** @throws what the host answers as an error */

@@ -3,7 +3,7 @@ import './globals.ts';
 import { HoldfastError } from '#protocol/base';
 import { isRetryable } from '../retryable.ts';
 import { CallbackError, type CallParams, callByHandle } from './handles.ts';
-import { isVersion2, noteHostAborts, type Reply, send, takeReply } from './host.ts';
+import { isVersion2, noteMessage, type Reply, send, takeReply } from './host.ts';
 import { callSingleVault } from './single-vault.ts';
 
 interface Request {
@@ -47,9 +47,9 @@ async function serve({ id, method, params }: Request): Promise<void> {
 
 function receive(text: string, payload?: Uint8Array | null): void {
   const message = JSON.parse(text) as Request | Reply;
+  noteMessage('method' in message && message.method === 'abort');
   if (!('method' in message)) return takeReply(message, payload ?? undefined);
   if (message.method !== 'abort') return void serve(message);
-  noteHostAborts();
   running.get((message.params as unknown[] | undefined)?.[0])?.abort();
 }
 

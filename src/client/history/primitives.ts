@@ -75,19 +75,36 @@ const KNOWN = {
   deflated: [0x63, 0x60, 0x40, 0x05, 0x00],
 };
 
-/** A wrong primitive would write backups that no other device opens. @throws `configuration` */
-export async function checkPrimitives({
-  hmac,
-  encrypt,
-  decrypt,
-  deflate,
-  inflate,
-}: Primitives): Promise<void> {
+/** For `pattern` as key, nonce and data. Zeros would not show a key that is ignored, nor short data a fixed buffer. */
+const LONG = {
+  bytes: 70_000,
+  hmac: '0fb26d39ad8a41b3fb2a5a6eda7812358f5bb313850816052dfedd4933d8d9e7',
+  tag: 'e91ee15dd10b8de09ac935b6b87a35e0',
+};
+
+const pattern = (length: number): Uint8Array =>
+  new Uint8Array(length).map((_, at) => (at * 139 + length) % 251);
+
+type Tests = Partial<Record<keyof Primitives, () => Promise<boolean>>>;
+
+function longTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Tests {
+  const key = pattern(32);
+  const nonce = pattern(NONCE_BYTES);
+  const data = pattern(LONG.bytes);
+  return {
+    hmac: async () => toHex(await hmac(key, data)) === LONG.hmac,
+    encrypt: async () => toHex((await encrypt(key, nonce, data)).subarray(data.length)) === LONG.tag,
+    decrypt: async () => equalBytes(await decrypt(key, nonce, await encrypt(key, nonce, data)), data),
+    deflate: async () => equalBytes(await inflate(await deflate(data), data.length), data),
+  };
+}
+
+function shortTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): Tests {
   const key = new Uint8Array(32);
   const nonce = new Uint8Array(NONCE_BYTES);
   // A part of a buffer, as chunks are. Some native bridges take the whole buffer.
   const data = new Uint8Array(18).fill(1).fill(0, 1, 17).subarray(1, 17);
-  const tests: Record<keyof Primitives, () => Promise<boolean>> = {
+  return {
     hmac: async () => toHex(await hmac(key, data)) === KNOWN.hmac,
     encrypt: async () => toHex(await encrypt(key, nonce, data)) === KNOWN.encrypted,
     decrypt: async () =>
@@ -96,7 +113,14 @@ export async function checkPrimitives({
     inflate: async () => equalBytes(await inflate(Uint8Array.from(KNOWN.deflated), data.length), data),
     deflate: async () => equalBytes(await inflate(await deflate(data), data.length), data),
   };
-  for (const [name, test] of Object.entries(tests)) {
+}
+
+const checked = new WeakSet<Primitives>();
+
+/** A wrong primitive would write backups that no other device opens. @throws `configuration` */
+export async function checkPrimitives(primitives: Primitives): Promise<void> {
+  if (checked.has(primitives)) return;
+  for (const [name, test] of [shortTests, longTests].flatMap((tests) => Object.entries(tests(primitives)))) {
     const refuse = (cause?: unknown): never =>
       fail(
         'configuration',
@@ -106,4 +130,5 @@ export async function checkPrimitives({
       );
     if (!(await test().catch(refuse))) refuse();
   }
+  checked.add(primitives);
 }

@@ -60,6 +60,8 @@ export interface Item {
   readonly inPlace?: boolean;
   /** `false` switches compression off, so that sizes say less about the content. */
   readonly compress?: boolean;
+  /** @internal It cannot be read, and may be a folder. So it stands for the items that were below its name. */
+  readonly mayBeFolder?: boolean;
 }
 
 /** An item in a snapshot. */

@@ -1,17 +1,13 @@
 /** `connect` for a phone, which gives a folder and its native code. */
 import { type ConnectOptions, connect } from '../front/connect.ts';
 import type { Vault } from '../front/vault.ts';
-import {
-  type FileHistory,
-  type FileHistoryOptions,
-  openFileHistory,
-  withoutLastSlash,
-} from './file-history.ts';
+import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
+import { absolutePath } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
-import { textsIn } from './state-folder.ts';
+import { STATE_FOLDER, textsIn } from './state-folder.ts';
 
 /** Options of `connect` on a phone. */
-export interface MobileConnectOptions extends Omit<ConnectOptions, 'fetch' | 'primitives'> {
+export interface MobileConnectOptions extends Omit<ConnectOptions, 'fetch' | 'primitives' | 'storage'> {
   /** For this device's state. Keep it out of the system's cloud backup. */
   readonly folder: string;
 }
@@ -32,11 +28,9 @@ export async function connectMobile(
   { folder, ...options }: MobileConnectOptions,
 ): Promise<MobileVault> {
   const { files, ...native } = platform;
-  const root = withoutLastSlash(folder);
-  const vault = await connect({ ...native, storage: textsIn(files, `${root}/vault`), ...options });
-  // Several people may log in on one phone.
-  const histories = `${root}/histories/${vault.account.id}`;
+  const root = `${absolutePath(folder)}/${STATE_FOLDER}`;
+  const vault = await connect({ storage: textsIn(files, `${root}/vault`), ...native, ...options });
   return Object.assign(vault, {
-    openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, histories, history),
+    openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, root, history),
   });
 }

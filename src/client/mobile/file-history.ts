@@ -1,10 +1,9 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
-import { abortable } from '../abort.ts';
 import type { Vault } from '../front/vault.ts';
-import { itemOfFile } from '../history/files/file-item.ts';
+import { foldersOf } from '../history/backup/items.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
-import { parentOf, restoreFiles, STAGING } from '../history/files/restore-files.ts';
+import { restoreFiles } from '../history/files/restore-files.ts';
 import { type History, openHistory } from '../history/history.ts';
 import { type ServerStorageOptions, serverStorage } from '../history/storage/server.ts';
 import type {
@@ -12,11 +11,12 @@ import type {
   BackupOptions,
   FailedItem,
   HistoryOptions,
-  Item,
+  ItemInfo,
   OpenOptions,
   SnapshotInfo,
 } from '../history/types.ts';
-import { explainFileError, fileSystemOf, unlessMissing, yieldToEventLoop } from './files.ts';
+import { absolutePath, explainFileError, fileSystemOf } from './files.ts';
+import { type BackupItem, FileList } from './list-files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { cacheIn, textsIn } from './state-folder.ts';
 
@@ -26,12 +26,6 @@ export interface FileHistoryOptions
     Pick<ServerStorageOptions, 'url' | 'headers'> {
   /** Tells apart several histories on this device: letters and digits. */
   readonly name?: string;
-}
-
-/** A file, or a folder with all the files in it. Links in a folder are left out. */
-export interface BackupItem extends Pick<Item, 'name' | 'inPlace' | 'compress'> {
-  /** Where it is on this device. */
-  readonly file: string;
 }
 
 /** Options of `FileHistory.restore`. */
@@ -70,55 +64,52 @@ export interface FileHistory extends Omit<History, 'backup'> {
   restore(folder: string, options?: FileRestoreOptions): Promise<RestoredFiles>;
 }
 
-export const withoutLastSlash = (path: string): string => path.replace(/\/+$/, '');
-
-function itemOf(files: FileSystem, { name, file, ...options }: BackupItem): Item {
-  const item = itemOfFile(files, name, file);
-  return {
-    ...item,
-    ...options,
-    // With a version, the fingerprint decides. But a write through a memory map can leave a database's times as they are.
-    version: options.inPlace ? undefined : '1',
-    fingerprint: () => yieldToEventLoop().then(item.fingerprint),
-  };
-}
-
-async function listItems(
+async function backUp(
+  history: History,
   files: FileSystem,
-  given: readonly BackupItem[],
-  signal: AbortSignal | undefined,
-): Promise<Item[]> {
-  const items: Item[] = [];
-  async function addFolder(folder: BackupItem): Promise<void> {
-    for (const entry of files
-      .list(folder.file)
-      .filter((name) => name !== STAGING)
-      .sort()) {
-      await abortable(yieldToEventLoop, signal);
-      const inner = { ...folder, name: `${folder.name}/${entry}`, file: `${folder.file}/${entry}` };
-      const kind = files.find(inner.file)?.kind;
-      if (kind === 'folder') await addFolder(inner);
-      else if (kind !== 'other') items.push(itemOf(files, inner));
-    }
-  }
-  for (const item of given) {
-    await abortable(yieldToEventLoop, signal);
-    if (unlessMissing(() => files.stat(item.file))?.kind === 'folder')
-      await addFolder({ ...item, file: withoutLastSlash(item.file) });
-    else items.push(itemOf(files, item));
-  }
-  return items;
+  items: readonly BackupItem[],
+  options: BackupOptions,
+): Promise<BackedUp> {
+  const list = new FileList(files, options);
+  const result = await history.backup(list.itemsOf(items), options);
+  return { ...result, skipped: [...result.skipped, ...list.misnamed] };
 }
 
-/** @param home the folder for the histories of this account */
+async function restore(
+  history: History,
+  files: FileSystem,
+  folder: string,
+  { only, ...options }: FileRestoreOptions,
+): Promise<RestoredFiles> {
+  const root = absolutePath(folder);
+  const snapshot = await history.open(options);
+  const chosen = new Set(only);
+  const unmatched = new Set(only);
+  const isChosen = ({ name }: ItemInfo): boolean => {
+    const matches = [name, ...foldersOf(name)].filter((path) => chosen.has(path));
+    for (const path of matches) unmatched.delete(path);
+    return matches.length > 0;
+  };
+  const { failed } = await restoreFiles(files, snapshot, root, {
+    ...options,
+    ...(only && { only: isChosen }),
+  });
+  const absent = [...unmatched].map((name) => ({ name, why: 'the snapshot has nothing of this name' }));
+  return { snapshot: snapshot.info, failed: [...failed, ...absent], rivals: snapshot.rivals };
+}
+
+/** @param root the folder of the SDK's state */
 export function openFileHistory(
-  { files: device, primitives, fetch }: MobilePlatform,
+  platform: MobilePlatform,
   vault: Vault,
-  home: string,
+  root: string,
   { name = 'main', ...options }: FileHistoryOptions,
 ): FileHistory {
   if (!/^[a-z0-9]+$/i.test(name)) fail('malformed', '"name" must consist of letters and digits');
-  const files = fileSystemOf(device, primitives.sha256);
+  const { primitives, fetch } = platform;
+  const files = fileSystemOf(platform.files, primitives.sha256);
+  // Several people may log in on one phone.
+  const stateName = vault.account.id + name;
   const history = openHistory({
     key: options.key,
     device: options.device,
@@ -126,29 +117,14 @@ export function openFileHistory(
     primitives,
     format: 2,
     storage: serverStorage({ ...options, fetch, sha256: primitives.sha256 }),
-    state: textsIn(device, `${home}/${name}`),
-    cache: cacheIn(device, `${home}/${name}`),
+    state: platform.storage ?? textsIn(platform.files, `${root}/histories`),
+    stateName,
+    cache: cacheIn(platform.files, `${root}/histories/${stateName}`),
   });
-
-  async function restore(folder: string, { only, ...call }: FileRestoreOptions): Promise<RestoredFiles> {
-    const snapshot = await history.open(call);
-    const chosen = only && new Set(only.map(withoutLastSlash));
-    const isChosen = (path: string): boolean =>
-      chosen === undefined || (path !== '' && (chosen.has(path) || isChosen(parentOf(path))));
-    const { failed } = await restoreFiles(files, snapshot, withoutLastSlash(folder), {
-      ...call,
-      only: (item) => isChosen(item.name),
-    });
-    return { snapshot: snapshot.info, failed, rivals: snapshot.rivals };
-  }
-
   return {
     ...history,
-    backup: (items, call) =>
-      listItems(files, items, call?.signal)
-        .then((all) => history.backup(all, call))
-        .catch(explainFileError),
-    restore: (folder, call = {}) => restore(folder, call).catch(explainFileError),
+    backup: (items, call = {}) => backUp(history, files, items, call).catch(explainFileError),
+    restore: (folder, call = {}) => restore(history, files, folder, call).catch(explainFileError),
     prune: (call) => history.prune(call).catch(explainFileError),
     delete: (call) => history.delete(call).catch(explainFileError),
     deleteHistory: (call) => history.deleteHistory(call).catch(explainFileError),

@@ -30,6 +30,15 @@ const TURN_MS = 50;
 
 const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
 
+/** Also takes a `file:` URL, as Expo gives them. @returns the path without a last slash @throws `path` */
+export function absolutePath(given: string): string {
+  const path = given.startsWith('file:///') ? decodeURIComponent(given.slice('file://'.length)) : given;
+  // A JVM also runs on Windows.
+  if (!/^(\/+[^/]|[a-z]:[\\/])/i.test(path))
+    fail('path', `expected an absolute path: ${JSON.stringify(given)}`);
+  return path.replace(/\/+$/, '');
+}
+
 export function unlessMissing<T>(work: () => T): T | undefined {
   try {
     return work();

@@ -2,6 +2,7 @@
 import type { Argon2id } from '#protocol/client';
 import type { VaultPrimitives } from '#protocol/native';
 import type { Primitives } from '../history/primitives.ts';
+import type { TextStorage } from '../versioned-json.ts';
 import type { DeviceFiles } from './files.ts';
 
 export type NativePrimitives = VaultPrimitives & Primitives;
@@ -11,4 +12,6 @@ export interface MobilePlatform {
   readonly argon2id: Argon2id;
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   readonly files: DeviceFiles;
+  /** Takes the state where `files` can neither sync nor replace a file atomically. */
+  readonly storage?: TextStorage;
 }

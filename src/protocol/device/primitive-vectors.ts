@@ -6,6 +6,7 @@ import { numberToBytesBE } from '@noble/curves/utils.js';
 import { concatBytes, hexToBytes } from '@noble/hashes/utils.js';
 import { toHex } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
+import { encodeUncompressed, GENERATOR } from '../oprf/point.ts';
 import { ORDER } from '../oprf/scalar.ts';
 
 /**
@@ -48,6 +49,8 @@ const SHARED_X = '0018a10b918467420d93bd702836a47705f79c5b6c698adc22f5cf7a91a08e
 const R = 0x0032a1af1f857dea0916287b95076bce97b7cbf9230e670f936afaf1aa534438n;
 const S = 0x5507b23cedd30238bf32f97d87d9a5f7a1ac9c9ee2cd7c8f28637ace2fd9a0a6n;
 
+const ONE = bytesOf('00'.repeat(31), '01');
+
 /** Arithmetic on x alone takes each for the point itself. */
 const offCurve = (point: Uint8Array): Uint8Array => point.map((byte, at) => (at === 64 ? byte ^ 2 : byte));
 const ZEROS = bytesOf('04', '00'.repeat(64));
@@ -83,6 +86,10 @@ export function checkVaultPrimitives(native: VaultPrimitives): void {
     },
     '"publicKey" must give the known point': () => toHex(native.publicKey(SCALAR)) === toHex(PUBLIC_KEY),
     '"ecdh" must give the known x': () => toHex(native.ecdh(SCALAR, PEER)) === SHARED_X,
+    '"publicKey" must take a scalar with leading zeros': () =>
+      toHex(native.publicKey(ONE)) === toHex(encodeUncompressed(GENERATOR)),
+    '"ecdh" must take a scalar with leading zeros': () =>
+      toHex(native.ecdh(ONE, PEER)) === toHex(PEER.subarray(1, 33)),
     '"ecdh" must refuse points that are not on the curve': () =>
       !multiplies(offCurve(PEER)) && !multiplies(ZEROS),
     '"verify" must accept a valid signature': () => accepts(R, S),

@@ -73,7 +73,10 @@ export const historyMethods = {
           record('BackupItem', 'A file, or a folder with all the files in it.', {
             name: [string, 'Its relative path in the snapshot, such as `messages.db` or `media`.'],
             file: path,
-            inPlace: [optional(boolean), 'Set it for a database, which is then compared in small chunks.'],
+            inPlace: [
+              optional(boolean),
+              'Set it for the copy of a database, which is then compared in small chunks.',
+            ],
             compress: [optional(boolean), 'False makes sizes say less about the content.'],
           }),
         ),

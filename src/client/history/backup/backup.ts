@@ -8,7 +8,7 @@ import { isLockedOut, requireCurrentKey } from '../key-check.ts';
 import type { Session } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
 import { Checkpoints } from './checkpoints.ts';
-import { collect } from './items.ts';
+import { collect, withFilesOfFolders } from './items.ts';
 import { type Published, publish } from './publish.ts';
 import { findReusable, type Reusable } from './reuse.ts';
 import { Upload, type Uploaded } from './upload.ts';
@@ -26,7 +26,7 @@ export async function backUp(
   const restored = (await session.setup.activity.read()).sources.filter(({ isNew }) => isNew);
   const keyChecked = await requireCurrentKey(session);
   const lockedOut = keyChecked && (await isLockedOut(session));
-  const items = await collect(given, session.setup.format);
+  let items = await collect(given, session.setup.format);
   session.advance('total', items.size);
   await session.setup.activity.update(() => ({ abandoned: [] }));
 
@@ -35,6 +35,11 @@ export async function backUp(
     const atStart = await readCurrentCatalogue(session);
     const checkpoints = new Checkpoints(session, atStart);
     const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()));
+    if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder)) {
+      const { size } = items;
+      items = await collect(withFilesOfFolders(items, reusable.lastCopies), session.setup.format);
+      session.advance('total', items.size - size);
+    }
     session.droppedBytes = droppedBytes(atStart, reusable, items);
     const upload = new Upload(session, atStart, reusable);
     try {

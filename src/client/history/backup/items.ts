@@ -24,10 +24,33 @@ export async function collect(
     withinLimit(format === 1 ? 'items' : 'items in format 2', items.set(name, item).size);
   }
   for (const name of items.keys())
-    for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
-      if (items.has(name.slice(0, end)))
-        fail('malformed', `a folder of ${JSON.stringify(name)} has the name of another item`);
+    if (foldersOf(name).some((folder) => items.has(folder)))
+      fail('malformed', `a folder of ${JSON.stringify(name)} has the name of another item`);
   return items;
+}
+
+/** Gives the files that an unreadable folder had, in its place. They would otherwise look deleted. */
+export function* withFilesOfFolders(
+  items: ReadonlyMap<string, Item>,
+  earlier: readonly Manifest[],
+): Generator<Item> {
+  const folders = new Map<string, Set<string>>();
+  for (const { name, mayBeFolder } of items.values()) if (mayBeFolder) folders.set(name, new Set());
+  for (const manifest of earlier)
+    for (const name of manifest.items.keys())
+      for (const folder of foldersOf(name)) folders.get(folder)?.add(name);
+  for (const item of items.values()) {
+    const files = folders.get(item.name);
+    if (files?.size) for (const name of files) yield { ...item, name };
+    else yield item;
+  }
+}
+
+export function foldersOf(name: string): string[] {
+  const folders: string[] = [];
+  for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
+    folders.push(name.slice(0, end));
+  return folders;
 }
 
 /** Puts new items last, so that they change only the last part of a manifest. */

@@ -63,7 +63,7 @@ const FORBIDDEN = /(?:^|\/)[. ]*(?:\/|$)|[\\\0]/;
 /** A shorter part fits whatever its letters are. To measure each part of a hostile manifest would take minutes. */
 const LONG_PARTS = new RegExp(`(?:^|/)([^/]{${PART_BYTES_MAX / 3},})`, 'g');
 
-function isName(name: string): boolean {
+export function isName(name: string): boolean {
   const bytes = utf8(name).length;
   if (bytes > NAME_BYTES_MAX || FORBIDDEN.test(name)) return false;
   return (

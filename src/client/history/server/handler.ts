@@ -117,7 +117,7 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
         if (Date.now() - versioning.atMs > URL_LIFETIME_MS)
           versioning = { isOn: await bucket.isVersioned(), atMs: Date.now() };
         const urls = await Promise.all(requests.map((wanted) => sign(user, wanted)));
-        return respond(200, { urls, versioned: versioning.isOn });
+        return respond(200, { urls, versioned: versioning.isOn, prefix: prefixOf(user) });
       } catch (error) {
         if (!isRetryable(error)) throw error;
         return respond(503, { error: 'the bucket does not answer' });

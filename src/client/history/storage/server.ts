@@ -38,8 +38,13 @@ export function serverStorage(options: ServerStorageOptions): HistoryStorage {
   if (typeof options?.url !== 'string') fail('malformed', '"url" must be the address of your historyHandler');
   const { sha256 = webSha256 } = options;
   let isVersioned = false;
+  let firstPrefix: string | undefined;
   const batcher = new UrlBatcher(async (requests, signal) => {
-    const { urls, versioned } = await askServer(options, requests, signal);
+    const { urls, versioned, prefix } = await askServer(options, requests, signal);
+    firstPrefix ??= prefix;
+    // Half of a backup would land in each person's part of the bucket.
+    if (prefix !== firstPrefix)
+      fail('pass-refused', 'somebody else is logged in now: open the history again');
     isVersioned = versioned;
     return urls;
   });

@@ -19,6 +19,8 @@ export interface SignedBatch {
   /** In the order of the requests. Empty for a put that exceeds the quota. */
   readonly urls: readonly string[];
   readonly versioned: boolean;
+  /** The user's part of the bucket. */
+  readonly prefix: string;
 }
 
 export const batchSchema: v.Schema<{ readonly requests: readonly SigningRequest[] }> = v.looseObject({
@@ -37,4 +39,5 @@ export const batchSchema: v.Schema<{ readonly requests: readonly SigningRequest[
 export const signedSchema: v.Schema<SignedBatch> = v.looseObject({
   urls: v.array(v.string()),
   versioned: v.boolean(),
+  prefix: v.string(),
 });
