@@ -55,6 +55,7 @@ const IMPORTERS = {
   '@noble': ['backup/format', 'client/history/format', 'protocol'],
   '@aws-sdk': ['backup/storage/s3'],
   aws4fetch: ['client/history/server'],
+  fflate: ['client/react-native'],
   pg: ['node/server/store'],
   commander: ['cli', '\\w+/cli', '\\w+/exports', 'platform/terminal'],
 };

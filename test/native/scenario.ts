@@ -13,7 +13,6 @@ export const TOUR = {
   weakPasscode: 'weak-passcode',
   guessesAfterWrong: 9,
   recovered: true,
-  printsKey: false,
   recoveredWithCode: true,
   showErrorIsRethrown: true,
   recoveredWithPasskey: true,
@@ -27,11 +26,13 @@ export const TOUR = {
   moved: 0,
   secretsAfterRemoval: 0,
   statusAtLast: 'nothing',
-  afterClose: 'configuration',
   unusableFolder: 'device-storage',
 };
 
-export function writeData({ data }: Settings, videos: number): void {
+/** In JavaScript, a key is a string, and a vault needs no closing. */
+const NATIVE_TOUR = { ...TOUR, printsKey: false, afterClose: 'configuration' };
+
+export function writeData({ data }: Pick<Settings, 'data'>, videos: number): void {
   const files = {
     'messages.db': randomBytes(150_000).toString('hex'),
     'media/empty': '',
@@ -77,7 +78,9 @@ export function describeApps(builds: Record<string, () => Promise<Command>>): vo
     const next = names[(names.indexOf(name) + 1) % names.length]!;
 
     it('uses every recovery method, keeps secrets, and rotates the key', async () => {
-      expect(await runApp(apps[name]!, 'tour', backend.newDevice(`${name}-tour`))).toEqual(TOUR);
+      expect(await runApp(apps[name]!, 'tour', backend.newDevice(`${name}-tour`))).toEqual(
+        name === 'react-native' ? TOUR : NATIVE_TOUR,
+      );
     });
 
     it(`resumes a killed backup, whose key and files the next app gets back`, async () => {

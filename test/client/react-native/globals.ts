@@ -60,10 +60,11 @@ class Request {
 }
 
 class Abort {
-  readonly #listeners: (() => void)[] = [];
+  readonly #listeners = new Set<() => void>();
   readonly signal = {
     aborted: false,
-    addEventListener: (_: string, listener: () => void) => this.#listeners.push(listener),
+    addEventListener: (_: string, listener: () => void) => this.#listeners.add(listener),
+    removeEventListener: (_: string, listener: () => void) => this.#listeners.delete(listener),
   };
   abort(): void {
     this.signal.aborted = true;
@@ -109,7 +110,7 @@ Object.assign(globalThis, {
   crypto: {
     getRandomValues: (bytes: Uint8Array) => {
       if (given.random.length < bytes.length) throw new Error('the test gave too few random bytes');
-      bytes.set(given.random.splice(0, bytes.length));
+      bytes.set(given.random.splice(given.random.length - bytes.length));
       return bytes;
     },
   },

@@ -55,20 +55,22 @@ function propertiesIn(code: string): Record<string, string> {
 const ascii = (value: unknown): string =>
   JSON.stringify(value).replace(/[^ -~]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
+type Modules = Readonly<Record<string, (...args: never[]) => unknown>>;
+
 /**
  * @param modules the functions that the program calls with `native`
  * @returns what the program passes to `end`
  */
-export async function runOnHermes(
-  program: string,
-  modules: Readonly<Record<string, (...args: never[]) => unknown>>,
-): Promise<unknown> {
-  const code = await bundle(program);
+export async function runOnHermes(program: string, modules: Modules): Promise<unknown> {
+  return runBundleOnHermes(await bundle(program), modules);
+}
+
+export async function runBundleOnHermes(code: string, modules: Modules): Promise<unknown> {
   const hermes = spawn(join(TOOLS, 'hermes-engine-cli/linux64-bin/hermes'), ['-w', '-prompt=', '-prompt2=']);
   onTestFinished(() => void hermes.kill());
   // Timers of the program may end after it.
   hermes.stdin.on('error', () => undefined);
-  const given = { random: [...randomBytes(32_768)], properties: propertiesIn(code) };
+  const given = { random: [...randomBytes(196_608)], properties: propertiesIn(code) };
   hermes.stdin.write(`var given = JSON.parse(${ascii(ascii(given))}); (0, eval)(${ascii(code)});\n`);
   const all = { ...modules, sleep: (ms: number) => setTimeout(ms, null, { ref: false }) } as typeof modules;
   let said = '';

@@ -1,0 +1,82 @@
+/** `connect` with the usual libraries of React Native. The app passes them in, so that it chooses their versions. */
+import { fail } from '#protocol/base';
+import { connectMobile, type MobileConnectOptions, type MobileVault } from '../mobile/connect.ts';
+import type { MobilePlatform } from '../mobile/platform.ts';
+import type { TextStorage } from '../versioned-json.ts';
+import { type ExpoFileSystem, filesOf } from './expo-files.ts';
+import { argon2idOf, primitivesOf, type QuickCrypto } from './quick-crypto.ts';
+
+/** The native modules of your app. */
+export interface Libraries {
+  /** The default export of react-native-quick-crypto. */
+  readonly crypto: QuickCrypto;
+  /** All exports of expo-file-system. */
+  readonly files: ExpoFileSystem;
+  /** For the state of this device, such as the key-value store of expo-sqlite. */
+  readonly storage: TextStorage;
+  /** From `expo/fetch`. React Native's own sends each body through base64, which is far slower. */
+  readonly fetch: (url: string, init: never) => Promise<unknown>;
+}
+
+/** Options of `connect` in React Native. */
+export interface ReactNativeOptions extends MobileConnectOptions {
+  readonly libraries: Libraries;
+}
+
+function withErrorCodes(storage: TextStorage): TextStorage {
+  async function coded<T>(work: () => T): Promise<Awaited<T>> {
+    try {
+      return await work();
+    } catch (error) {
+      // The message of a database may quote the text, such as the client key.
+      return fail('device-storage', 'the storage of this device fails', {}, error);
+    }
+  }
+  return {
+    getItem: (name) => coded(() => storage.getItem(name)),
+    setItem: (name, text) => coded(() => storage.setItem(name, text)),
+  };
+}
+
+function eitherOf(signals: readonly (AbortSignal | null | undefined)[]): AbortSignal {
+  const controller = new AbortController();
+  for (const signal of signals) {
+    if (signal?.aborted) controller.abort();
+    signal?.addEventListener('abort', () => controller.abort());
+  }
+  return controller.signal;
+}
+
+/**
+ * Connects as `connect` of `@holdfast/client` does, with native cryptography. It defines `crypto.getRandomValues` if
+ * that is missing.
+ * @param options the profile, the login, a folder, and the libraries
+ * @returns the vault, which also opens histories. Keep it while this person is logged in.
+ * @throws as `connect` of `@holdfast/client`
+ */
+export async function connect({ libraries, ...options }: ReactNativeOptions): Promise<MobileVault> {
+  for (const name of ['crypto', 'files', 'storage', 'fetch'] as const)
+    if (!libraries?.[name]) fail('configuration', `"libraries" lacks "${name}"`);
+  const { crypto, files, storage, fetch } = libraries;
+  if (globalThis.crypto?.getRandomValues === undefined)
+    Object.assign(globalThis, { crypto: { ...globalThis.crypto, getRandomValues: crypto.getRandomValues } });
+  let connecting = options.signal;
+  const platform: MobilePlatform = {
+    primitives: primitivesOf(crypto),
+    argon2id: argon2idOf(crypto),
+    files: filesOf(files),
+    storage: withErrorCodes(storage),
+    fetch(url, init) {
+      const signal = connecting ? eitherOf([connecting, init.signal]) : init.signal;
+      return fetch(url, {
+        ...init,
+        signal,
+        credentials: 'omit',
+        redirect: 'error',
+      } as never) as Promise<Response>;
+    },
+  };
+  const vault = await connectMobile(platform, options);
+  connecting = undefined;
+  return vault;
+}

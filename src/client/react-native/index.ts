@@ -1,0 +1,13 @@
+/**
+ * The vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
+ * @module client-react-native
+ */
+export type { MobileVault } from '../mobile/connect.ts';
+export type {
+  FileHistory,
+  FileHistoryOptions,
+  FileRestoreOptions,
+  RestoredFiles,
+} from '../mobile/file-history.ts';
+export type { BackupItem } from '../mobile/list-files.ts';
+export { connect, type Libraries, type ReactNativeOptions } from './connect.ts';

@@ -1,0 +1,128 @@
+/** Handles, callbacks and arguments of the embedded interface. */
+import { once } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
+import { Phone } from './phone.ts';
+
+const PATIENT = { timeout: 60_000 };
+const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);
+
+it('refuses wrong arguments by their place, and quotes none', async () => {
+  const person = await new Phone().signUp();
+  const { vault, key } = person;
+  for (const [method, args] of [
+    ['vault.recover', { passcode: 830947 }],
+    ['vault.recover', { passcode: '830947', confirmLatter: true }],
+    ['vault.setSecret', { key, name: '830947' }],
+    ['vault.rotate', { oldKey: key, newPasscode: '830947', deleteUnopened: 'false' }],
+    ['vault.constructor', {}],
+  ] as const)
+    await expect(vault.call(method, args)).rejects.toMatchObject({
+      code: 'malformed',
+      isRetryable: false,
+      message: expect.not.stringContaining('830947'),
+    });
+  expect(await codeOf(person.openHistory({ name: '../x' }))).toBe('malformed');
+  for (const folder of ['state', '/']) expect(await codeOf(person.connect({ folder }))).toBe('path');
+});
+
+it('closes a history alone, or a vault with its histories, and answers when their requests have stopped', async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  for (const closed of ['history', 'vault'] as const) {
+    await person.openHistory();
+    phone.stalls = () => true;
+    const listing = codeOf(person.history.call('history.list'));
+    await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
+    await Promise.race([person[closed].call('close'), person[closed].call('close')]);
+    expect([phone.openRequests(), await listing]).toEqual([0, 'aborted']);
+    expect(await codeOf(person.history.call('history.list'))).toBe('configuration');
+  }
+  expect(await codeOf(person.vault.call('vault.status'))).toBe('configuration');
+});
+
+it('stops the requests and the login of an aborted connect, and moves the account with the next', async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  phone.fleet.replace();
+  phone.stalls = () => true;
+  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
+  for (const [method, changed] of [
+    ['fetch', {}],
+    ['callback', { login }],
+  ] as const) {
+    const controller = new AbortController();
+    const connecting = codeOf(person.connect(changed, controller.signal));
+    await vi.waitUntil(() => phone.openRequests(method) > 0, PATIENT);
+    controller.abort();
+    expect([await connecting, phone.openRequests(method)]).toEqual(['aborted', 0]);
+  }
+  phone.stalls = () => false;
+  await person.connect();
+  expect((await person.vault.call('account.planMove')).unlockWith).toMatchObject([{ kind: 'passcode' }]);
+  expect((await person.vault.call('vault.move', { key: person.key })).moved).toMatchObject([
+    { kind: 'passcode' },
+  ]);
+});
+
+it('ends an aborted call although its callback hangs, and leaves other calls alone', async () => {
+  const phone = new Phone();
+  const { vault, history, key } = await phone.signUp();
+  phone.stalls = (url) => url.endsWith('/history');
+  const listing = codeOf(history.call('history.list'));
+  await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
+  const controller = new AbortController();
+  const show = vi.fn((_: string, _signal: AbortSignal) => new Promise(() => controller.abort()));
+  expect(await codeOf(vault.call('vault.addRecoveryCode', { key, show }, controller.signal))).toBe('aborted');
+  expect(show.mock.calls[0]![1].aborted).toBe(true);
+  expect(phone.openRequests()).toBe(1);
+  expect(await vault.call('account.methods')).toHaveLength(1);
+  await vault.call('close');
+  await listing;
+});
+
+it('removes only the passkey that was listed, and quotes no answer of a passkey', async () => {
+  const { vault, key } = await new Phone().signUp();
+  const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
+    name,
+    async (options: string) => JSON.stringify(await ask(JSON.parse(options) as never)),
+  ]);
+  const passkey = {
+    key,
+    name: 'phone',
+    relyingParty: RELYING_PARTY,
+    user: { name: 'a', displayName: 'A' },
+    ...Object.fromEntries(callbacks),
+  };
+  await vault.call('vault.addPasskey', passkey);
+  const [, method] = await vault.call('account.methods');
+  await vault.call('account.remove', { method, key });
+  await vault.call('vault.addPasskey', passkey);
+  await vault.call('account.remove', { method, key });
+  expect(await vault.call('account.methods')).toHaveLength(2);
+  await expect(vault.call('vault.recoverWithPasskey', { getPasskey: () => 'hush' })).rejects.toMatchObject({
+    code: 'passkey-unsuitable',
+    message: expect.not.stringContaining('hush'),
+  });
+});
+
+it('reports progress to the end, and ends with the error of that callback', async () => {
+  const person = await new Phone().signUp();
+  person.write('db');
+  const onProgress = vi.fn();
+  const { uploadedBytes } = await person.backUp({ onProgress });
+  expect(onProgress.mock.lastCall![0]).toMatchObject({ done: 1, total: 1, uploadedBytes });
+  const error = new Error('enough');
+  await expect(person.backUp({ onProgress: () => Promise.reject(error) })).rejects.toBe(error);
+  expect(await person.history.call('history.list')).toHaveLength(1);
+});
+
+it("puts nothing of an open history into the next person's storage", async () => {
+  const person = await new Phone().signUp();
+  person.write('db');
+  await person.backUp();
+  person.user += '-next';
+  expect(await codeOf(person.backUp())).toBe('pass-refused');
+  await person.openHistory({ name: 'next' });
+  expect((await person.history.call('history.usage')).bytes).toBe(0);
+});

@@ -1,0 +1,136 @@
+/** What a phone cannot read is an error or is reported, and never counts as empty or deleted. */
+import { readFileSync, symlinkSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { expect, it } from 'vitest';
+import { fileSystemOf } from '../../../src/client/mobile/files.ts';
+import { filesOf } from '../../../src/client/react-native/expo-files.ts';
+import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
+import { digestsOf } from '../../native/scenario.ts';
+import { newFolder } from '../history/samples.ts';
+import { files, primitives } from './native.ts';
+import { Person, Phone } from './phone.ts';
+
+const namesOf = (items: { name: string }[]) => items.map(({ name }) => name).sort();
+
+async function backedUp(): Promise<Person> {
+  const person = await new Phone().signUp();
+  person.write('db', 'messages'.repeat(99_000));
+  for (const name of ['media/a', 'media/b', 'media/old/c']) person.write(name);
+  await person.backUp();
+  return person;
+}
+
+it('keeps the last copies of a file or folder that cannot be read, or fails', async () => {
+  const person = await backedUp();
+  for (const [failing, place, errno, names] of [
+    ['stat', 'media', 'ENOENT', ['media/a', 'media/b', 'media/old/c']],
+    ['list', 'media/old', 'EACCES', ['media/old/c']],
+    ['stat', 'media/a', 'EPERM', ['media/a']],
+    ['stat', 'media/a', 'ENOENT', ['media/a']],
+    ['read', 'db', 'EPERM', ['db']],
+  ] as const) {
+    person.phone.fails = (call, path) => call === failing && path === join(person.data, place) && errno;
+    await expect(person.backUp()).rejects.toMatchObject({ code: 'device-storage', evidence: { errno } });
+    expect((await person.backUp({ skipUnreadable: true })).skipped).toMatchObject(
+      names.map((name) => ({ name, kept: true })),
+    );
+    await person.history.call('history.prune', { keep: 1 });
+    const data = newFolder();
+    await person.history.call('history.restore', { folder: data });
+    expect(digestsOf({ data })).toEqual(digestsOf(person));
+  }
+});
+
+it('takes locked state for an error, also where it looks missing, and syncs state before it replaces it', async () => {
+  const person = await backedUp();
+  for (const errnoOf of [() => 'EPERM', (call: string) => (call === 'makeFolder' ? 'ENOKEY' : 'ENOENT')]) {
+    person.phone.fails = (call, path) => path.includes('holdfast-state') && errnoOf(call);
+    for (const call of [
+      () => person.connect(),
+      () => person.vault.call('vault.status'),
+      () => person.backUp(),
+    ])
+      await expect(call()).rejects.toMatchObject({ code: 'device-storage' });
+    expect(await person.history.call('history.restore', { folder: newFolder() })).toMatchObject({
+      failed: [],
+    });
+  }
+  const calls: string[] = [];
+  person.phone.fails = (call, path) => {
+    calls.push(`${call} ${basename(path)}`);
+    return false;
+  };
+  await person.connect({ folder: newFolder() });
+  expect(calls.join()).toContain(
+    'write holdfast.key.new,sync holdfast.key.new,rename holdfast.key.new,sync vault',
+  );
+});
+
+it('leaves out its state, links and halves, reports a bad name, and refuses a live database', async () => {
+  const person = await backedUp();
+  await person.connect({ folder: join(person.data, 'media') });
+  symlinkSync(person.data, join(person.data, 'media/loop'));
+  person.write('media/.holdfast-partial/half');
+  person.write('media/a\\b');
+  await expect(person.backUp()).rejects.toMatchObject({ code: 'malformed' });
+  const { id, skipped } = await person.backUp({ skipUnreadable: true });
+  expect(skipped).toMatchObject([{ name: 'media/a\\b', kept: false }]);
+  expect(namesOf(await person.history.call('history.items', { id }))).toEqual([
+    'db',
+    'media/a',
+    'media/b',
+    'media/old/c',
+  ]);
+  person.write('db-wal');
+  await expect(person.backUp({ skipUnreadable: true })).rejects.toThrow('write-ahead log');
+});
+
+it('restores chosen names, resumes after a full disk, and takes no unrestored photo for deleted', async () => {
+  const old = await backedUp();
+  const person = new Person(new Phone(old.phone.fleet), old.user, old.key);
+  await person.connect();
+  const restore = (only?: string[]) => person.history.call('history.restore', { folder: person.data, only });
+  let writes = 0;
+  person.phone.fails = (call, path) =>
+    call === 'write' && path.startsWith(person.data) && ++writes === 2 && 'ENOSPC';
+  await expect(restore(['db'])).rejects.toMatchObject({
+    code: 'device-storage',
+    evidence: { errno: 'ENOSPC' },
+  });
+  expect(namesOf((await restore(['db', 'media/old', 'media/a', 'medi'])).failed)).toEqual(['medi']);
+  expect((await person.backUp()).isDefault).toBe(false);
+  await Promise.all([restore(), person.backUp()]);
+  expect(digestsOf(person)).toEqual(digestsOf(old));
+  expect(await person.history.call('history.items')).toHaveLength(4);
+});
+
+it('sees an abort while it reads what has not changed', async () => {
+  const person = await backedUp();
+  const controller = new AbortController();
+  let reads = 0;
+  person.phone.fails = (call, path) => {
+    if (call !== 'read' || !path.endsWith('/db')) return false;
+    reads += 1;
+    controller.abort();
+    person.phone.fleet.advance(1000);
+    return false;
+  };
+  await expect(person.backUp({}, controller.signal)).rejects.toMatchObject({ code: 'aborted' });
+  expect(reads).toBe(1);
+});
+
+it.each([57, 59] as const)(
+  "Expo's files, version %i, delete no full folder, and call no locked one empty",
+  (version) => {
+    const folder = join(newFolder(), 'a b/100% #?');
+    const device = filesOf(expoFileSystem(files, version));
+    fileSystemOf(device, primitives.sha256).makeFolders(folder);
+    expect(device.list(folder)).toEqual([]);
+    device.write(`${folder}/x`, 0, Buffer.from('abcd'));
+    device.write(`${folder}/x`, 1, device.read(`${folder}/x`, 3, 9));
+    expect(() => device.remove(folder)).toThrow('ENOTEMPTY');
+    expect(readFileSync(`${folder}/x`, 'utf8')).toBe('adcd');
+    const locked = filesOf(expoFileSystem({ ...files, list: () => expect.unreachable('locked') }, version));
+    expect(() => locked.list(folder)).toThrow('EACCES');
+  },
+);

@@ -1,0 +1,66 @@
+/** What a host of release 0.5 can rely on when its calls overlap, or are aborted. */
+import '../fast-signatures.ts';
+import { join } from 'node:path';
+import { expect, it, vi } from 'vitest';
+import { generateKey, type LoginRequest } from '../../../src/client/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { deviceCallbacks, EmbeddedHost, scriptOf } from '../../compat/embedded/host.ts';
+
+const script = await scriptOf(join(import.meta.dirname, '../../..'));
+const fleet = new MemoryFleet();
+const { profile, fetch, login } = fleet.optionsFor('alice');
+await (await fleet.connect('alice')).store('830947', generateKey());
+const options = { profile, patienceMs: 300_000 };
+const PATIENT = { timeout: 60_000 };
+
+it.each([
+  ['bob', [0, 1], 'superseded', 'nothing'],
+  ['bob', [1, 0], 'superseded', 'nothing'],
+  ['alice', [0, 1], undefined, 'stored'],
+  ['alice', [1, 0], undefined, 'stored'],
+])(
+  'after connects as alice and as %s, with logins in the order %s, calls use the last',
+  async (second, order, code, kind) => {
+    const logins: (() => void)[] = [];
+    const host = new EmbeddedHost(script, {
+      ...deviceCallbacks(fetch, {}),
+      async login(request: LoginRequest) {
+        const user = logins.length === 0 ? 'alice' : second;
+        await new Promise<void>((resolve) => logins.push(resolve));
+        return fleet.optionsFor(user).login(request);
+      },
+    });
+    const first = host.call('connect', options);
+    await vi.waitUntil(() => logins.length === 1, PATIENT);
+    const last = host.call('connect', options);
+    await vi.waitUntil(() => logins.length === 2, PATIENT);
+    for (const at of order) {
+      logins[at]!();
+      if (at === 1) expect((await last).error).toBeUndefined();
+    }
+    expect((await first).error?.data?.code).toBe(code);
+    expect((await host.call('status')).result).toMatchObject({ kind });
+  },
+);
+
+it('has the calls of the account, and hears of aborted requests only when it aborts their call', async () => {
+  let isStalled = false;
+  const stalling: typeof fetch = (url, init) => (isStalled ? new Promise(() => {}) : fetch(url, init));
+  const host = new EmbeddedHost(script, { ...deviceCallbacks(stalling, {}), login });
+  const sent = (name: string) => host.requests.filter(({ method }) => method === name);
+  await host.call('connect', options);
+  host.requests.length = 0;
+  isStalled = true;
+  const status = host.call('status');
+  await vi.waitUntil(() => sent('http').length > 0, PATIENT);
+  host.abortLastCall();
+  expect((await status).error?.data?.code).toBe('aborted');
+  for (const request of sent('http'))
+    expect(sent('abort').map(({ params }) => params[0])).toContain(Reflect.get(request, 'id'));
+
+  isStalled = false;
+  await host.call('generateKey');
+  host.requests.length = 0;
+  expect((await host.call('account.methods')).result).toMatchObject([{ kind: 'passcode' }]);
+  expect(sent('abort')).toEqual([]);
+});

@@ -1,0 +1,111 @@
+/** Makes every call inside Hermes. Nothing outside can answer synchronously, so the doubles compute in JavaScript. */
+import '../../client/react-native/globals.ts';
+import { gcm } from '@noble/ciphers/aes.js';
+import { p256 } from '@noble/curves/nist.js';
+import { hmac } from '@noble/hashes/hmac.js';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
+import { PASSCODE } from '../../../src/client/index.ts';
+import type { Libraries } from '../../../src/client/react-native/index.ts';
+import { native } from '../../client/react-native/globals.ts';
+import type { Settings } from '../backend.ts';
+import { openApp, ownerOfKey } from './app.ts';
+import { expoFileSystem } from './expo-file-system.ts';
+import { memoryDisk } from './memory-disk.ts';
+import { quickCrypto } from './quick-crypto.ts';
+
+const random = crypto.getRandomValues as (bytes: Uint8Array) => Uint8Array;
+// The app needs no polyfill.
+Reflect.deleteProperty(globalThis, 'crypto');
+
+const verified = new Map<string, boolean>();
+const texts = new Map<string, string>();
+const disk = memoryDisk();
+
+const libraries: Libraries = {
+  crypto: quickCrypto({
+    random,
+    sha256,
+    hmac: (key, data) => hmac(sha256, key, data),
+    encrypt: (key, nonce, data) => gcm(key, nonce).encrypt(data),
+    decrypt: (key, nonce, data) => gcm(key, nonce).decrypt(data),
+    publicKey: (scalar) => p256.getPublicKey(scalar, false),
+    ecdh: (scalar, point) =>
+      p256.Point.fromBytes(point).multiplyUnsafe(p256.Point.Fn.fromBytes(scalar)).toBytes().subarray(1),
+    verify(point, message, signature) {
+      const name = [point, message, signature].join(' ');
+      if (!verified.has(name)) verified.set(name, p256.verify(signature, message, point, { lowS: false }));
+      return verified.get(name)!;
+    },
+    argon2id: async ({ message, nonce, ...costs }) =>
+      hexToBytes(await native('argon2id', bytesToHex(message), bytesToHex(nonce), costs)),
+  }),
+  files: expoFileSystem(disk, 57),
+  storage: { getItem: (name) => texts.get(name), setItem: (name, text) => texts.set(name, text) },
+  /** As expo/fetch, it gives the body as a stream. */
+  async fetch(url, { method, headers, body }: RequestInit) {
+    const sent = body instanceof Uint8Array ? { hex: bytesToHex(body) } : { body };
+    const got = await native<{ headers: [string, string][]; hex: string }>('fetch', url, {
+      method,
+      headers,
+      ...sent,
+    });
+    const steps = [{ value: hexToBytes(got.hex) }];
+    return {
+      ...got,
+      headers: new Map(got.headers),
+      body: { getReader: () => ({ read: async () => steps.pop() ?? { done: true } }) },
+      text: async () => decodeURIComponent(got.hex.replace(/../g, '%$&')),
+    };
+  },
+};
+
+/** Those that no step makes. The account has no key afterwards. */
+async function otherCalls({ vault, openHistory }: Awaited<ReturnType<typeof openApp>>, passcode: string) {
+  const { account } = vault;
+  await vault.prepare();
+  const { key, history } = await openHistory();
+  const owner = ownerOfKey(key);
+  await vault.removeContact(key, 'nobody');
+  await account.requireWritable();
+  await account.dismissConflicts();
+  return {
+    areTrue: [await vault.checkPasscode(passcode, key), await vault.flush(), await account.usesOwner(owner)],
+    areEmpty: [
+      await vault.residualAccess(key),
+      await vault.announced(),
+      await account.cancel(owner),
+      await account.conflicts(),
+      await account.resume(),
+      (await account.planMove()).unmoved,
+    ].flat(),
+    cancelled: await vault.cancel(key),
+    states: [
+      await account.checkOwner(owner),
+      await account.lastRotation(),
+      (await account.health(owner)).access.kind,
+    ],
+    areOne: [
+      (await account.methods()).length,
+      (await account.registration(PASSCODE))?.generation,
+      (await history.delete((await history.list())[0]!)).removed.length,
+      (await history.deleteHistory(await history.usage())).removed.length,
+      (await account.delete({ owners: [owner] })).length,
+    ],
+  };
+}
+
+async function main(): Promise<object> {
+  const settings = await native<Settings>('settings');
+  const app = await openApp(libraries, settings);
+  const restored = await app.steps.restore();
+  disk.write(`${settings.data}/media/new`, 0, new Uint8Array(9000).fill(7));
+  await app.steps.backup();
+  await native('backedUp');
+  return { restored, ...(await otherCalls(app, settings.passcode)), tour: await app.steps.tour() };
+}
+
+void main().then(
+  (result) => native('end', result),
+  (error: Error) => native('end', { error: `${error.stack}` }),
+);

@@ -1,0 +1,52 @@
+/** The sample of docs/integrate/react-native.md, and what `connect` adds there. */
+import '../../client/fast-signatures.ts';
+import { expect, it, vi } from 'vitest';
+import { connect } from '../../../src/client/react-native/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { startStore } from '../../backup/s3/object-store.ts';
+import { handlerFor } from '../../client/history/metered.ts';
+import { importPage, newFolder } from '../../client/history/samples.ts';
+import { digestsOf, writeData } from '../scenario.ts';
+import { librariesWith } from './libraries.ts';
+
+const SERVER = 'https://app.invalid/';
+const { profile, login, fetch: toFleet } = new MemoryFleet().optionsFor('dana');
+
+function newPhone(fetch: (url: string, init: RequestInit) => Promise<unknown>) {
+  const folder = newFolder();
+  return { profile, login, folder, libraries: librariesWith(folder, fetch) };
+}
+
+it('restores on a new phone what the old one has backed up', async () => {
+  await using store = await startStore('minio');
+  const handler = await handlerFor(store, 'histories', 1e9);
+  const route = (url: string, init: RequestInit) => {
+    expect(init).toMatchObject({ credentials: 'omit', redirect: 'error' });
+    if (url === SERVER) return handler.handle(new Request(url, init), 'dana');
+    return (url.startsWith(store.settings.endpoint.origin) ? fetch : toFleet)(url, init);
+  };
+  const app = await importPage('react-native');
+  const unlock = async () =>
+    (await app.unlock(newPhone(route), '830947', SERVER, async () => 'dana')).history;
+  const before = { data: newFolder() };
+  const after = { data: newFolder() };
+  writeData(before, 1);
+  await app.backUp(await unlock(), `${before.data}/messages.db`, `${before.data}/media`);
+  await app.restore(await unlock(), `file://${after.data}/`);
+  expect(digestsOf(after)).toEqual(digestsOf(before));
+});
+
+it('aborts the requests of an aborted connect, and names a missing library', async () => {
+  const controller = new AbortController();
+  const fetch = vi.fn((_url: string, _init: RequestInit) => new Promise(() => controller.abort()));
+  const fleet = new MemoryFleet();
+  fleet.replace();
+  const options = {
+    ...newPhone(fetch),
+    profile: fleet.optionsFor('dana').profile,
+    signal: controller.signal,
+  };
+  await expect(connect(options)).rejects.toMatchObject({ code: 'aborted' });
+  expect(fetch.mock.calls[0]![1].signal?.aborted).toBe(true);
+  await expect(connect({ ...options, libraries: {} as never })).rejects.toThrow('lacks "crypto"');
+});
