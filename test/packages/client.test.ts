@@ -49,6 +49,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'extras.ts'), extrasDocument());
   writeFileSync(join(project, 'lost-device.ts'), lostDeviceDocument());
   writeFileSync(join(project, 'history.ts'), historyDocument());
+  writeFileSync(join(project, 'phone.ts'), codeBlocks('docs/integrate/react-native.md', 'ts').join('\n'));
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
@@ -75,6 +76,7 @@ const deviceOf = (person: string, cwd = project) => ({
 
 const VERIFYING = `
 import { auditBundle, HoldfastError, meaningOf, reportOf, verifyP256 } from '@holdfast/verify';
+import { codeBlocks } from '../docs/pages.ts';
 const policy = { thirdParties: 0, allowSimulated: false };
 try {
   const { findings } = auditBundle('{}', { roots: '{}', policy, nowMs: Date.now(), seen: undefined, verify: verifyP256 });
@@ -119,7 +121,7 @@ describe('a program that uses the client package', () => {
   );
 
   it('compiles with its declarations and module resolution bundler too', () => {
-    compile('bundler', ['node'], ['sample.ts', 'verify.ts']);
+    compile('bundler', ['node'], ['sample.ts', 'verify.ts', 'phone.ts']);
   });
 
   it('compiles without the types of Node', () => {

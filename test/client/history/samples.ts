@@ -20,7 +20,7 @@ export function importSample(code: string) {
   symlinkSync(join(PROJECT, 'node_modules'), join(folder, 'node_modules'));
   writeFileSync(
     join(folder, 'sample.ts'),
-    code.replace(/@holdfast\/client([\w/]*)/g, (_, entry) => fileOf(entry)),
+    code.replace(/@holdfast\/client([\w/-]*)/g, (_, entry) => fileOf(entry)),
   );
   return import(join(folder, 'sample.ts'));
 }
