@@ -72,7 +72,13 @@ export async function bundleWithMetro(program: string): Promise<string> {
     'transform-async-to-generator',
     'transform-class-properties',
     'transform-private-methods',
+    'transform-unicode-property-regex',
   ];
-  const options = { env: { targets: { chrome: '120' }, include }, swcrc: false, isModule: false };
+  const options = {
+    env: { targets: { chrome: '120' }, include },
+    swcrc: false,
+    isModule: false,
+    minify: true,
+  };
   return (await transform(readFileSync(join(app, 'bundle.js'), 'utf8'), options)).code;
 }
