@@ -178,3 +178,19 @@ it.each([
     expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
   }
 });
+
+it.each([true, false])(
+  'after a rotation, a vanished photo keeps only a copy that was restored: %s',
+  async (isRestored) => {
+    const { site } = await begin();
+    site.keys.unshift(NEW_KEY);
+    const phone = site.device();
+    await restored(await phone.open(), ({ name }) => isRestored || name !== 'media/9');
+    const vanished = { name: 'media/9', data: () => Promise.reject(new Error('gone')) };
+    expect(await phone.backup([...FULL.slice(0, -1), vanished], { skipUnreadable: true })).toMatchObject({
+      isDefault: isRestored,
+      skipped: [{ kept: isRestored }],
+    });
+    expect(await site.restored()).toEqual(contentOf(FULL));
+  },
+);

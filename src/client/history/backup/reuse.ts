@@ -1,9 +1,11 @@
 /** Finds what a backup need not read or upload, because the storage has it. */
 import { type Catalogue, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
+import type { Source } from '../device-state.ts';
 import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
+import { itemsOfSource } from '../lineage/sources.ts';
 import { readSources } from '../lineage/succession.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
@@ -40,6 +42,7 @@ interface Base {
   readonly isWhole: boolean;
   readonly isSource: boolean;
   readonly isBelieved: boolean;
+  readonly sources: readonly Source[];
 }
 
 const tablesOf = ({ chunks, parts }: WholeManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
@@ -91,15 +94,29 @@ export async function findReusable(
     bases: new Map(bases.filter(({ isWhole }) => isWhole).map(({ id, manifest }) => [id, manifest])),
     base,
     versions: [...believed.map(({ manifest }) => manifest), unfinished],
-    lastCopies: believed
-      .filter(({ isSource }) => isSource || !session.setup.hasState)
-      .map(({ manifest }) => manifest),
+    lastCopies: bases.flatMap((found) => lastCopiesIn(found, session.setup.hasState)),
     earlier: keys.epochs.slice(1).filter((epoch) => epochs.has(epoch)),
     hasUnusable,
     sparse,
     unfinishedPacks,
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
   };
+}
+
+/** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
+function lastCopiesIn(
+  { manifest, isBelieved, isSource, isWhole, sources }: Base,
+  hasState: boolean,
+): Manifest[] {
+  if (isBelieved) return isSource || !hasState ? [manifest] : [];
+  // Where a part is lost, the positions of the items are unknown.
+  if (!isWhole) return [];
+  return sources
+    .filter(({ ranges }) => ranges !== undefined)
+    .map((source) => {
+      const had = itemsOfSource(source, manifest);
+      return { chunks: manifest.chunks, items: new Map([...manifest.items].filter(([name]) => had(name))) };
+    });
 }
 
 /** Reads the device's sources, the newest trusted manifest that opens, and the default. */
@@ -120,6 +137,7 @@ async function readBases(session: Session, catalogue: Catalogue, reader: Manifes
       manifest,
       isWhole: manifest.items.size === record?.content.items,
       isSource,
+      sources: sources.filter((source) => source.id === id),
       isBelieved: isOwn || catalogue.keys.isCurrent(id),
     });
   }
