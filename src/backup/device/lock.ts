@@ -1,37 +1,25 @@
-/**
- * A lock that the commands of a device share. Each command announces itself with a folder of its own, and
- * goes ahead only if it sees no other. So the lock of a killed command can be removed without a race.
- */
-import { mkdir, readdir, rmdir, stat } from 'node:fs/promises';
+/** The commands of a device wait for each other before they change its files. */
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isAbandoned, tempName } from '../files/temporary.ts';
+import { tryLock } from '#platform/lock';
+import { fail } from '#protocol/base';
 
-const PREFIX = 'lock+';
-/** A lock of this age is stale. Renewing a login takes less time. */
-const STALE_MS = 60_000;
+const RETRY_MS = 25;
+/** Renewing a login takes less time. */
+const PATIENCE_MS = 120_000;
 
+/** @throws `overloaded` if another command keeps the lock, as one that was suspended does */
 export async function withLock<T>(folder: string, run: () => Promise<T>): Promise<T> {
-  const own = PREFIX + tempName();
-  for (;;) {
-    await mkdir(join(folder, own), { recursive: true, mode: 0o700 });
+  await mkdir(folder, { recursive: true, mode: 0o700 });
+  for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += RETRY_MS) {
+    const lock = tryLock(join(folder, 'device.lock'));
     try {
-      if (!(await isHeldByOther(folder, own))) return await run();
+      if (lock !== undefined) return await run();
     } finally {
-      await rmdir(join(folder, own)).catch(() => undefined);
+      lock?.release();
     }
-    await pause(10 + Math.random() * 90);
+    await pause(RETRY_MS);
   }
-}
-
-async function isHeldByOther(folder: string, own: string): Promise<boolean> {
-  for (const name of await readdir(folder)) {
-    if (!name.startsWith(PREFIX) || name === own) continue;
-    const { mtimeMs } = await stat(join(folder, name)).catch(() => ({ mtimeMs: Date.now() }));
-    // The clock may have been ahead when the lock was taken.
-    const isStale = Math.abs(Date.now() - mtimeMs) > STALE_MS;
-    if (!isStale && !isAbandoned(name.slice(PREFIX.length), mtimeMs, Date.now())) return true;
-    await rmdir(join(folder, name)).catch(() => undefined);
-  }
-  return false;
+  return fail('overloaded', `another command is using ${folder}: let it go on, or end it`);
 }

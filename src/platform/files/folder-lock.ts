@@ -1,12 +1,17 @@
 /**
  * Lets one command at a time change a fleet's folder. Two commands that make a fleet at the same time would
  * mix two fleets in one folder.
+ *
+ * Beside the lock, a file names its holder. Releases up to 0.5 have only that file, so it keeps them out too.
  */
 import { existsSync, linkSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fail } from '#protocol/base';
+import { tryLock } from './lock.ts';
 
 const BOOT_ID = '/proc/sys/kernel/random/boot_id';
+/** Comes before the pid of a process that holds the kernel's lock. Earlier releases read it as a sign. */
+const HOLDS_LOCK = '+';
 
 /**
  * After a power cut, another program may have the pid in a lock. So the boot follows the pid, as a fraction:
@@ -23,29 +28,49 @@ export const withFolderLock = <T>(folder: string, run: () => Promise<T>): Promis
 
 /** For a folder of the user's, where the name `lock` may be taken. @throws as `withFolderLock` */
 export async function withLockFile<T>(file: string, run: () => Promise<T>): Promise<T> {
-  acquire(file);
+  const lock = tryLock(`${file}.held`) ?? refuse(file);
   try {
-    return await run();
+    nameHolder(file);
+    try {
+      return await run();
+    } finally {
+      rmSync(file, { force: true });
+    }
   } finally {
-    rmSync(file, { force: true });
+    lock.release();
   }
 }
 
-function acquire(file: string): void {
+function holderIn(file: string): string {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return '';
+    throw error;
+  }
+}
+
+function refuse(file: string): never {
+  const pid = Number.parseInt(holderIn(file), 10);
+  return fail('overloaded', 'another command is changing this folder', {
+    ...(pid > 0 && { pid }),
+    lock: file,
+  });
+}
+
+function nameHolder(file: string): void {
   const own = `${file}.${process.pid}`;
-  writeFileSync(own, `${process.pid}.${thisBoot()}`, { mode: 0o600 });
+  writeFileSync(own, `${HOLDS_LOCK}${process.pid}.${thisBoot()}`, { mode: 0o600 });
   try {
     // A link appears with its whole content. A new file would be visible before its pid is written.
     linkSync(own, file);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-    const [holder, boot = thisBoot()] = readFileSync(file, 'utf8').split('.');
-    const pid = Number(holder);
-    if (boot === thisBoot() && isAlive(pid))
-      fail('overloaded', 'another command is changing this folder', { pid, lock: file });
-    // The process that held the lock was killed.
+    const [pid = '', boot = thisBoot()] = holderIn(file).split('.');
+    if (!pid.startsWith(HOLDS_LOCK) && boot === thisBoot() && isAlive(Number(pid))) refuse(file);
+    // Its process was killed.
     rmSync(file, { force: true });
-    acquire(file);
+    nameHolder(file);
   } finally {
     rmSync(own, { force: true });
   }

@@ -118,7 +118,7 @@ async function takeOver(
     // The newest first, so that a cut leaves a folder that still stands by.
     for (const root of takeover.roots.map(openRoot).reverse()) saveRoot(log, root);
   } finally {
-    await lock.release();
+    lock.release();
   }
 }
 

@@ -1,4 +1,7 @@
 /** A lock holds while its command runs, and no longer. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -29,6 +32,21 @@ test('release 0.4, which reads the file as a number, finds the pid', async () =>
 
 test('a lock from before a power cut does not hold, although a program has its pid now', async () => {
   const own = await enter();
-  writeFileSync(file, `${own}7`);
+  writeFileSync(file, `${own.slice(1)}7`);
   expect(await enter()).toBe(own);
+});
+
+test('the lock of a killed command does not hold, although a program in a new container has its pid', async () => {
+  const own = await enter();
+  writeFileSync(file, own);
+  expect(await enter()).toBe(own);
+});
+
+test('never has two holders, while processes take it, release it, and are killed with it', async () => {
+  const program = join(import.meta.dirname, 'lock-program.ts');
+  const exits = [100, 200, 300, 400].map((turns) =>
+    once(spawn(process.execPath, [program, folder, `${turns}`], { stdio: 'inherit' }), 'exit'),
+  );
+  expect(await Promise.all(exits)).toEqual(Array(4).fill([null, 'SIGKILL']));
+  expect(readFileSync(join(folder, 'turns'), 'utf8')).toBe('()'.repeat(1000));
 });

@@ -1,0 +1,2 @@
+/** A lock between processes. */
+export { type Lock, tryLock } from '../files/lock.ts';

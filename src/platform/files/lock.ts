@@ -1,0 +1,77 @@
+/**
+ * The one lock between processes. The kernel releases it however its holder ends, so none is ever stale, and it holds
+ * between containers too. Node has no `flock`, but SQLite takes the system's file locks on every platform.
+ */
+import { closeSync, constants, fchownSync, fstatSync, openSync, rmSync, statSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import type { DatabaseSync } from 'node:sqlite';
+import { fail } from '#protocol/base';
+
+export interface Lock {
+  release(): void;
+}
+
+const SQLITE_BUSY = 5;
+
+/** A process that closes a file loses its POSIX locks on it. So it must not open the file of a lock that it holds. */
+const held = new Map<string, DatabaseSync>();
+
+function ifPossible(work: () => void): void {
+  try {
+    work();
+  } catch {
+    // Not every user and system can do it, and the lock works without.
+  }
+}
+
+/** @returns undefined if another process has begun to write */
+function beginWriting(file: string): DatabaseSync | undefined {
+  // Not imported, because most commands take no lock.
+  const sqlite = process.getBuiltinModule('node:sqlite');
+  let database: DatabaseSync | undefined;
+  try {
+    database = new sqlite.DatabaseSync(resolve(file));
+    database.exec('PRAGMA journal_mode = MEMORY; BEGIN IMMEDIATE');
+    return database;
+  } catch (error) {
+    database?.close();
+    if ((error as { errcode?: number }).errcode === SQLITE_BUSY) return undefined;
+    return fail('path', `cannot lock ${file}: ${(error as Error).message}`, {}, error);
+  }
+}
+
+/**
+ * @param file an empty file, which exists while the lock is held, and after a crash
+ * @returns undefined while anybody holds it, also this process
+ */
+export function tryLock(file: string): Lock | undefined {
+  const folder = statSync(dirname(file), { bigint: true });
+  const name = `${folder.dev} ${folder.ino} ${basename(file)}`;
+  if (held.has(name)) return undefined;
+  // While this is open, no other file gets its inode.
+  const fd = openSync(file, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW, 0o600);
+  let database: DatabaseSync | undefined;
+  try {
+    // What a killed command of root leaves must not lock the folder's owner out.
+    if (fstatSync(fd).nlink === 1) ifPossible(() => fchownSync(fd, Number(folder.uid), Number(folder.gid)));
+    database = beginWriting(file);
+  } finally {
+    if (database === undefined) closeSync(fd);
+  }
+  if (database === undefined) return undefined;
+
+  const hasName = (): boolean =>
+    statSync(file, { bigint: true, throwIfNoEntry: false })?.ino === fstatSync(fd, { bigint: true }).ino;
+  const release = (): void => {
+    if (held.get(name) !== database) return;
+    held.delete(name);
+    ifPossible(() => hasName() && rmSync(file));
+    database.close();
+    closeSync(fd);
+  };
+  held.set(name, database);
+  if (hasName()) return { release };
+  // The last holder has removed the file in between.
+  release();
+  return tryLock(file);
+}
