@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs or updates one node under systemd. Run it as root, from the folder that "holdfast deploy" wrote for this host.
-# It restarts the node only if something changed that the node does not read by itself: custodians must then come.
+# It restarts only the process that must read a change. If that is the core, custodians must come.
 # With --unlock, it then asks for their cards.
 set -eu
 umask 022
@@ -58,10 +58,23 @@ if [ "$before" != "$replaced" ]; then
   printf '%s\n' "$node" "$replaced" >$etc/installed
 fi
 
+# Prints a node.json without the keys that only the server reads.
+core_settings() {
+  /usr/local/bin/node -p '
+    const settings = JSON.parse(fs.readFileSync(process.argv[1]));
+    for (const key of ["peer", "peers", "peerCalls", "metrics", "lostSharesAccepted", "snapshotSecretDigest"]) delete settings[key];
+    JSON.stringify({ ...settings, public: settings.public.tlsKeyFile })' "$1" 2>/dev/null || echo "unreadable: $1"
+}
+
 for file in etc/* $(find units -type f); do
   case $file in etc/*) to=$etc/${file#etc/} ;; *) to=$units/${file#units/} ;; esac
   cmp -s "$file" "$to" && continue
-  case $file in *.succession.json | *.shares.json | */tls.csr | */acme.env | *certificate*) ;; *) touch $etc/restart ;; esac
+  case $file in
+    *.succession.json | *.shares.json | */tls.csr | */acme.env | *certificate*) ;;
+    units/holdfast-server.*) touch $etc/restart-server ;;
+    etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
+    *) touch $etc/restart ;;
+  esac
   install -D -m 0644 "$file" "$to"
 done
 # A certificate that was renewed on this host is newer than the one in the folder.
@@ -91,8 +104,12 @@ if [ -f etc/acme.env ]; then
   [ -s $etc/tls.pem ] || systemctl start holdfast-certificate || refuse 'no certificate yet: see journalctl -u holdfast-certificate'
   systemctl enable --now holdfast-certificate.timer
 fi
-if [ -f $etc/restart ]; then systemctl try-restart holdfast-core holdfast-server; fi
+if [ -f $etc/restart ]; then
+  systemctl try-restart holdfast-core holdfast-server
+elif [ -f $etc/restart-server ]; then
+  systemctl try-restart holdfast-server
+fi
 systemctl enable --now holdfast-core holdfast-server
-rm -f $etc/restart
+rm -f $etc/restart $etc/restart-server
 [ $# = 0 ] || exec /usr/local/bin/holdfast custodian give --all
 echo "${node%% *} is installed. If it was started just now, it waits for its custodians: holdfast custodian give"

@@ -39,6 +39,8 @@ export async function foreground<T extends Running>(
     stop.signal.addEventListener('abort', () => resolve(undefined)),
   );
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => stop.abort());
+  // Hooks for certificates and logs send it, and would end the program. `fileCredentials` reloads on it.
+  process.on('SIGHUP', () => undefined);
   const running = await start(stop.signal).catch(async (error: unknown) => {
     if (error === stop.signal.reason)
       return void say('stopped before it had the PIN of its token, or had used it');

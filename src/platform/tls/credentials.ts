@@ -30,6 +30,7 @@ export interface TlsFiles {
 }
 
 /**
+ * Reads the files again when they change, and on SIGHUP.
  * @param onFailure called when a renewal fails; the old pair stays in use
  * @throws `configuration` if a file cannot be read at the start
  */
@@ -49,17 +50,25 @@ export async function fileCredentials(
     Math.max(...[tlsCertificateFile, tlsKeyFile ?? tlsCertificateFile].map((file) => statSync(file).mtimeMs));
   const first = read();
   let seen = changed();
-  return renewing(
-    first,
-    FILE_POLL_MS,
-    async () => {
-      const now = changed();
-      if (now === seen) return undefined;
-      seen = now;
-      return read();
+  const readIfChanged = async (): Promise<Current | undefined> => {
+    const now = changed();
+    if (now === seen) return undefined;
+    seen = now;
+    return read();
+  };
+  const credentials = renewing(first, FILE_POLL_MS, readIfChanged, onFailure);
+  const reload = (): void => {
+    seen = Number.NaN;
+    credentials.renewNow();
+  };
+  process.on('SIGHUP', reload);
+  return {
+    ...credentials,
+    stop() {
+      process.off('SIGHUP', reload);
+      credentials.stop();
     },
-    onFailure,
-  );
+  };
 }
 
 export function renewing(
@@ -67,7 +76,7 @@ export function renewing(
   everyMs: number,
   next: () => Promise<Current | undefined>,
   onFailure: (error: unknown) => void,
-): Renewing {
+): Renewing & { renewNow(): void } {
   let current = first;
   const listeners: (() => void)[] = [];
   const renew = async (): Promise<void> => {
@@ -79,11 +88,13 @@ export function renewing(
     current = fresh;
     for (const renewed of listeners) renewed();
   };
-  const timer = setInterval(() => void renew().catch(onFailure), everyMs);
+  const renewNow = (): void => void renew().catch(onFailure);
+  const timer = setInterval(renewNow, everyMs);
   timer.unref();
   return {
     current: () => current,
     onRenewal: (renewed) => void listeners.push(renewed),
+    renewNow,
     stop: () => clearInterval(timer),
   };
 }

@@ -57,7 +57,10 @@ export function spawnServers(
     await once(child, 'spawn');
     session = serve(child.stdio[3] as Duplex);
     if (isEnding) session.close();
+    const reload = (): void => void (session?.hasStarted && child.kill('SIGHUP'));
+    process.on('SIGHUP', reload);
     const [code, signal] = (await once(child, 'exit')) as [number | null, string | null];
+    process.off('SIGHUP', reload);
     session.close();
     await session.ended;
     isFirst &&= !session.hasStarted;
