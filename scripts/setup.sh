@@ -18,6 +18,7 @@
 #   scripts/setup.sh --clock      also libfaketime, for tests of a node whose clock is wrong
 #   scripts/setup.sh --appliance  also what builds the image of an appliance, and QEMU with a software TPM to run it
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
+#   scripts/setup.sh --haproxy    also HAProxy, for tests of the PROXY protocol; no server is started or left
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
 #   scripts/setup.sh --kubectl    also kubectl alone, where micromamba is installed
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
@@ -45,6 +46,7 @@ tools=()
 package_tools=no
 mutants=no
 prometheus=no
+haproxy=no
 scanner=no
 restic=no
 quickjs=no
@@ -78,6 +80,7 @@ for flag in "$@"; do
     --kubectl) conda+=(kubernetes-client) ;;
     --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
+    --haproxy) tools+=(liblua5.3-0 libopentracing-c-wrapper0); haproxy=yes ;;
     --scanner) scanner=yes ;;
     --restic) restic=yes ;;
     --packages) package_tools=yes ;;
@@ -227,15 +230,16 @@ install_apart() {
   cp "$lock" "$folder/installed"
 }
 
-# Takes the programs out of Debian's package, because the package would also start a service.
-install_prometheus() {
-  local bin=node_modules/.bin folder tool
-  [ -x $bin/promtool ] && [ -x $bin/prometheus ] && return
+# install_programs PACKAGE PATH...: takes them out of Debian's package, because the package would also start a service.
+install_programs() {
+  local package=$1 bin=node_modules/.bin folder path
+  shift
+  [ -x "$bin/$(basename "${!#}")" ] && return
   folder=$(mktemp -d)
-  (cd "$folder" && quietly "fetching Debian's Prometheus" 'as root: apt-get update, then run this again' apt-get -q download prometheus)
-  for tool in promtool prometheus; do
-    dpkg-deb --fsys-tarfile "$folder"/prometheus_*.deb | tar -xO ./usr/bin/$tool >"$folder/$tool"
-    install -m 0755 "$folder/$tool" $bin/$tool
+  (cd "$folder" && quietly "fetching Debian's $package" 'as root: apt-get update, then run this again' apt-get -q download "$package")
+  for path; do
+    dpkg-deb --fsys-tarfile "$folder"/*.deb | tar -xO ".$path" >"$folder/program"
+    install -m 0755 "$folder/program" "$bin/${path##*/}"
   done
   rm -r "$folder"
 }
@@ -393,7 +397,8 @@ verify() {
 # A release's own setup.sh may call apt too, and only one apt can run at a time.
 from_debian_12() {
   install_debian_packages "${tools[@]}"
-  [ $prometheus = no ] || install_prometheus
+  [ $prometheus = no ] || install_programs prometheus /usr/bin/promtool /usr/bin/prometheus
+  [ $haproxy = no ] || install_programs haproxy /usr/sbin/haproxy
   [ $hosts = no ] || make_debian
   [ $releases = no ] || check_out_releases
   # Here, because it needs Debian's libclang.

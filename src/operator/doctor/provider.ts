@@ -10,6 +10,7 @@ export interface Provider {
   readonly issuer: string;
   readonly jwksUrl?: string | undefined;
   readonly caFile?: string | undefined;
+  readonly proxy?: string | undefined;
 }
 
 export interface ProviderOptions {
@@ -25,7 +26,7 @@ const SILENT = /^(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|EHOSTUNREACH|ETIM
 
 export async function checkProvider(
   report: Report,
-  { issuer, jwksUrl, caFile }: Provider,
+  { issuer, jwksUrl, caFile, proxy }: Provider,
   { mayBeOffline = false, bindsTokens = false }: ProviderOptions = {},
 ): Promise<void> {
   if (caFile !== undefined && !(await checkAuthorities(report, SUBJECT, caFile))) return;
@@ -34,7 +35,7 @@ export async function checkProvider(
   const documents: Record<string, unknown>[] = [];
   const fetcher: FetchDocument = async (url, init) => {
     const askedMs = Date.now();
-    const response = await (fetcherFor(caFile) ?? fetch)(url, init);
+    const response = await (fetcherFor(caFile, proxy) ?? fetch)(url, init);
     if (documents.length === 0) checkClock(report, issuer, response.headers.get('date'), askedMs);
     if (response.status !== 200) fail('unreachable', `${url} answers with status ${response.status}`);
     const copy = response.clone();

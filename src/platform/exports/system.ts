@@ -12,6 +12,7 @@ export {
   proxies,
   readConfiguration,
   readConfiguredFile,
+  subnets,
   word,
 } from '../files/configuration.ts';
 export { readBytes, readJson, readJsonLine, readSecret, readText } from '../files/input.ts';

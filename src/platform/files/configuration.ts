@@ -31,11 +31,14 @@ function isSubnet(text: string): boolean {
 }
 
 /** The proxies in front of a public listener. */
+export const subnets = v.list(
+  v.pipe(v.string(), v.check(isSubnet, 'expected an address or a subnet, as 10.0.0.0/8')),
+  0,
+  64,
+);
+
 export const proxies = documented(
-  v.optional(
-    v.list(v.pipe(v.string(), v.check(isSubnet, 'expected an address or a subnet, as 10.0.0.0/8')), 0, 64),
-    [],
-  ),
+  v.optional(subnets, []),
   "Addresses and subnets of the proxies in front of this listener. It believes their X-Forwarded-For, and nobody else's.",
   'escape or misdirect the limits of one address',
 );

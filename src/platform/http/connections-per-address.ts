@@ -22,19 +22,18 @@ export const networkOf = ({ remoteAddress = '' }: Socket): string => ipKeyGenera
 
 export class ConnectionsPerAddress {
   readonly #limit: AddressLimit;
-  readonly #exempt: BlockList;
+  readonly #isExempt: (socket: Socket) => boolean;
   readonly #counts = new Map<string, number>();
   readonly #counted = new Map<Socket, string>();
 
   constructor(limit: AddressLimit) {
     this.#limit = limit;
-    this.#exempt = listOf(limit.except ?? []);
+    this.#isExempt = comesFrom(limit.except ?? []);
   }
 
   /** Counts a new connection. @returns false if its address has too many */
   admit(socket: Socket): boolean {
-    const { remoteAddress = '' } = socket;
-    if (isIP(remoteAddress) !== 0 && this.#exempt.check(remoteAddress, familyOf(remoteAddress))) return true;
+    if (this.#isExempt(socket)) return true;
     const address = networkOf(socket);
     const before = this.#counts.get(address) ?? 0;
     if (before >= this.#limit.connectionsMax) return false;
@@ -61,12 +60,14 @@ export class ConnectionsPerAddress {
 
 const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
-function listOf(addresses: readonly string[]): BlockList {
+/** @param addresses also subnets */
+export function comesFrom(addresses: readonly string[]): (socket: Socket) => boolean {
   const list = new BlockList();
   for (const one of addresses) {
     const [address = '', bits] = one.split('/');
     if (bits === undefined) list.addAddress(address, familyOf(address));
     else list.addSubnet(address, Number(bits), familyOf(address));
   }
-  return list;
+  return ({ remoteAddress = '' }) =>
+    isIP(remoteAddress) !== 0 && list.check(remoteAddress, familyOf(remoteAddress));
 }

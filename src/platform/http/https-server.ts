@@ -27,6 +27,8 @@ export interface HttpsServerOptions {
    * Addresses and subnets of the proxies in front, whose X-Forwarded-For is trusted, or how many there are.
    */
   readonly proxies: readonly string[] | number;
+  /** Addresses and subnets of the proxies that name their clients by the PROXY protocol. */
+  readonly proxyProtocol?: readonly string[] | undefined;
   readonly requestsPerMinute: number;
   readonly connectionsMax: number;
   /** Maximum connections from one address, unless it is that of a proxy. */
@@ -187,6 +189,7 @@ export function serveHttps(app: Express, options: HttpsServerOptions): Promise<L
       until: 'closed',
       except: typeof proxies === 'number' ? ANY_ADDRESS : proxies,
     },
+    proxyProtocol: options.proxyProtocol,
     handshakeLimitMs: requestLimitMs,
     idleLimitMs: IDLE_MS,
   });

@@ -2,10 +2,11 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { ConnectionsPerAddress, networkOf } from '../http/connections-per-address.ts';
+import { ConnectionsPerAddress, comesFrom, networkOf } from '../http/connections-per-address.ts';
 import type { Accepted, ListenOptions, SignatureRequest, TlsContext } from './messages.ts';
 import { native } from './native.ts';
 import { pipePlaintext } from './plaintext-pipe.ts';
+import { readProxyHeader } from './proxy-protocol.ts';
 import { SigningQueue } from './signing-queue.ts';
 import { Strangers } from './strangers.ts';
 import { connectionError, type StreamOptions, TlsStream } from './stream.ts';
@@ -25,13 +26,17 @@ export class Acceptor {
   readonly #signing = new SigningQueue();
   readonly #strangers = new Strangers<Socket>();
   readonly #secure = new Set<Socket>();
+  readonly #awaitingHeader = new Set<Socket>();
   #context: SecureContext;
 
   constructor(context: TlsContext, options: AcceptorOptions) {
     this.#options = options;
     this.#context = serverContext(context);
     this.#perAddress = options.perAddress && new ConnectionsPerAddress(options.perAddress);
-    this.#server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
+    const isProxy = comesFrom(options.proxyProtocol ?? []);
+    this.#server = createServer({ noDelay: true, allowHalfOpen: true }, (socket) =>
+      isProxy(socket) ? this.#acceptFromProxy(socket) : this.#accept(socket),
+    );
     // A connection that cannot be accepted must not end the others.
     this.#server.on('error', () => undefined);
   }
@@ -49,6 +54,17 @@ export class Acceptor {
 
   close(): void {
     this.#server.close();
+  }
+
+  #acceptFromProxy(socket: Socket): void {
+    if (!this.#makeRoom()) return void socket.destroy();
+    this.#awaitingHeader.add(socket);
+    socket.once('close', () => this.#awaitingHeader.delete(socket));
+    readProxyHeader(socket, this.#options.handshakeLimitMs, () => {
+      this.#awaitingHeader.delete(socket);
+      this.#accept(socket);
+      socket.resume();
+    });
   }
 
   #accept(socket: Socket): void {
@@ -83,7 +99,7 @@ export class Acceptor {
    */
   #makeRoom(): boolean {
     const { connectionsMax, clientCertificate } = this.#options;
-    if (this.#strangers.size + this.#secure.size < connectionsMax) return true;
+    if (this.#awaitingHeader.size + this.#strangers.size + this.#secure.size < connectionsMax) return true;
     const stranger = clientCertificate === 'known' ? this.#strangers.nextToClose() : undefined;
     return stranger !== undefined && this.#strangers.delete(stranger.destroy());
   }

@@ -14,6 +14,8 @@ export interface ListenOptions {
   readonly clientCertificate: PeerCertificate;
   readonly connectionsMax: number;
   readonly perAddress?: AddressLimit;
+  /** Addresses and subnets of the proxies that name their clients by the PROXY protocol. */
+  readonly proxyProtocol?: readonly string[] | undefined;
   readonly handshakeLimitMs: number;
   /** How long a connection may be idle. */
   readonly idleLimitMs: number;

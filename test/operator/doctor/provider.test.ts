@@ -1,8 +1,9 @@
 /** A login provider whose certificate is from the company's own authority: for a node, an exchange and `doctor`. */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer as createProxy } from 'node:http';
 import { createServer } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
@@ -136,4 +137,35 @@ test('an exchange trusts the authority in its caFile', async () => {
   expect(await providerAt(config, undefined).hasKeys()).toBe(true);
   writeFileSync(join(folder, 'empty.pem'), '');
   await expect(startExchange({ ...config, caFile: join(folder, 'empty.pem') })).rejects.toThrow(/caFile/);
+});
+
+test("a core fetches keys through the service's proxy, and still checks the issuer's certificate", async () => {
+  const tunnels: unknown[] = [];
+  const proxy = createProxy().on('connect', ({ url }, client) => {
+    tunnels.push(url);
+    const upstream = connect(Number(new URL(issuer).port), '127.0.0.1');
+    client.write('HTTP/1.1 200 OK\r\n\r\n');
+    client
+      .on('error', () => upstream.destroy())
+      .pipe(upstream)
+      .on('error', () => client.destroy())
+      .pipe(client);
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  const service = { issuer, caFile, proxy: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  const { health, stop } = await accountServices({
+    tenants: parse(tenants, [{ name: 'acme', accountServices: [{ ...service, audience: 'a' }] }]),
+    dataDir: mkdtempSync(join(folder, 'core-')),
+    tag: tagOf('token'),
+    namespace: 'example.org',
+    clock: Date.now,
+    logEvent: () => undefined,
+  });
+  await expect.poll(() => health()[0]?.fetchedMs, { timeout: 60_000 }).toBeTruthy();
+  await stop();
+  expect(tunnels.splice(0)).toContain(new URL(issuer).host);
+  expect(await findings({ ...service, caFile: undefined })).toMatch(/^error: .*certificate/);
+  expect(tunnels).not.toEqual([]);
+  proxy.close();
+  expect(await findings(service)).toMatch(/^error: /);
 });

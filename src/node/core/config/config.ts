@@ -16,6 +16,7 @@ import {
   port,
   proxies,
   readConfiguration,
+  subnets,
   withOldKeys,
   word,
 } from '#platform/system';
@@ -46,7 +47,7 @@ const publicListener = v.strictObject({
   port: documented(port, 'Port to listen on for clients; 0 takes any free one.', DENY),
   tlsCertificateFile: documented(
     word,
-    'PEM chain of the TLS certificate that clients see. Read again when it changes.',
+    'PEM chain of the TLS certificate that clients see. Read again when it changes, and on SIGHUP.',
     SEE,
   ),
   tlsKeyFile: documented(
@@ -60,6 +61,11 @@ const publicListener = v.strictObject({
     "let another page send requests with an access token that it has. It still needs the person's client key",
   ),
   proxies,
+  proxyProtocol: documented(
+    v.optional(subnets),
+    'Addresses and subnets of the proxies that pass TLS through, and name the client by the PROXY protocol, version 1 or 2. Nobody else may send that header.',
+    'escape or misdirect the limits of one address',
+  ),
   requestsPerMinute: documented(
     v.optional(count, 600),
     'Requests that one address may make in a minute.',

@@ -78,6 +78,11 @@ const accountService = v.pipe(
       "PEM file with the authorities for the issuer's TLS certificate, if they are your own. The node trusts them for this account service only, and no others for it. Read at the start.",
       'with the network: as `jwksFile`',
     ),
+    proxy: documented(
+      v.optional(v.pipe(v.httpUrl(), v.regex(/^[^@]*$/, 'expected an address without a user or a password'))),
+      "An HTTP proxy through which the node fetches the issuer's keys, such as `http://proxy.internal:3128`. TLS still ends at the issuer.",
+      'keep new keys from this node',
+    ),
     keysKeptMs: documented(
       v.optional(days, 86_400_000),
       'How long keys from `jwksUrl` stay good while the account service does not answer.',

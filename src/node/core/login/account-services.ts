@@ -80,7 +80,7 @@ export async function accountServices({
 }
 
 function keysOf(
-  { issuer, jwksFile, jwksUrl, caFile, keysKeptMs }: AccountService,
+  { issuer, jwksFile, jwksUrl, caFile, proxy, keysKeptMs }: AccountService,
   dataDir: string,
   sealer: Sealer,
   logEvent: LogEvent,
@@ -100,7 +100,7 @@ function keysOf(
       kept,
       keptMs: keysKeptMs,
       onTrouble,
-      fetcher: trusting(authority),
+      fetcher: trusting(authority, proxy),
     });
   }
   return keysIn(jwksFile);
@@ -113,16 +113,16 @@ export function checkAccountService({ jwksFile, caFile }: AccountService): void 
 }
 
 /** @throws `configuration` */
-export function fetcherFor(caFile: string | undefined): FetchDocument | undefined {
-  return trusting(authorityIn(caFile));
+export function fetcherFor(caFile: string | undefined, proxy?: string): FetchDocument | undefined {
+  return trusting(authorityIn(caFile), proxy);
 }
 
 function authorityIn(caFile: string | undefined): string | undefined {
   return caFile === undefined ? undefined : readAuthorities(caFile, 'accountServices.caFile');
 }
 
-function trusting(authority: string | undefined): FetchDocument | undefined {
-  return authority === undefined ? undefined : fetchTrusting(authority);
+function trusting(authority: string | undefined, proxy: string | undefined): FetchDocument | undefined {
+  return authority === undefined && proxy === undefined ? undefined : fetchTrusting(authority, proxy);
 }
 
 function keysIn(jwksFile: string): IssuerKeys {
