@@ -136,6 +136,27 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await host.invocations()).toBe(before);
   });
 
+  test("SIGHUP ends nothing, and a change of the server's settings calls no custodian", async () => {
+    const host = fleet.host(0);
+    const before = await host.invocations();
+    await host.type(`systemctl reload holdfast-server && systemctl kill --signal=HUP ${UNITS}`);
+    const file = parse(readFileSync(vault('holdfast.yaml'), 'utf8'));
+    file.sites[0].node = {
+      ...file.sites[0].node,
+      public: { requestsPerMinute: 6000, proxyProtocol: ['127.0.0.1'] },
+    };
+    writeFileSync(vault('holdfast.yaml'), stringify(file));
+    await operator.type(inline('holdfast deploy generate'));
+    await fleet.allVote();
+    expect(await host.invocations()).toBe(before);
+    expect(await fleet.install(0)).toContain('has its PIN already');
+    await fleet.allVote();
+    expect(await host.invocations()).not.toBe(before);
+    expect((await operator.try('holdfast doctor')).screen).toMatch(
+      /warning +last snapshot for all spares: none/,
+    );
+  });
+
   test('no guess is gained or lost when all nodes are killed', async () => {
     await fleet.useNewDevice();
     await fleet.expectWrongGuessLeaves(9);

@@ -3,6 +3,8 @@ import { existsSync } from 'node:fs';
 import { moduleEnvironment, SOFTHSM_MODULE } from '#hsm/config';
 import { lookForToken } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
+import { hostOf, isExample } from '../clients/https.ts';
+import { reachableListeners } from '../clients/readiness.ts';
 import { vendorsOf } from '../deployment/appliance.ts';
 import { ownAuthority } from '../deployment/certificates.ts';
 import { clientProfile } from '../deployment/configs.ts';
@@ -43,6 +45,23 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   };
   const bindsTokens = Object(clientProfile(deployment, false)).accounts.exchange === undefined;
   if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
+}
+
+/** @returns the metrics listeners that the file names and that answer, by the names of their nodes */
+export async function listenersOf(report: Report, { sites }: Deployment): Promise<Map<string, string>> {
+  // An address that sites share, as they do by default, names no node from here.
+  const named = sites
+    .filter(
+      (site) =>
+        !isExample(hostOf(site.url)) &&
+        !sites.some((other) => other !== site && other.metrics === site.metrics),
+    )
+    .map(({ name, metrics }) => [name, `http://${metrics}/metrics`] as const);
+  const reachable = await reachableListeners(named.map(([, url]) => url));
+  for (const [name, url] of named)
+    if (!reachable.includes(url))
+      report.add('warning', `metrics of ${name}`, `${url} does not answer from here`);
+  return new Map(named.filter(([, url]) => reachable.includes(url)));
 }
 
 export function checkVendors(report: Report, deployment: Deployment): void {

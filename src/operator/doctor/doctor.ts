@@ -15,7 +15,7 @@ import { readRelease } from '../deployment/release.ts';
 import { Report } from '../report.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
-import { checkCustodians, checkPlanned, checkVendors } from './deployment.ts';
+import { checkCustodians, checkPlanned, checkVendors, listenersOf } from './deployment.ts';
 import { checkFleet, type FleetState } from './fleet.ts';
 import { checkHost, type HostOptions } from './host.ts';
 import { checkManifest } from './manifest.ts';
@@ -95,7 +95,8 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   const entry = tryVerify(() => history?.entry);
-  const fleets = await checkProfile(report, profile, options, release?.measurement, entry);
+  const metrics = options.metrics.size > 0 ? options.metrics : await listenersOf(report, deployment);
+  const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);
   if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
   if (history && own)

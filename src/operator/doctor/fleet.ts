@@ -96,7 +96,7 @@ export async function checkFleet(
     for (const ending of endings) addDuty(report, ending);
   }
   await client.close();
-  await checkSpares(report, [...metrics.values()]);
+  await checkSpares(report, [...metrics.values()], Date.parse((made ?? keys.entry).validFrom));
   return states;
 }
 
@@ -174,14 +174,15 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
     });
 }
 
-async function checkSpares(report: Report, metrics: readonly string[]): Promise<void> {
+async function checkSpares(report: Report, metrics: readonly string[], runsSinceMs?: number): Promise<void> {
   if (metrics.length === 0)
     return void report.duties.push({
-      level: 'ok',
-      what: 'spares: not asked',
+      level: 'warning',
+      what: 'spares and snapshots: not asked',
       otherwise: 'only the metrics listeners know them',
       command: 'holdfast doctor FILE --metrics NODE=URL',
     });
+  report.duties.push(...(await snapshotDuties(metrics, runsSinceMs)));
   const counts = await report.check('spares', () =>
     fetchCounts(metrics.map((url) => new URL('/shares', url).href)),
   );
@@ -192,7 +193,6 @@ async function checkSpares(report: Report, metrics: readonly string[]): Promise<
   else if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
   for (const { name, hasSpare, lacking } of counts.spares ?? [])
     spareDuty(report, name, hasSpare ? lacking || 'current' : 'none');
-  report.duties.push(...(await snapshotDuties(metrics)));
 }
 
 /** Asks the node on this machine. @returns whether it runs */

@@ -10,15 +10,24 @@ import { DAY_MS, type Duty } from '../report.ts';
 const KINDS = {
   snapshotMs: {
     days: 2,
+    ifMissed: 'error',
     command: REMEDIES['snapshot-old'],
     otherwise: 'if most tokens die together, all later keys are gone',
   },
-  drilledMs: { days: 180, command: REMEDIES['drill-old'], otherwise: 'a dead spare goes unnoticed' },
+  drilledMs: {
+    days: 180,
+    ifMissed: 'warning',
+    command: REMEDIES['drill-old'],
+    otherwise: 'a dead spare goes unnoticed',
+  },
 } as const;
 type Kind = keyof typeof KINDS;
 
-/** A node may have missed a report, so the newest time counts. Those of release 0.4 know none. */
-export async function snapshotDuties(metrics: readonly string[]): Promise<Duty[]> {
+/**
+ * A node may have missed a report, so the newest time counts. Those of release 0.4 know none.
+ * @param runsSinceMs a time at which the fleet existed, from which the first snapshot is due
+ */
+export async function snapshotDuties(metrics: readonly string[], runsSinceMs = Date.now()): Promise<Duty[]> {
   const client = new HttpClient({ timeoutMs: 10_000 });
   const answers = await Promise.allSettled(
     metrics.map(async (url) =>
@@ -36,18 +45,21 @@ export async function snapshotDuties(metrics: readonly string[]): Promise<Duty[]
       'snapshotMs',
       'last snapshot for all spares',
       Math.min(...names.map((name) => newest('snapshotMs', name))),
+      runsSinceMs,
     ),
-    ...names.map((name) => duty('drilledMs', `last drill of ${name}`, newest('drilledMs', name))),
+    ...names.map((name) =>
+      duty('drilledMs', `last drill of ${name}`, newest('drilledMs', name), runsSinceMs),
+    ),
   ];
 }
 
-/** Never an error, because the fleet works without. */
-function duty(kind: Kind, what: string, atMs: number): Duty {
-  const { days, ...advice } = KINDS[kind];
-  if (atMs === 0) return { level: 'warning', what: `${what}: none`, ...advice };
-  const dueMs = atMs + days * DAY_MS;
+function duty(kind: Kind, what: string, atMs: number, runsSinceMs: number): Duty {
+  const { days, ifMissed, ...advice } = KINDS[kind];
+  const dueMs = (atMs || runsSinceMs) + days * DAY_MS;
+  const isMissed = dueMs <= Date.now();
+  if (atMs === 0) return { level: isMissed ? ifMissed : 'warning', what: `${what}: none`, ...advice };
   return {
-    level: dueMs > Date.now() ? 'ok' : 'warning',
+    level: isMissed ? ifMissed : 'ok',
     what: `${what}: ${isoSeconds(atMs)}`,
     due: new Date(dueMs).toISOString(),
     ...advice,

@@ -43,6 +43,11 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
   expect(out).toMatch(/^warning +spare of .*none +now .*"holdfast deploy spare/m);
 });
 
+test('what it has not asked is no "ok"', async () => {
+  const { duties } = await examine(join(fleet.folder, 'profile.json'), options);
+  expect(duties.find(({ what }) => what.includes('not asked'))).toMatchObject({ level: 'warning' });
+});
+
 test.each([
   ['00', []],
   ['ab', ['node-1', 'node-2', 'node-3']],

@@ -1,0 +1,22 @@
+/** A missed snapshot fails `doctor`, also if none was ever taken. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { expect, test } from 'vitest';
+import { DAY_MS } from '../../../src/operator/report.ts';
+import { snapshotDuties } from '../../../src/operator/snapshot/duties.ts';
+
+const ago = (days?: number) => (days === undefined ? 0 : Date.now() - days * DAY_MS);
+
+test.each([
+  [1, 400, 'ok'],
+  [3, 400, 'error'],
+  [undefined, 1, 'warning'],
+  [undefined, 3, 'error'],
+])('a snapshot of %s days in a fleet of %i is %s', async (snapshotDays, fleetDays, level) => {
+  const sites = [{ name: 'node-1', snapshotMs: ago(snapshotDays), drilledMs: 0 }];
+  await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await snapshotDuties([url], ago(fleetDays))).toMatchObject([{ level }, { level: 'warning' }]);
+});
