@@ -1,9 +1,9 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
 import type { Vault } from '../front/vault.ts';
-import { foldersOf } from '../history/backup/items.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
+import { foldersOf } from '../history/format/manifest.ts';
 import { type History, openHistory } from '../history/history.ts';
 import { type ServerStorageOptions, serverStorage } from '../history/storage/server.ts';
 import type {

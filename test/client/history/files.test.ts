@@ -12,7 +12,7 @@ import type { HistoryProgress } from '../../../src/client/history/index.ts';
 import { fileItem, restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { end } from '../../end.ts';
 import { importPage, newFolder } from './samples.ts';
-import { digestOf, MIB, noise, Site } from './site.ts';
+import { contentOf, digestOf, MIB, noise, photos, Site } from './site.ts';
 
 const CREATE = 'PRAGMA journal_mode=WAL; CREATE TABLE messages (text);';
 const insert = (count: number): string =>
@@ -110,3 +110,12 @@ it.runIf(existsSync('/usr/bin/sqlcipher'))(
     expect(String(execFileSync('sqlcipher', [join(to, 'messages.db')], { input }))).toContain('5020');
   },
 );
+
+it('keeps the files of a folder that it cannot read', async () => {
+  const site = new Site();
+  const phone = site.device();
+  await phone.backup(photos(2, 9));
+  const folder = { name: 'media', mayBeFolder: true, data: () => Promise.reject(new Error('locked')) };
+  const { id } = await phone.backup([folder], { skipUnreadable: true });
+  expect(await site.restored(id)).toEqual(contentOf(photos(2, 9)));
+});

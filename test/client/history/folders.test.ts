@@ -24,7 +24,7 @@ import {
   hasUnfinishedRestore,
   restoreToFolder,
 } from '../../../src/client/history/node/index.ts';
-import { digestOf, type Given, MIB, photo, Site } from './site.ts';
+import { database, digestOf, type Given, MIB, photo, Site } from './site.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
@@ -126,4 +126,21 @@ it('does not overwrite a file that appears during the download', async () => {
   const onProgress = ({ done }: HistoryProgress) => done === 0 && writeFileSync(path, 'mine');
   const { failed } = await restoreToFolder(await snapshotOf([photo(1, 9)]), folder, { onProgress });
   expect([failed.length, readFileSync(path, 'utf8')]).toEqual([1, 'mine']);
+});
+
+it('does not place a database beside a log that appears during the download', async () => {
+  const folder = newFolder();
+  const onProgress = ({ bytes }: HistoryProgress) =>
+    bytes > 0 && writeFileSync(join(folder, 'db-wal'), 'log');
+  const { failed } = await restoreToFolder(await snapshotOf([database(1)]), folder, { onProgress });
+  expect(failed).toEqual([{ name: 'db', why: expect.stringContaining('db-wal') }]);
+  expect(readdirSync(folder)).toEqual(['db-wal']);
+});
+
+it('does not take a longer file for the item with which it begins', async () => {
+  const folder = newFolder();
+  const item = database(1);
+  writeFileSync(join(folder, 'db'), Buffer.concat([item.data, item.data]));
+  const { failed } = await restoreToFolder(await snapshotOf([item]), folder);
+  expect(failed).toEqual([{ name: 'db', why: expect.stringContaining('another file') }]);
 });

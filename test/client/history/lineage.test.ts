@@ -3,7 +3,18 @@ import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import type { History, Snapshot } from '../../../src/client/history/index.ts';
 import { openHistory } from '../../../src/client/history/node/main.ts';
-import { contentOf, database, type Given, KEY, NEW_KEY, photo, photos, restored, Site } from './site.ts';
+import {
+  absent,
+  contentOf,
+  database,
+  type Given,
+  KEY,
+  NEW_KEY,
+  photo,
+  photos,
+  restored,
+  Site,
+} from './site.ts';
 
 const PHOTOS = photos(10, 9000);
 const FULL = [database(8), ...PHOTOS];
@@ -194,3 +205,36 @@ it.each([true, false])(
     expect(await site.restored()).toEqual(contentOf(FULL));
   },
 );
+
+it.each([
+  ['a small database', 8, database(9)],
+  ['a large one that shares under a tenth', 40, { ...database(40), data: database(40).data.fill(0, 8192) }],
+])('a restore that was cut casts doubt on %s', async (_, pages, next) => {
+  const phone = new Site().device();
+  const { id } = await night(phone, [database(pages)]);
+  const snapshot = await phone.open();
+  await expect(snapshot.restore(() => Promise.reject(new Error('cut')))).rejects.toThrow('cut');
+  expect(await night(phone, [next])).toMatchObject({ isDefault: true, rivals: [{ id }] });
+});
+
+it.each(['voice/1', 'voice'])(
+  'does not take %s for deleted if it is unreadable, and its last copy is out of reach',
+  async (name) => {
+    const site = new Site();
+    const phone = site.device();
+    const { id } = await phone.backup([...FULL, { ...photo(99, 9), name: 'voice/1' }]);
+    for (const object of site.objects.keys()) if (object.startsWith('packs/')) site.objects.delete(object);
+    const result = await phone.backup([...FULL, { ...absent(photo(99)), name }], { skipUnreadable: true });
+    expect(result).toMatchObject({ skipped: [{ kept: false }], isDefault: false, rivals: [{ id }] });
+  },
+);
+
+it.each([
+  [8, 1],
+  [80, 0],
+])('a database of %i pages that shrinks a little leaves %i rivals', async (pages, rivals) => {
+  const phone = new Site().device();
+  await night(phone, [database(pages)]);
+  const result = await night(phone, [database(pages - 1)]);
+  expect([result.isDefault, result.rivals.length]).toEqual([true, rivals]);
+});

@@ -272,3 +272,18 @@ it('a prune deletes no pack once a manifest appears under a key that it lacks', 
   };
   expect((await site.device({ storage: { ...site.storage, put } }).prune({ keep: 1 })).freedBytes).toBe(0);
 });
+
+it('refuses to delete an earlier key as if it were another history', async () => {
+  const { site, phone } = await rotated();
+  await phone.backup([photo(1)]);
+  await expect(phone.deleteHistory({ keyId: OLD.keyId })).rejects.toMatchObject({ code: 'not-allowed' });
+  expect(await site.restored()).toEqual(contentOf([photo(1)]));
+});
+
+it("refuses to delete the only snapshot that marks a thief's as untrusted", async () => {
+  const { site, phone } = await rotated();
+  const { id } = await phone.backup([photo(1)]);
+  await forge(site);
+  await expect(phone.delete({ id })).rejects.toMatchObject({ code: 'not-allowed' });
+  expect(await site.restored()).toEqual(contentOf([photo(1)]));
+});

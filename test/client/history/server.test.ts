@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { memoryStorage, testStorage } from '../../../src/client/history/index.ts';
-import type { HistoryHandler } from '../../../src/client/history/server/index.ts';
+import { type HistoryHandler, historyHandler } from '../../../src/client/history/server/index.ts';
 import { memoryTexts } from '../../../src/client/versioned-json.ts';
 import { garageInstalled, type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
 import { handlerFor, meteredStorage } from './metered.ts';
@@ -58,6 +58,19 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
       expect(await handler.usedBytes(user)).toBe(0);
     }
     await expect(handler.deleteAccount('')).rejects.toMatchObject({ code: 'malformed' });
+  });
+
+  it('refuses a `folderOf` that gives no folder of its own', async () => {
+    const { endpoint, secretAccessKey, ...settings } = store.settings;
+    const bucket = {
+      ...settings,
+      url: `${endpoint.origin}/histories`,
+      secretAccessKey: secretAccessKey.reveal(),
+    };
+    for (const folder of ['', 'users/', 'users/.', 'users/..'])
+      await expect(
+        historyHandler({ bucket, quotaBytes: MIB, folderOf: () => folder }).usedBytes('dana'),
+      ).rejects.toThrow('"folderOf" must give');
   });
 
   it('signs no bad request, and binds the size and the checksum', async () => {

@@ -2,7 +2,7 @@
 import { fail, HoldfastError, isBytes } from '#protocol/base';
 import { abortable } from '../../abort.ts';
 import { isRetryable } from '../../retryable.ts';
-import { checkLabel, checkLabels, type Manifest, withinLimit } from '../format/manifest.ts';
+import { checkLabel, checkLabels, foldersOf, type Manifest, withinLimit } from '../format/manifest.ts';
 import { splitInto } from '../source.ts';
 import type { Item } from '../types.ts';
 
@@ -44,13 +44,6 @@ export function* withFilesOfFolders(
     if (files?.size) for (const name of files) yield { ...item, name };
     else yield item;
   }
-}
-
-export function foldersOf(name: string): string[] {
-  const folders: string[] = [];
-  for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
-    folders.push(name.slice(0, end));
-  return folders;
 }
 
 /** Puts new items last, so that they change only the last part of a manifest. */

@@ -63,6 +63,13 @@ const FORBIDDEN = /(?:^|\/)[. ]*(?:\/|$)|[\\\0]/;
 /** A shorter part fits whatever its letters are. To measure each part of a hostile manifest would take minutes. */
 const LONG_PARTS = new RegExp(`(?:^|/)([^/]{${PART_BYTES_MAX / 3},})`, 'g');
 
+export function foldersOf(name: string): string[] {
+  const folders: string[] = [];
+  for (let end = name.indexOf('/'); end > 0; end = name.indexOf('/', end + 1))
+    folders.push(name.slice(0, end));
+  return folders;
+}
+
 export function isName(name: string): boolean {
   const bytes = utf8(name).length;
   if (bytes > NAME_BYTES_MAX || FORBIDDEN.test(name)) return false;

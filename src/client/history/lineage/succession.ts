@@ -1,7 +1,7 @@
 /** Finds out which snapshots a new one continues, and whether it becomes the default. */
 import type { Catalogue, Entry } from '../catalogue.ts';
 import type { Activity, Source } from '../device-state.ts';
-import type { Manifest } from '../format/manifest.ts';
+import { foldersOf, type Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
 import type { Setup } from '../session.ts';
 import { hasHalfOf } from './ancestry.ts';
@@ -32,6 +32,9 @@ export interface Candidate {
   readonly replaces: readonly string[];
   readonly sources: readonly Source[];
 }
+
+const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
+  [name, ...foldersOf(name)].some((path) => leftOut.has(path));
 
 export interface Succession {
   readonly lineage: Lineage;
@@ -131,7 +134,7 @@ class Comparisons {
         source,
         difference,
         ancestors,
-        had: (name) => has(name) && !this.#next.leftOut.has(name),
+        had: (name) => has(name) && !isLeftOut(this.#next, name),
       });
     }
     return origins;
@@ -185,7 +188,7 @@ export async function findSuccession(
       verdicts.push(judgeByLikeness(difference));
     // Even without a state, a process knows what it has not restored or could not read.
     const lacksKnowingly = [...difference.changes].some(
-      ([name, { after }]) => !after && (source || next.leftOut.has(name)),
+      ([name, { after }]) => !after && (source || isLeftOut(next, name)),
     );
     if (id === closest && !lacksKnowingly) verdicts.push(judgeByContent(difference));
     return worst([best(verdicts), atMost]);

@@ -36,11 +36,16 @@ const isReset = (change: Change): boolean =>
   change.before.inPlace &&
   (2 * keptBytesOf(change) < change.before.bytes || (change.sharedBytes === 0 && hasShrunk(change)));
 
-/** Its content cannot rule out that it is a new item of that name. Small databases have their empty pages in common. */
+/** A new one would have most pages in common with it, because they are empty. */
+const isSmallDatabase = ({ before }: Change): boolean =>
+  before.inPlace && before.bytes < LARGE_DATABASE_BYTES;
+
+/** Its content cannot rule out that it is a new item of that name. */
 const mayBeNew = (change: Change): boolean =>
   change.sharedBytes === 0 ||
-  (change.before.inPlace &&
-    (change.before.bytes < LARGE_DATABASE_BYTES || hasShrunk(change) || isRewritten(change)));
+  isSmallDatabase(change) ||
+  isRewritten(change) ||
+  (change.before.inPlace && hasShrunk(change));
 
 /** The state may outlive the data. Then an item that a restore has not reached was not deleted. */
 function isAwaited(name: string, all: readonly Origin[]): boolean {
@@ -75,6 +80,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   // It may have deleted its own item to make room for a restore that was then cut.
   const isRestoreCut = isAwaited(name, all) || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
+  // Not every cut leaves a mark in the state.
+  if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);
 }
 
