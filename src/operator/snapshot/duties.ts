@@ -35,6 +35,10 @@ export async function snapshotDuties(metrics: readonly string[], runsSinceMs = D
     ),
   );
   await client.close();
+  if (answers.every(({ status }) => status === 'rejected')) {
+    const { command, otherwise } = KINDS.snapshotMs;
+    return [{ level: 'warning', what: 'last snapshot: no node tells it', command, otherwise }];
+  }
   const sites = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   const names = [...new Set(sites.map(({ name }) => name))].sort();
   if (names.length === 0) return [];

@@ -19,4 +19,6 @@ test.each([
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   expect(await snapshotDuties([url], ago(fleetDays))).toMatchObject([{ level }, { level: 'warning' }]);
+  sites[0]!.name = null as never;
+  expect(await snapshotDuties([url])).toMatchObject([{ level: 'warning' }]);
 });
