@@ -31,6 +31,8 @@ export async function runCore(
     ...(heal && isFirst ? ['--heal'] : []),
     ...(standby ? ['--standby'] : []),
   ];
+  // As `foreground` does later. After a restart in place, this process has the PIN already.
+  process.on('SIGHUP', () => undefined);
   useNativeBase64url();
   hashWithOpenSsl();
   verifyEd25519WithOpenSsl();

@@ -37,10 +37,11 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
     'sites',
     sites.flatMap(({ url, peer }) => [url, peer]),
   );
-  const { jwksUrl, jwksFile } = login.node;
+  const { jwksUrl, jwksFile, proxy } = login.node;
   const provider = {
     issuer: login.issuer,
     jwksUrl: typeof jwksUrl === 'string' ? jwksUrl : undefined,
+    proxy: typeof proxy === 'string' ? proxy : undefined,
     caFile: login.caFile && at(login.caFile),
   };
   const bindsTokens = Object(clientProfile(deployment, false)).accounts.exchange === undefined;

@@ -96,7 +96,7 @@ export async function checkFleet(
     for (const ending of endings) addDuty(report, ending);
   }
   await client.close();
-  await checkSpares(report, [...metrics.values()], Date.parse((made ?? keys.entry).validFrom));
+  await checkSpares(report, [...metrics.values()], (made ?? keys.entry).fleets.at(-1)?.since);
   return states;
 }
 
@@ -217,6 +217,6 @@ export async function checkRunningNode(
     report.add('warning', name, troubles[0], REMEDIES['waits-for-custodians']);
   else reportNode(report, name, state);
   if (fleet !== undefined) adviseHost(report, fleet, { name, ...state });
-  if (ready) await checkSpares(report, [url]);
+  if (ready) await checkSpares(report, [url], fleet?.since);
   return true;
 }

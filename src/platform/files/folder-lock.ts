@@ -60,7 +60,7 @@ function refuse(file: string): never {
 
 function nameHolder(file: string): void {
   const own = `${file}.${process.pid}`;
-  writeFileSync(own, `${HOLDS_LOCK}${process.pid}.${thisBoot()}`, { mode: 0o600 });
+  writeFileSync(own, `${HOLDS_LOCK}${process.pid}.${thisBoot()}`, { mode: 0o644 });
   try {
     // A link appears with its whole content. A new file would be visible before its pid is written.
     linkSync(own, file);

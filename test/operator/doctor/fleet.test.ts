@@ -1,7 +1,10 @@
 /** `holdfast doctor` on the hosts of a fleet, and on the fleet while it runs. */
 
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { ConfigFile } from '../../../src/node/core/config/config.ts';
@@ -46,6 +49,16 @@ test('a healthy fleet has no error, and its duties have dates and commands', asy
 test('what it has not asked is no "ok"', async () => {
   const { duties } = await examine(join(fleet.folder, 'profile.json'), options);
   expect(duties.find(({ what }) => what.includes('not asked'))).toMatchObject({ level: 'warning' });
+});
+
+test('a fleet of three days whose spares have no snapshot fails', async () => {
+  const sites = JSON.stringify([{ name: 'node-1', snapshotMs: 0, drilledMs: 0 }]);
+  await using listener = createServer((_, response) => response.end(sites));
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const metrics = new Map([['node-1', `http://127.0.0.1:${(listener.address() as AddressInfo).port}`]]);
+  using _clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 3 * 86_400_000);
+  const report = await examine(join(fleet.folder, 'profile.json'), { ...options, metrics });
+  expect(errorsIn(report)).toContain('overdue: last snapshot for all spares: none');
 });
 
 test.each([

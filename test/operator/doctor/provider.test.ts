@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer as createProxy } from 'node:http';
 import { createServer } from 'node:https';
-import { type AddressInfo, connect } from 'node:net';
+import { type AddressInfo, connect, createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import { tenants } from '../../../src/node/core/config/tenants.ts';
-import { accountServices } from '../../../src/node/core/login/account-services.ts';
+import { accountServices, fetcherFor } from '../../../src/node/core/login/account-services.ts';
 import { configSchema } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
 import { providerAt } from '../../../src/node/exchange/provider.ts';
@@ -166,6 +166,27 @@ test("a core fetches keys through the service's proxy, and still checks the issu
   expect(tunnels.splice(0)).toContain(new URL(issuer).host);
   expect(await findings({ ...service, caFile: undefined })).toMatch(/^error: .*certificate/);
   expect(tunnels).not.toEqual([]);
+  server.setSecureContext(authority.issue('127.0.0.2'));
+  expect(await findings(service)).toMatch(/^error: .*altnames/);
   proxy.close();
   expect(await findings(service)).toMatch(/^error: /);
 });
+
+test.each(['', 'nonsense\r\n\r\n', 'HTTP/1.1 503 No\r\n\r\n', 'HTTP/1.1 200 OK\r\n\r\n'])(
+  'a proxy that answers %j, and then resets or stays silent, fails the fetch and keeps no connection',
+  async (answer) => {
+    for (const resets of [true, false]) {
+      const controller = new AbortController();
+      // Its disposal waits for the end of each connection.
+      await using proxy = createTcpServer((socket) => {
+        const end = () => (resets ? socket.destroyed || socket.resetAndDestroy() : controller.abort());
+        socket
+          .on('error', () => undefined)
+          .once('data', () => socket.write(answer, () => setTimeout(end, 50)));
+      });
+      await once(proxy.listen(0, '127.0.0.1'), 'listening');
+      const fetch = fetcherFor(caFile, `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`)!;
+      await expect(fetch(issuer, { signal: controller.signal })).rejects.toThrow();
+    }
+  },
+);

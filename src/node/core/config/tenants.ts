@@ -79,7 +79,7 @@ const accountService = v.pipe(
       'with the network: as `jwksFile`',
     ),
     proxy: documented(
-      v.optional(v.pipe(v.httpUrl(), v.regex(/^[^@]*$/, 'expected an address without a user or a password'))),
+      v.optional(v.pipe(v.httpUrl(), v.regex(/^http:[^@]*$/, 'expected http://HOST:PORT, without a user'))),
       "An HTTP proxy through which the node fetches the issuer's keys, such as `http://proxy.internal:3128`. TLS still ends at the issuer.",
       'keep new keys from this node',
     ),

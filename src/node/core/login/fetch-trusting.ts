@@ -4,26 +4,21 @@
  */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { Agent, get } from 'node:https';
+import { get } from 'node:https';
 import { Readable } from 'node:stream';
-
-/** A request's signal does not reach the connection to a proxy. */
-const TUNNEL_MS = 5_000;
+import { connectThrough } from './tunnel.ts';
 
 export type FetchDocument = (url: string, init: Pick<RequestInit, 'signal'>) => Promise<Response>;
 
 /** It follows no redirect. @param ca certificates in PEM, the only authorities that it trusts */
 export function fetchTrusting(ca: string | undefined, proxy?: string): FetchDocument {
-  const agent = proxy !== undefined && new Agent({ proxyEnv: { HTTPS_PROXY: proxy }, timeout: TUNNEL_MS });
   return async (url, { signal }) => {
     if (!url.startsWith('https:')) return fetch(url, { signal: signal ?? null, redirect: 'manual' });
     const headers = { accept: 'application/json', 'user-agent': 'holdfast' };
-    const request = get(url, { ca, headers, agent, ...(signal && { signal }) });
-    const [message] = (await once(
-      request.on('error', () => undefined),
-      'response',
-      { signal: signal ?? undefined },
-    )) as [IncomingMessage];
+    const tunnel = proxy && (await connectThrough(proxy, url, ca, signal ?? undefined));
+    const route = tunnel ? { createConnection: () => tunnel, defaultPort: 443 } : { ca, agent: false };
+    const request = get(url, { ...route, headers, ...(signal && { signal }) });
+    const [message] = (await once(request, 'response')) as [IncomingMessage];
     request.on('error', () => message.destroy());
     const init = { headers: { date: message.headers.date ?? '' } };
     if (message.statusCode === 200) return new Response(Readable.toWeb(message) as ReadableStream, init);
