@@ -126,3 +126,14 @@ it("puts nothing of an open history into the next person's storage", async () =>
   await person.openHistory({ name: 'next' });
   expect((await person.history.call('history.usage')).bytes).toBe(0);
 });
+
+it('refuses a handle that is in use', async () => {
+  const { host, home, fleet } = new Phone();
+  const profile = JSON.stringify(fleet.optionsFor('alice').profile);
+  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
+  const params = { handle: 7, args: { profile, folder: home, login } };
+  const calls = [1, 2].map(() => codeOf(host.call('holdfast.connect', params)));
+  await host.call('close', { target: 7 });
+  expect(await calls[1]).toBe('malformed');
+  expect(await calls[0]).toBe('aborted');
+});

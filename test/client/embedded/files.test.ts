@@ -1,8 +1,9 @@
 /** What a phone cannot read is an error or is reported, and never counts as empty or deleted. */
-import { readFileSync, symlinkSync } from 'node:fs';
+import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { fileSystemOf } from '../../../src/client/mobile/files.ts';
+import { type DeviceFiles, fileSystemOf } from '../../../src/client/mobile/files.ts';
+import { textsIn } from '../../../src/client/mobile/state-folder.ts';
 import { filesOf } from '../../../src/client/react-native/expo-files.ts';
 import { expoFileSystem } from '../../native/react-native/expo-file-system.ts';
 import { digestsOf } from '../../native/scenario.ts';
@@ -11,6 +12,13 @@ import { files, primitives } from './native.ts';
 import { Person, Phone } from './phone.ts';
 
 const namesOf = (items: { name: string }[]) => items.map(({ name }) => name).sort();
+
+const nodeDevice: DeviceFiles = {
+  ...files,
+  stat: (path, followsLinks) => JSON.parse(files.stat(path, followsLinks)),
+  list: (folder) => JSON.parse(files.list(folder)),
+  sync: async () => undefined,
+};
 
 async function backedUp(): Promise<Person> {
   const person = await new Phone().signUp();
@@ -134,3 +142,44 @@ it.each([57, 59] as const)(
     expect(() => locked.list(folder)).toThrow('EACCES');
   },
 );
+
+it('reads only a regular file', async () => {
+  const system = fileSystemOf(nodeDevice, primitives.sha256);
+  await expect(Array.fromAsync(system.read('/dev/null'))).rejects.toMatchObject({ code: 'path' });
+});
+
+it('stops reading a file that has shrunk', async () => {
+  const path = join(newFolder(), 'db');
+  writeFileSync(path, new Uint8Array(300_000));
+  for await (const piece of fileSystemOf(nodeDevice, primitives.sha256).read(path)) {
+    expect(piece.length).toBeGreaterThan(0);
+    writeFileSync(path, '');
+  }
+});
+
+it('keeps nothing of a longer state that a crash has left', async () => {
+  const folder = newFolder();
+  writeFileSync(join(folder, 'state.new'), 'a longer text');
+  const texts = textsIn(nodeDevice, folder);
+  await texts.setItem('state', 'short');
+  expect(await texts.getItem('state')).toBe('short');
+});
+
+it('gives each account on a phone its own state of a history', async () => {
+  const phone = new Phone();
+  const people = await Promise.all([phone.signUp(), phone.signUp()]);
+  const writers = new Map<string, Person>();
+  const shared: string[] = [];
+  for (const person of people) {
+    phone.fails = (call, path) => {
+      if (call !== 'write' || !path.includes('/histories/')) return false;
+      if ((writers.get(path) ?? person) !== person) shared.push(path);
+      writers.set(path, person);
+      return false;
+    };
+    person.write('db');
+    await person.backUp();
+  }
+  expect(shared).toEqual([]);
+  expect(new Set(writers.values()).size).toBe(2);
+});

@@ -73,15 +73,15 @@ export class Host {
   #remote(target: number | undefined, properties: Json): Remote {
     return {
       properties,
-      call: (method, args, signal) => this.#call(method, { target, args }, signal),
+      call: (method, args, signal) => this.call(method, { target, args }, signal),
       create: async (method, args, signal) => {
         const handle = ++this.#lastId;
-        return this.#remote(handle, await this.#call(method, { target, handle, args }, signal));
+        return this.#remote(handle, await this.call(method, { target, handle, args }, signal));
       },
     };
   }
 
-  #call(method: string, params: object, signal?: AbortSignal): Promise<Json> {
+  call(method: string, params: object, signal?: AbortSignal): Promise<Json> {
     const id = ++this.#lastId;
     const answer = Promise.withResolvers<Json>();
     this.#waiting.set(id, answer);

@@ -64,3 +64,10 @@ it('has the calls of the account, and hears of aborted requests only when it abo
   expect((await host.call('account.methods')).result).toMatchObject([{ kind: 'passcode' }]);
   expect(sent('abort')).toEqual([]);
 });
+
+it('reaches no earlier vault after a connect has failed', async () => {
+  const host = new EmbeddedHost(script, { ...deviceCallbacks(fetch, {}), login });
+  expect((await host.call('connect', options)).error).toBeUndefined();
+  expect((await host.call('connect', { profile: {} })).error).toBeDefined();
+  expect((await host.call('status')).error?.data?.code).toBe('configuration');
+});

@@ -50,3 +50,12 @@ it('aborts the requests of an aborted connect, and names a missing library', asy
   expect(fetch.mock.calls[0]![1].signal?.aborted).toBe(true);
   await expect(connect({ ...options, libraries: {} as never })).rejects.toThrow('lacks "crypto"');
 });
+
+it.each(['getItem', 'setItem'])('gives a failure of %s a code, and does not quote it', async (name) => {
+  const options = newPhone(toFleet);
+  const storage = { ...options.libraries.storage, [name]: () => Promise.reject(new Error('hush')) };
+  await expect(connect({ ...options, libraries: { ...options.libraries, storage } })).rejects.toMatchObject({
+    code: 'device-storage',
+    message: expect.not.stringContaining('hush'),
+  });
+});
