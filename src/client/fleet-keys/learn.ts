@@ -85,7 +85,7 @@ function refusalOf({ from, verdict }: CheckedBundle | VerifiedBundle): RefusedBu
 
 const ANY: LearnPurpose = { kind: 'recover', fleet: 'active' };
 /** In milliseconds. Nodes have the bundle in memory, and if none answers the client uses its last one. */
-const CALL_LIMIT_MS = 5_000;
+export const CALL_LIMIT_MS = 5_000;
 /**
  * How many bundles one node may make the client verify in a session. Verifying one takes up to a tenth of a
  * second in a browser.

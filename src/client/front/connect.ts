@@ -36,7 +36,7 @@ export interface LoginRequest {
 /** Options of `connect`. */
 export interface ConnectOptions
   extends Pick<SessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
-    Pick<LearnOptions, 'report'> {
+    Pick<LearnOptions, 'report' | 'callLimitMs'> {
   /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
   readonly profile: Profile | string | object;
   /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */

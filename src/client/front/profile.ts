@@ -75,7 +75,8 @@ const lineOf = (json: string | object, name: string): string =>
   typeof json === 'string' ? jsonLineOf(json, `profile: ${name}`) : JSON.stringify(json);
 
 /** Options of `loadFleetKeys`. */
-export interface FleetKeysOptions extends Pick<LearnOptions, 'fetch' | 'clock' | 'verify' | 'report'> {
+export interface FleetKeysOptions
+  extends Pick<LearnOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs'> {
   /** Which fleet to trust. */
   readonly profile: Profile;
   /** Where the device keeps the fleet keys that it has seen. */

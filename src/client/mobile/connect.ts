@@ -1,10 +1,15 @@
 /** `connect` for a phone, which gives a folder and its native code. */
+
+import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
 import { type ConnectOptions, connect } from '../front/connect.ts';
 import type { Vault } from '../front/vault.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
 import { absolutePath } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { STATE_FOLDER, textsIn } from './state-folder.ts';
+
+/** As in the defaults, so that one option adapts all calls to a slow network. */
+const BUNDLE_LIMITS_IN_PATIENCE = 9;
 
 /** Options of `connect` on a phone. */
 export interface MobileConnectOptions extends Omit<ConnectOptions, 'fetch' | 'primitives' | 'storage'> {
@@ -29,7 +34,10 @@ export async function connectMobile(
 ): Promise<MobileVault> {
   const { files, ...native } = platform;
   const root = `${absolutePath(folder)}/${STATE_FOLDER}`;
-  const vault = await connect({ storage: textsIn(files, `${root}/vault`), ...native, ...options });
+  const limits = options.patienceMs !== undefined && {
+    callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
+  };
+  const vault = await connect({ ...limits, storage: textsIn(files, `${root}/vault`), ...native, ...options });
   return Object.assign(vault, {
     openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, root, history),
   });

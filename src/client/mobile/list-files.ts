@@ -3,7 +3,7 @@ import { fail, HoldfastError, isWellFormed } from '#protocol/base';
 import { abortable } from '../abort.ts';
 import { itemOfFile } from '../history/files/file-item.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
-import { STAGING } from '../history/files/restore-files.ts';
+import { LOG_SUFFIXES, STAGING } from '../history/files/restore-files.ts';
 import { isName } from '../history/format/manifest.ts';
 import type { BackupOptions, Item, SkippedItem } from '../history/types.ts';
 import { absolutePath, yieldToEventLoop } from './files.ts';
@@ -37,13 +37,14 @@ export class FileList {
     let entries: readonly string[];
     try {
       if (!isNamedByApp && this.#files.find(item.file)?.kind === 'other') return;
-      if (this.#files.stat(item.file).kind !== 'folder') return yield this.#itemOf(item);
+      if (this.#files.stat(item.file).kind !== 'folder') return yield await this.#itemOf(item);
+      if ([STAGING, STATE_FOLDER].some((own) => item.file.endsWith(`/${own}`))) return;
       entries = this.#files.list(item.file);
     } catch (error) {
       if (!skipUnreadable || error instanceof HoldfastError) throw error;
       return yield { name: item.name, mayBeFolder: true, data: () => Promise.reject(error) };
     }
-    for (const entry of entries.filter((name) => name !== STAGING && name !== STATE_FOLDER).sort()) {
+    for (const entry of [...entries].sort()) {
       const name = `${item.name}/${entry}`;
       // The sender of an attachment may have chosen its name.
       if (skipUnreadable && isName(item.name) && !(isWellFormed(name) && isName(name)))
@@ -52,11 +53,23 @@ export class FileList {
     }
   }
 
-  #itemOf({ name, file, ...options }: BackupItem): Item {
-    if (options.inPlace && this.#files.find(`${file}-wal`)?.bytes)
+  /** SQLite may keep a rollback journal after its transaction, and then fills its header with zeros. */
+  async #hasLog(database: string): Promise<boolean> {
+    for (const log of LOG_SUFFIXES.map((suffix) => database + suffix)) {
+      if (this.#files.find(log)?.kind !== 'file') continue;
+      for await (const start of this.#files.read(log)) {
+        if (start[0] !== 0) return true;
+        break;
+      }
+    }
+    return false;
+  }
+
+  async #itemOf({ name, file, ...options }: BackupItem): Promise<Item> {
+    if (options.inPlace && (await this.#hasLog(file)))
       fail(
         'path',
-        `${JSON.stringify(name)} lacks what is in its write-ahead log: back up a copy of the database`,
+        `${JSON.stringify(name)} has a write-ahead log or a journal: back up a copy of the database`,
       );
     const item = itemOfFile(this.#files, name, file);
     return {

@@ -12,7 +12,7 @@ export interface Libraries {
   readonly crypto: QuickCrypto;
   /** All exports of expo-file-system. */
   readonly files: ExpoFileSystem;
-  /** For the state of this device, such as the key-value store of expo-sqlite. */
+  /** For the state of this device, such as AsyncStorage. */
   readonly storage: TextStorage;
   /** From `expo/fetch`. React Native's own sends each body through base64, which is far slower. */
   readonly fetch: (url: string, init: never) => Promise<unknown>;

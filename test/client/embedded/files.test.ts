@@ -89,6 +89,13 @@ it('leaves out its state, links and halves, reports a bad name, and refuses a li
     'media/b',
     'media/old/c',
   ]);
+  person.write('media/old/holdfast-state');
+  person.write('db-journal', new Uint8Array(512));
+  await person.backUp({ skipUnreadable: true });
+  expect(await person.history.call('history.items')).toHaveLength(5);
+  person.write('db-journal');
+  await expect(person.backUp({ skipUnreadable: true })).rejects.toThrow('journal');
+  person.write('db-journal', '');
   person.write('db-wal');
   await expect(person.backUp({ skipUnreadable: true })).rejects.toThrow('write-ahead log');
 });

@@ -11,7 +11,7 @@ export const STAGING = '.holdfast-partial';
 /** So many files wait for the disk while the download goes on. */
 const SYNCS_AT_ONCE = 32;
 /** SQLite applies these to whatever database has their name. */
-const LOG_SUFFIXES = ['-wal', '-journal'];
+export const LOG_SUFFIXES = ['-wal', '-journal'];
 /** With these, a file system refuses one name or file, and may take the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
