@@ -27,6 +27,7 @@
 #   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
+#   scripts/setup.sh --swift      also Swift, for the package of iOS apps
 #   scripts/setup.sh --releases   also a checkout of each release with its own packages, for tests of compatibility
 #   scripts/setup.sh --image      also buildah, a registry, and syft and cosign where micromamba can install them
 #   scripts/setup.sh --strict     fails if a tool cannot be had. Without this flag it says so, and that tool's tests are skipped.
@@ -57,6 +58,7 @@ opencryptoki=no
 kryoptic=no
 ml_dsa=no
 image=no
+swift=no
 strict=no
 conda=()
 for flag in "$@"; do
@@ -86,6 +88,7 @@ for flag in "$@"; do
     --packages) package_tools=yes ;;
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
+    --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-0 libxml2 mount); swift=yes ;;
     --releases) releases=yes ;;
     --image) tools+=(buildah debootstrap docker-registry); image=yes ;;
     --strict) strict=yes ;;
@@ -244,11 +247,11 @@ install_programs() {
   rm -r "$folder"
 }
 
-# unpack_from_debian_14 FOLDER PACKAGE...: installs nothing. apt verifies Debian's signature, and keeps the package list
+# download_from_debian SUITE FOLDER PACKAGE...: installs nothing. apt verifies Debian's signature, and keeps the package list
 # apart from the system's, for the next call.
-unpack_from_debian_14() (
-  state=$work/debian-14
-  cd "$1" && shift && mkdir -p "$state/lists/partial" || exit
+download_from_debian() (
+  suite=$1 state=$work/$1
+  cd "$2" && shift 2 && mkdir -p "$state/lists/partial" || exit
   mirror=$("$root/scripts/debian-mirror")
   # In Debian's images, a hook of `update` would remove what the system's apt is installing meanwhile.
   echo '#clear APT::Update;' >"$state/apt.conf"
@@ -256,10 +259,15 @@ unpack_from_debian_14() (
     -o "Dir::State::Lists=$state/lists" -o Dir::State::status=/dev/null -o "Dir::Cache=$state"
     -o Dir::Cache::pkgcache=pkgcache.bin -o Acquire::Languages=none)
   if [ ! -f "$state/updated" ]; then
-    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror forky main" >"$state/sources.list"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror $suite main" >"$state/sources.list"
     "${apt[@]}" update && touch "$state/updated" || exit
   fi
-  "${apt[@]}" download "$@" || exit
+  "${apt[@]}" download "$@"
+)
+
+# unpack_from_debian_14 FOLDER PACKAGE...
+unpack_from_debian_14() (
+  download_from_debian forky "$@" && cd "$1" || exit
   for package in ./*.deb; do dpkg-deb -x "$package" . || exit; done
 )
 
@@ -405,6 +413,11 @@ from_debian_12() {
   [ $kryoptic = no ] || build_kryoptic
 }
 
+from_debian_13() {
+  . scripts/install-swift.sh
+  [ $swift = no ] || install_swift
+}
+
 from_debian_14() {
   [ $debian_14 = no ] || build_with_debian_14
   [ $debian_14 = no ] || install_litewitness
@@ -433,7 +446,7 @@ verify
 
 # At the same time, because each waits for downloads or uses only one core.
 started=()
-for source in from_debian_12 from_debian_14 from_registries; do
+for source in from_debian_12 from_debian_13 from_debian_14 from_registries; do
   log=$work/$source.log $source &
   started+=($!)
 done
