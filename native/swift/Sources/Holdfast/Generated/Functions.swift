@@ -1,0 +1,50 @@
+// `npm run native` writes this file. Do not edit it.
+import Foundation
+
+/// Connects to the vault of the person who is logged in. Close it when they log out.
+///
+/// - Parameters:
+///   - profile: Which fleet to trust, as JSON.
+///   - folder: For this device's state. Keep it out of the system's cloud backup.
+///   - fleet: The id of a fleet, or `active`. By default the one that has the account.
+///   - patienceMs: How long a call waits for the nodes. By default 45 seconds.
+///   - resetStorage: Replaces damaged state. An unfinished guess may then count twice.
+///   - http: For a proxy, pinned certificates or a private authority.
+///   - onUnreached: A call goes on without this fleet. Warn the person.
+///   - login: Gives the token of your app's login. It must not call this vault.
+public func connect(
+  profile: String,
+  folder: URL,
+  fleet: String? = nil,
+  policy: VaultPolicy? = nil,
+  patienceMs: Int? = nil,
+  resetStorage: Bool? = nil,
+  http: HTTPOptions? = nil,
+  onUnreached: (@Sendable (FleetError) async throws -> Void)? = nil,
+  login: @escaping @Sendable (LoginRequest) async throws -> String
+) async throws -> Vault {
+  var call = Call(method: "holdfast.connect")
+  call.arguments = [
+    "profile": profile,
+    "folder": folder,
+    "fleet": fleet,
+    "policy": policy,
+    "patienceMs": patienceMs,
+    "resetStorage": resetStorage,
+  ]
+  if let onUnreached {
+    call.callbacks["onUnreached"] = { value in
+      try await onUnreached(value.decoded())
+      return .null
+    }
+  }
+  call.callbacks["login"] = { value in try await login(value.decoded()).json }
+  return try await Vault(Bridge.shared.create(call, http: http ?? HTTPOptions()))
+}
+
+/// Plans the next reminder of the passcode. The pauses grow while the person remembers it.
+public func nextReminder(nowMs: Int, last: Reminder? = nil, wasRight: Bool? = nil) async throws -> Reminder {
+  var call = Call(method: "holdfast.nextReminder")
+  call.arguments = ["nowMs": nowMs, "last": last, "wasRight": wasRight]
+  return try await Bridge.shared.run(call).decoded()
+}

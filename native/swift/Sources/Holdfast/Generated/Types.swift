@@ -1,0 +1,786 @@
+// `npm run native` writes this file. Do not edit it.
+import Foundation
+
+/// Something that happened to the account.
+public struct AccountEvent: Sendable, Equatable {
+  /// Such as `guess`, `success`, `replaced` or `locked`.
+  public var kind: String
+  public var method: MethodKind?
+  public var count: Int
+  /// When it happened last, in milliseconds since 1970. It is 0 if no node knows.
+  public var timeMs: Int
+  /// More nodes report it than may lie.
+  public var certain: Bool
+
+  public init(kind: String, method: MethodKind? = nil, count: Int, timeMs: Int, certain: Bool) {
+    self.kind = kind
+    self.method = method
+    self.count = count
+    self.timeMs = timeMs
+    self.certain = certain
+  }
+}
+
+/// What opens the key, and what is announced.
+public struct AccountHealth: Sendable, Equatable {
+  public var fleet: String
+  public var access: KeyAccess
+  /// What waits for the owner's objection.
+  public var waiting: [MethodKind]
+  /// While there are any, discard no key.
+  public var conflicts: [Conflict]?
+
+  public init(fleet: String, access: KeyAccess, waiting: [MethodKind], conflicts: [Conflict]? = nil) {
+    self.fleet = fleet
+    self.access = access
+    self.waiting = waiting
+    self.conflicts = conflicts
+  }
+}
+
+/// A recovery method or the secrets, in one fleet.
+public struct AccountItem: Sendable, Equatable {
+  public var kind: MethodKind
+  /// Of a passkey or a contact. Show it as text: a thief may have chosen it.
+  public var name: String?
+  public var fleet: String
+
+  public init(kind: MethodKind, name: String? = nil, fleet: String) {
+    self.kind = kind
+    self.name = name
+    self.fleet = fleet
+  }
+}
+
+/// The result of a backup.
+public struct BackedUp: Sendable, Equatable {
+  public var id: String
+  /// If false, a restore still takes an earlier snapshot.
+  public var isDefault: Bool
+  /// These may have data that this snapshot lacks. Ask the person.
+  public var rivals: [SnapshotInfo]
+  public var skipped: [SkippedItem]
+  /// No recovery method works. Have the person choose a new passcode.
+  public var lockedOut: Bool
+  /// It relies on data from before a rotation that no check has read.
+  public var checkDue: Bool
+  /// If false, no fleet answered, and the key may have been replaced.
+  public var keyChecked: Bool
+  /// Earlier snapshots that the storage has lost, or hides.
+  public var missing: [String]
+  public var uploadedBytes: Int
+
+  public init(
+    id: String,
+    isDefault: Bool,
+    rivals: [SnapshotInfo],
+    skipped: [SkippedItem],
+    lockedOut: Bool,
+    checkDue: Bool,
+    keyChecked: Bool,
+    missing: [String],
+    uploadedBytes: Int
+  ) {
+    self.id = id
+    self.isDefault = isDefault
+    self.rivals = rivals
+    self.skipped = skipped
+    self.lockedOut = lockedOut
+    self.checkDue = checkDue
+    self.keyChecked = keyChecked
+    self.missing = missing
+    self.uploadedBytes = uploadedBytes
+  }
+}
+
+/// A file, or a folder with all the files in it.
+public struct BackupItem: Sendable, Equatable {
+  /// Its relative path in the snapshot, such as `messages.db` or `media`.
+  public var name: String
+  public var file: URL
+  /// Set it for a database, which is then compared in small chunks.
+  public var inPlace: Bool?
+  /// False makes sizes say less about the content.
+  public var compress: Bool?
+
+  public init(name: String, file: URL, inPlace: Bool? = nil, compress: Bool? = nil) {
+    self.name = name
+    self.file = file
+    self.inPlace = inPlace
+    self.compress = compress
+  }
+}
+
+/// Only a change that is `deposited` is in force.
+public enum ChangeOutcome: String, Sendable, CaseIterable {
+  case deposited
+  case superseded
+  case waiting
+  case refused
+  case unfinished
+  case failed
+}
+
+/// The result of a check.
+public struct Checked: Sendable, Equatable {
+  /// The snapshots that restore completely.
+  public var intact: [String]
+  public var damage: [Damage]
+  /// With a budget: all has been covered.
+  public var roundEnded: Bool?
+
+  public init(intact: [String], damage: [Damage], roundEnded: Bool? = nil) {
+    self.intact = intact
+    self.damage = damage
+    self.roundEnded = roundEnded
+  }
+}
+
+/// A change that this device knows of, and a restored fleet lacks.
+public struct Conflict: Sendable, Equatable {
+  public var kind: MethodKind
+  public var state: ConflictState
+
+  public init(kind: MethodKind, state: ConflictState) {
+    self.kind = kind
+    self.state = state
+  }
+}
+
+/// Whether another change has taken its place.
+public enum ConflictState: String, Sendable, CaseIterable {
+  case missing
+  case replaced
+}
+
+/// The recovery contacts.
+public struct Contacts: Sendable, Equatable {
+  public var names: [String]
+  /// How many must help.
+  public var needed: Int
+  /// How long a recovery waits for an objection.
+  public var waitSeconds: Int
+  /// There are contacts who open an earlier key.
+  public var ofEarlierKey: Bool
+
+  public init(names: [String], needed: Int, waitSeconds: Int, ofEarlierKey: Bool) {
+    self.names = names
+    self.needed = needed
+    self.waitSeconds = waitSeconds
+    self.ofEarlierKey = ofEarlierKey
+  }
+}
+
+/// What a check found wrong.
+public struct Damage: Sendable, Equatable {
+  public var snapshot: String
+  public var item: String?
+  public var why: String
+
+  public init(snapshot: String, item: String? = nil, why: String) {
+    self.snapshot = snapshot
+    self.item = item
+    self.why = why
+  }
+}
+
+/// What became of one recovery method, or of the secrets.
+public struct Deletion: Sendable, Equatable {
+  public var kind: MethodKind
+  public var fleet: String
+  /// Set if the deletion is announced. Call again after this time.
+  public var secondsLeft: Int?
+
+  public init(kind: MethodKind, fleet: String, secondsLeft: Int? = nil) {
+    self.kind = kind
+    self.fleet = fleet
+    self.secondsLeft = secondsLeft
+  }
+}
+
+/// An item that is damaged, or whose place is taken.
+public struct FailedItem: Sendable, Equatable {
+  public var name: String
+  public var why: String
+
+  public init(name: String, why: String) {
+    self.name = name
+    self.why = why
+  }
+}
+
+/// Why a call went on without a fleet.
+public struct FleetError: Sendable, Equatable {
+  public var fleet: String
+  public var code: String
+  public var message: String
+
+  public init(fleet: String, code: String, message: String) {
+    self.fleet = fleet
+    self.code = code
+    self.message = message
+  }
+}
+
+/// The passcode is from before the fleet was restored.
+public struct FromSnapshot: Sendable, Equatable {
+  /// When the fleet snapshot was taken, in milliseconds since 1970.
+  public var takenMs: Int?
+
+  public init(takenMs: Int? = nil) {
+    self.takenMs = takenMs
+  }
+}
+
+/// The guesses at the passcode.
+public struct Guesses: Sendable, Equatable {
+  public var guessesLeft: Int
+  public var guessesUsed: Int
+  public var waitMs: Int
+
+  public init(guessesLeft: Int, guessesUsed: Int, waitMs: Int) {
+    self.guessesLeft = guessesLeft
+    self.guessesUsed = guessesUsed
+    self.waitMs = waitMs
+  }
+}
+
+/// How far a call has come.
+public struct HistoryProgress: Sendable, Equatable {
+  /// Finished items. A check counts snapshots, and a prune packs.
+  public var done: Int
+  public var total: Int
+  public var bytes: Int
+  public var uploadedBytes: Int
+  public var downloadedBytes: Int
+
+  public init(done: Int, total: Int, bytes: Int, uploadedBytes: Int, downloadedBytes: Int) {
+    self.done = done
+    self.total = total
+    self.bytes = bytes
+    self.uploadedBytes = uploadedBytes
+    self.downloadedBytes = downloadedBytes
+  }
+}
+
+/// What became of a change whose call did not return.
+public enum Interrupted: String, Sendable, CaseIterable {
+  case tookEffect = "took-effect"
+  case noEffect = "no-effect"
+  case waiting
+}
+
+/// An item in a snapshot.
+public struct ItemInfo: Sendable, Equatable {
+  public var name: String
+  public var bytes: Int
+
+  public init(name: String, bytes: Int) {
+    self.name = name
+    self.bytes = bytes
+  }
+}
+
+/// What would bring the key back.
+public enum KeyAccess: Sendable, Equatable {
+  /// The passcode does.
+  ///
+  /// - Parameters:
+  ///   - isLow: Half of the guesses are used.
+  case passcode(guessesLeft: Int, isLow: Bool)
+  /// The passcode is locked.
+  ///
+  /// - Parameters:
+  ///   - otherMethod: Another recovery method of this key.
+  case locked(otherMethod: MethodKind? = nil, hasSecrets: Bool)
+  /// There is no passcode.
+  ///
+  /// - Parameters:
+  ///   - otherMethod: Another recovery method of this key.
+  case noPasscode(otherMethod: MethodKind? = nil, hasSecrets: Bool)
+  /// The passcode opens another key.
+  case replaced
+  /// The nodes have lost the record of the passcode. It may come back.
+  case recordLost
+  /// No fleet has anything of this key.
+  case nothing
+}
+
+/// Whether the passcode opens this key, another one, or none.
+public enum KeyState: String, Sendable, CaseIterable {
+  case current
+  case replaced
+  case nothing
+}
+
+/// What a login needs to bind its token to this device.
+public struct LoginRequest: Sendable, Equatable {
+  /// The thumbprint of the client key, for the claim `nonce` or `cnf.jkt`.
+  public var nonce: String
+  /// The public client key, as the JSON text of a JWK.
+  public var clientKey: String
+  /// The last token no longer serves, so do not return a cached one.
+  public var isRenewal: Bool
+
+  public init(nonce: String, clientKey: String, isRenewal: Bool) {
+    self.nonce = nonce
+    self.clientKey = clientKey
+    self.isRenewal = isRenewal
+  }
+}
+
+/// A recovery method, or other data of an account.
+public enum MethodKind: String, Sendable, CaseIterable {
+  case passcode
+  case recoveryCode = "recovery-code"
+  case passkey
+  case contacts
+  case secrets
+  case keyHistory = "key-history"
+}
+
+/// What is left to move.
+public struct MovePlan: Sendable, Equatable {
+  public var unmoved: [RecoveryMethod]
+  /// These give the key for `move`. Empty if nothing of it is left.
+  public var unlockWith: [RecoveryMethod]
+
+  public init(unmoved: [RecoveryMethod], unlockWith: [RecoveryMethod]) {
+    self.unmoved = unmoved
+    self.unlockWith = unlockWith
+  }
+}
+
+/// The result of a move.
+public struct Moved: Sendable, Equatable {
+  /// The fleet that has the account now.
+  public var fleet: String
+  public var moved: [AccountItem]
+  /// What was deleted because of `endSuperseded`.
+  public var ended: [AccountItem]
+  /// What stays in a retiring fleet, and ends with it.
+  public var left: [AccountItem]
+  /// What of that a newer fleet has removed. Ask whether to end it.
+  public var superseded: [AccountItem]
+
+  public init(
+    fleet: String,
+    moved: [AccountItem],
+    ended: [AccountItem],
+    left: [AccountItem],
+    superseded: [AccountItem]
+  ) {
+    self.fleet = fleet
+    self.moved = moved
+    self.ended = ended
+    self.left = left
+    self.superseded = superseded
+  }
+}
+
+/// A history under a forgotten key, or under a later one.
+public struct OtherHistory: Sendable, Equatable {
+  public var keyId: String
+  public var bytes: Int
+  public var snapshots: Int
+
+  public init(keyId: String, bytes: Int, snapshots: Int) {
+    self.keyId = keyId
+    self.bytes = bytes
+    self.snapshots = snapshots
+  }
+}
+
+/// What a settings screen shows.
+public struct Overview: Sendable, Equatable {
+  public var guesses: Guesses?
+  public var methods: [RecoveryMethod]
+  /// What waits for the owner's objection.
+  public var waiting: [MethodKind]
+  /// The newest first.
+  public var events: [AccountEvent]
+  /// Retiring fleets that still have something of the key.
+  public var unmoved: [String]
+  /// Retiring fleets that did not answer.
+  public var unreached: [String]
+  /// While there are any, discard no key.
+  public var conflicts: [Conflict]?
+
+  public init(
+    guesses: Guesses? = nil,
+    methods: [RecoveryMethod],
+    waiting: [MethodKind],
+    events: [AccountEvent],
+    unmoved: [String],
+    unreached: [String],
+    conflicts: [Conflict]? = nil
+  ) {
+    self.guesses = guesses
+    self.methods = methods
+    self.waiting = waiting
+    self.events = events
+    self.unmoved = unmoved
+    self.unreached = unreached
+    self.conflicts = conflicts
+  }
+}
+
+/// The limits of one passcode.
+public struct PasscodePolicy: Sendable, Equatable {
+  /// So many wrong guesses in a row lock the passcode: at most 10.
+  public var guesses: Int?
+  /// How long a change without the key waits for an objection.
+  public var coolingOffSeconds: Int?
+  /// How long the nodes keep a locked key.
+  public var graceSeconds: Int?
+
+  public init(guesses: Int? = nil, coolingOffSeconds: Int? = nil, graceSeconds: Int? = nil) {
+    self.guesses = guesses
+    self.coolingOffSeconds = coolingOffSeconds
+    self.graceSeconds = graceSeconds
+  }
+}
+
+/// The state of the passcode.
+public enum PasscodeState: Sendable, Equatable {
+  /// No key is stored under a passcode.
+  case nothing
+  /// A key is stored.
+  ///
+  /// - Parameters:
+  ///   - waitMs: The time until the next guess is counted.
+  case stored(guessesLeft: Int, waitMs: Int)
+  /// The guesses are used up for good.
+  case locked
+}
+
+/// The names of the account and the person.
+public struct PasskeyUser: Sendable, Equatable {
+  public var name: String
+  public var displayName: String
+
+  public init(name: String, displayName: String) {
+    self.name = name
+    self.displayName = displayName
+  }
+}
+
+/// The result of a prune or a deletion.
+public struct Pruned: Sendable, Equatable {
+  public var removed: [String]
+  public var freedBytes: Int
+  /// Unreadable snapshots. All data that they could need stays.
+  public var blockedBy: [String]
+
+  public init(removed: [String], freedBytes: Int, blockedBy: [String]) {
+    self.removed = removed
+    self.freedBytes = freedBytes
+    self.blockedBy = blockedBy
+  }
+}
+
+/// The result of a guess.
+public enum Recovered: Sendable, Equatable {
+  /// The key is back.
+  ///
+  /// - Parameters:
+  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
+  case opened(key: BackupKey, stale: Bool)
+  /// The account has no such recovery method.
+  case nothing
+  /// Too few nodes answered. The same call continues this attempt.
+  case unfinished(agreed: Refusal? = nil)
+  /// The guess was wrong.
+  ///
+  /// - Parameters:
+  ///   - waitMs: The time until the next guess is counted.
+  ///   - sure: If false, try the same guess again when more nodes answer.
+  case wrong(guessesLeft: Int, waitMs: Int, sure: Bool, fromSnapshot: FromSnapshot? = nil)
+  /// It is too soon after a wrong guess. This one was not made.
+  ///
+  /// - Parameters:
+  ///   - waitMs: The time until the next guess is counted.
+  case waiting(guessesLeft: Int, waitMs: Int)
+  /// The guesses are used up for good.
+  case locked
+  /// All guesses are used, but the last one may have been right. This one was not made.
+  ///
+  /// - Parameters:
+  ///   - waitMs: The time until the nodes decide.
+  case lastGuess(waitMs: Int)
+}
+
+/// The result of a recovery with contacts.
+public enum RecoveredByContacts: Sendable, Equatable {
+  /// The key is back.
+  ///
+  /// - Parameters:
+  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
+  case opened(key: BackupKey, stale: Bool)
+  /// The account has no such recovery method.
+  case nothing
+  /// Too few nodes answered. The same call continues this attempt.
+  case unfinished(agreed: Refusal? = nil)
+  /// More contacts must help.
+  case tooFew(accepted: Int, needed: Int)
+  /// The owner is told. Call again after this time, on this device.
+  case waiting(waitMs: Int)
+  /// The owner has objected.
+  case cancelled
+}
+
+/// The result of a recovery with a passkey.
+public enum RecoveredByPasskey: Sendable, Equatable {
+  /// The key is back.
+  ///
+  /// - Parameters:
+  ///   - stale: The fleet's keys may be outdated. Restore with the key, but do not back up.
+  case opened(key: BackupKey, stale: Bool)
+  /// The account has no such recovery method.
+  case nothing
+  /// Too few nodes answered. The same call continues this attempt.
+  case unfinished(agreed: Refusal? = nil)
+  /// The authenticator gave another value than when the passkey was added.
+  case anotherValue
+}
+
+/// A way back to the key, or the secrets.
+public struct RecoveryMethod: Sendable, Equatable {
+  /// Tells it from the others of its kind.
+  public var id: String
+  public var kind: MethodKind
+  /// Of a passkey. Show it as text: a thief may have chosen it.
+  public var name: String?
+  public var fleet: String
+
+  public init(id: String, kind: MethodKind, name: String? = nil, fleet: String) {
+    self.id = id
+    self.kind = kind
+    self.name = name
+    self.fleet = fleet
+  }
+}
+
+/// The reason that the nodes agree on.
+public struct Refusal: Sendable, Equatable {
+  public var code: String
+  public var message: String
+
+  public init(code: String, message: String) {
+    self.code = code
+    self.message = message
+  }
+}
+
+/// Your domain, and a name to show.
+public struct RelyingParty: Sendable, Equatable {
+  public var id: String
+  public var name: String
+
+  public init(id: String, name: String) {
+    self.id = id
+    self.name = name
+  }
+}
+
+/// When to ask for the passcode next.
+public struct Reminder: Sendable, Equatable {
+  /// In milliseconds since 1970.
+  public var dueMs: Int
+  public var days: Int
+
+  public init(dueMs: Int, days: Int) {
+    self.dueMs = dueMs
+    self.days = days
+  }
+}
+
+/// The result of a restore.
+public struct Restored: Sendable, Equatable {
+  public var snapshot: SnapshotInfo
+  public var failed: [FailedItem]
+  /// These may have data that this snapshot lacks. Ask the person.
+  public var rivals: [SnapshotInfo]
+
+  public init(snapshot: SnapshotInfo, failed: [FailedItem], rivals: [SnapshotInfo]) {
+    self.snapshot = snapshot
+    self.failed = failed
+    self.rivals = rivals
+  }
+}
+
+/// What became of a change.
+public struct Resumed: Sendable, Equatable {
+  public var kind: MethodKind
+  public var outcome: ChangeOutcome
+
+  public init(kind: MethodKind, outcome: ChangeOutcome) {
+    self.kind = kind
+    self.outcome = outcome
+  }
+}
+
+/// The result of a rotation.
+public struct Rotated: Sendable, Equatable {
+  /// The new backup key.
+  public var key: BackupKey
+  public var fleet: String
+  /// This call finished the work of an earlier one.
+  public var resumed: Bool
+  /// The recovery codes, passkeys and contacts that no longer work.
+  public var ended: [AccountItem]
+  /// The old key may still have power there. Repeat the call later.
+  public var unfinished: [FleetError]
+
+  public init(key: BackupKey, fleet: String, resumed: Bool, ended: [AccountItem], unfinished: [FleetError]) {
+    self.key = key
+    self.fleet = fleet
+    self.resumed = resumed
+    self.ended = ended
+    self.unfinished = unfinished
+  }
+}
+
+/// Whether a rotation made the account's key.
+public enum RotationState: String, Sendable, CaseIterable {
+  case none
+  case interrupted
+  case rotated
+}
+
+/// A file that could not be read.
+public struct SkippedItem: Sendable, Equatable {
+  public var name: String
+  public var why: String
+  /// The snapshot has its last copy.
+  public var kept: Bool
+
+  public init(name: String, why: String, kept: Bool) {
+    self.name = name
+    self.why = why
+    self.kept = kept
+  }
+}
+
+/// One backup in a history.
+public struct SnapshotInfo: Sendable, Equatable {
+  public var id: String
+  public var status: SnapshotStatus
+  /// A rotation has replaced its key.
+  public var earlierKey: Bool
+  /// A restore without an id takes it.
+  public var isDefault: Bool
+  /// It is not the default, and may have data that no other snapshot has.
+  public var isRival: Bool
+  /// There are signs of a later key.
+  public var mayBeReplaced: Bool
+  /// In milliseconds since 1970, by the clock of its device.
+  public var timeMs: Int?
+  public var items: Int?
+  public var bytes: Int?
+  public var device: String?
+  /// The snapshot that it continues.
+  public var parent: String?
+
+  public init(
+    id: String,
+    status: SnapshotStatus,
+    earlierKey: Bool,
+    isDefault: Bool,
+    isRival: Bool,
+    mayBeReplaced: Bool,
+    timeMs: Int? = nil,
+    items: Int? = nil,
+    bytes: Int? = nil,
+    device: String? = nil,
+    parent: String? = nil
+  ) {
+    self.id = id
+    self.status = status
+    self.earlierKey = earlierKey
+    self.isDefault = isDefault
+    self.isRival = isRival
+    self.mayBeReplaced = mayBeReplaced
+    self.timeMs = timeMs
+    self.items = items
+    self.bytes = bytes
+    self.device = device
+    self.parent = parent
+  }
+}
+
+/// A thief may have made one that is untrusted.
+public enum SnapshotStatus: String, Sendable, CaseIterable {
+  case ok
+  case untrusted
+  case damaged
+  case missing
+}
+
+/// What a storage holds.
+public struct Usage: Sendable, Equatable {
+  /// Names this history.
+  public var keyId: String
+  public var bytes: Int
+  public var others: [OtherHistory]
+
+  public init(keyId: String, bytes: Int, others: [OtherHistory]) {
+    self.keyId = keyId
+    self.bytes = bytes
+    self.others = others
+  }
+}
+
+/// The properties of a vault.
+struct VaultInfo: Sendable, Equatable {
+  /// Names the account in all fleets.
+  var accountId: String
+  /// People who see the same digits use the same fleet keys.
+  var safetyNumber: [String]
+}
+
+/// The limits of the passcodes that this app stores.
+public struct VaultPolicy: Sendable, Equatable {
+  /// So many wrong guesses in a row lock the passcode: at most 10.
+  public var guesses: Int?
+  /// How long a change without the key waits for an objection.
+  public var coolingOffSeconds: Int?
+  /// How long the nodes keep a locked key.
+  public var graceSeconds: Int?
+  /// The fewest digits of a PIN: 4 to 6, by default 6.
+  public var pinDigits: Int?
+
+  public init(guesses: Int? = nil, coolingOffSeconds: Int? = nil, graceSeconds: Int? = nil, pinDigits: Int? = nil) {
+    self.guesses = guesses
+    self.coolingOffSeconds = coolingOffSeconds
+    self.graceSeconds = graceSeconds
+    self.pinDigits = pinDigits
+  }
+}
+
+/// Whether a passcode opens the vault.
+public struct VaultStatus: Sendable, Equatable {
+  public var passcode: PasscodeState
+  /// Of this device's last change of the passcode.
+  public var interrupted: Interrupted?
+  /// The same for the recovery code.
+  public var interruptedCode: Interrupted?
+  /// If it is set, say so before you ask for the passcode.
+  public var fromSnapshot: FromSnapshot?
+  /// While there are any, discard no key.
+  public var conflicts: [Conflict]?
+
+  public init(
+    passcode: PasscodeState,
+    interrupted: Interrupted? = nil,
+    interruptedCode: Interrupted? = nil,
+    fromSnapshot: FromSnapshot? = nil,
+    conflicts: [Conflict]? = nil
+  ) {
+    self.passcode = passcode
+    self.interrupted = interrupted
+    self.interruptedCode = interruptedCode
+    self.fromSnapshot = fromSnapshot
+    self.conflicts = conflicts
+  }
+}

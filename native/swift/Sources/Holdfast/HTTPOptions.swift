@@ -1,0 +1,25 @@
+import Foundation
+
+#if os(Linux)
+  import FoundationNetworking
+#endif
+
+/// How a vault and its histories use `URLSession`. By default they trust the certificates that the system trusts.
+public struct HTTPOptions: Sendable {
+  public typealias ChallengeHandler =
+    @Sendable (URLAuthenticationChallenge) -> (URLSession.AuthChallengeDisposition, URLCredential?)
+
+  let configure: @Sendable (URLSessionConfiguration) -> Void
+  let onChallenge: ChallengeHandler
+
+  /// - Parameters:
+  ///   - configure: Changes an ephemeral configuration, as for a proxy. The cache and cookies stay off.
+  ///   - onChallenge: Decides on a server's certificate, as for pinning or a private authority.
+  public init(
+    configure: @escaping @Sendable (URLSessionConfiguration) -> Void = { _ in },
+    onChallenge: @escaping ChallengeHandler = { _ in (.performDefaultHandling, nil) }
+  ) {
+    self.configure = configure
+    self.onChallenge = onChallenge
+  }
+}

@@ -1,0 +1,136 @@
+import Foundation
+
+#if os(Linux)
+  import FoundationNetworking
+#endif
+
+/// The connections of one vault.
+final class HTTPClient: Sendable {
+  /// The script has its own timeouts, which are shorter.
+  private static let timeoutSeconds: TimeInterval = 3600
+
+  private let session: URLSession
+  private let transfers: Transfers
+
+  init(options: HTTPOptions) {
+    let configuration = URLSessionConfiguration.ephemeral
+    configuration.timeoutIntervalForRequest = Self.timeoutSeconds
+    options.configure(configuration)
+    configuration.urlCache = nil
+    configuration.urlCredentialStorage = nil
+    configuration.httpCookieStorage = nil
+    configuration.httpShouldSetCookies = false
+    transfers = Transfers(onChallenge: options.onChallenge)
+    session = URLSession(configuration: configuration, delegate: transfers, delegateQueue: nil)
+  }
+
+  deinit {
+    session.finishTasksAndInvalidate()
+  }
+
+  /// Takes the parameters of the script's request. If it is cancelled, it returns once the transfer has stopped.
+  func fetch(_ input: JSON, body: Data?) async throws -> Message {
+    try Task.checkCancellation()
+    let bytesMax = try Int(json: input["bytesMax"])
+    let task = try session.dataTask(with: Self.request(input, body: body))
+    defer { withExtendedLifetime(self) {} }
+    let outcome = transfers.start(task, bytesMax: bytesMax)
+    return try await withTaskCancellationHandler {
+      try await outcome.value()
+    } onCancel: {
+      task.cancel()
+    }
+  }
+
+  private static func request(_ input: JSON, body: Data?) throws -> URLRequest {
+    // URLSession would also read a local file for a server that names one.
+    guard let url = try URL(string: String(json: input["url"])), url.host != nil,
+      ["http", "https"].contains(url.scheme?.lowercased())
+    else { throw HostError("the address is not an HTTP or HTTPS URL") }
+    var request = URLRequest(url: url, timeoutInterval: timeoutSeconds)
+    request.httpMethod = try String(json: input["method"])
+    for (name, value) in try [String: String](json: input["headers"]) {
+      guard !(name + value).contains(where: \.isNewline) else { throw HostError("a header has a line break") }
+      request.setValue(value, forHTTPHeaderField: name)
+    }
+    if request.httpMethod == "PUT", let body {
+      // A late copy could bring back an object that a prune has deleted.
+      Platform.setOneShotBody(body, of: &request)
+    } else {
+      request.httpBody = body
+    }
+    return request
+  }
+}
+
+/// Collects the responses of a session. The lock guards `running`, and the session's serial queue each transfer.
+private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Sendable {
+  private final class Transfer {
+    let outcome = Promise<Message>()
+    let bytesMax: Int
+    var body = Data()
+    var failure: HostError?
+
+    init(bytesMax: Int) {
+      self.bytesMax = bytesMax
+    }
+  }
+
+  private let onChallenge: HTTPOptions.ChallengeHandler
+  private let lock = NSLock()
+  private var running: [Int: Transfer] = [:]
+
+  init(onChallenge: @escaping HTTPOptions.ChallengeHandler) {
+    self.onChallenge = onChallenge
+  }
+
+  func start(_ task: URLSessionTask, bytesMax: Int) -> Promise<Message> {
+    let transfer = Transfer(bytesMax: bytesMax)
+    lock.withLock { running[task.taskIdentifier] = transfer }
+    task.resume()
+    return transfer.outcome
+  }
+
+  func urlSession(_ session: URLSession, dataTask task: URLSessionDataTask, didReceive data: Data) {
+    guard let transfer = lock.withLock({ running[task.taskIdentifier] }), transfer.failure == nil else { return }
+    if transfer.body.count + data.count <= transfer.bytesMax {
+      transfer.body.append(data)
+    } else {
+      transfer.failure = HostError("the response has more than \(transfer.bytesMax) bytes")
+      task.cancel()
+    }
+  }
+
+  func urlSession(_ session: URLSession, task: URLSessionTask, didCompleteWithError error: (any Error)?) {
+    guard let transfer = lock.withLock({ running.removeValue(forKey: task.taskIdentifier) }) else { return }
+    let failure = transfer.failure ?? error.map { HostError(redacting: $0) }
+    guard failure == nil, let response = task.response as? HTTPURLResponse else {
+      return transfer.outcome.settle(.failure(failure ?? HostError("the response is not HTTP")))
+    }
+    let headers = response.allHeaderFields as? [String: String]
+    let head: JSON = ["status": response.statusCode, "headers": headers]
+    transfer.outcome.settle(.success(Message(json: head, payload: transfer.body)))
+  }
+
+  func urlSession(
+    _ session: URLSession, task: URLSessionTask, willPerformHTTPRedirection response: HTTPURLResponse,
+    newRequest request: URLRequest, completionHandler: @escaping @Sendable (URLRequest?) -> Void
+  ) {
+    completionHandler(nil)
+  }
+
+  func urlSession(
+    _ session: URLSession, task: URLSessionTask,
+    needNewBodyStream completionHandler: @escaping @Sendable (InputStream?) -> Void
+  ) {
+    completionHandler(nil)
+  }
+
+  func urlSession(
+    _ session: URLSession, task: URLSessionTask, didReceive challenge: URLAuthenticationChallenge,
+    completionHandler: @escaping @Sendable (URLSession.AuthChallengeDisposition, URLCredential?) -> Void
+  ) {
+    let (disposition, credential) = onChallenge(challenge)
+    completionHandler(disposition, credential)
+  }
+}
