@@ -27,6 +27,8 @@ import { history, historyTenfold } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
+import { nativeBench } from './native/main.ts';
+import { swiftBench } from './native/swift.ts';
 import { networkHsm } from './network-hsm.ts';
 import { overload } from './overload.ts';
 import { busyCores } from './proc.ts';
@@ -117,6 +119,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night-tenfold': () => historyNightTenfold(quick),
   'history-tenfold': () => historyTenfold(quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
+  swift: () => nativeBench('swift', swiftBench, quick),
 };
 
 /** Benches with a fleet measure the ceiling themselves. The others say nothing in a short run. */
@@ -133,6 +136,7 @@ const ON_REQUEST = [
   'history-night',
   'history-night-tenfold',
   'history-tenfold',
+  'swift',
 ];
 
 /** How many cores other programs may keep busy before a measurement. */

@@ -4,7 +4,16 @@ import { camelCase } from './model.ts';
 
 /** Leaves room for two levels of indentation. */
 const WIDTH = 116;
-const KEYWORDS = new Set(['default', 'in', 'internal', 'operator', 'private', 'protocol', 'public', 'repeat']);
+const KEYWORDS = new Set([
+  'default',
+  'in',
+  'internal',
+  'operator',
+  'private',
+  'protocol',
+  'public',
+  'repeat',
+]);
 const SIMPLE = {
   string: 'String',
   integer: 'Int',

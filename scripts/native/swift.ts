@@ -45,7 +45,8 @@ const USES = METHODS.flatMap(({ params, result }) => [
 
 const entries = (names: readonly string[]): Lines => names.map((name) => `"${name}": ${name}`);
 const decoded = (name: string): string => `json["${name}"].decoded()`;
-const rawCase = (value: string): string => `case ${caseName(value)}${value.includes('-') ? ` = "${value}"` : ''}`;
+const rawCase = (value: string): string =>
+  `case ${caseName(value)}${value.includes('-') ? ` = "${value}"` : ''}`;
 
 /** The initializer is public for results too, so that an app can make them in its tests and previews. */
 function recordBody(fields: Fields, access: string): Lines {
@@ -55,21 +56,31 @@ function recordBody(fields: Fields, access: string): Lines {
   ]);
   if (access === '') return properties;
   const assignments = Object.keys(fields).map((name) => `self.${name} = ${name}`);
-  return [...properties, '', ...commaList('public init(', parameters(fields), ') {'), ...indent(assignments), '}'];
+  return [
+    ...properties,
+    '',
+    ...commaList('public init(', parameters(fields), ') {'),
+    ...indent(assignments),
+    '}',
+  ];
 }
 
 function unionBody(cases: Cases): Lines {
   return Object.entries(cases).flatMap(([kind, { doc, fields }]) => {
     const head = `case ${caseName(kind)}`;
     const values = parameters(fields);
-    return [...commentWithParameters(doc, fields), ...(values.length > 0 ? commaList(`${head}(`, values, ')') : [head])];
+    return [
+      ...commentWithParameters(doc, fields),
+      ...(values.length > 0 ? commaList(`${head}(`, values, ')') : [head]),
+    ];
   });
 }
 
 function declaration(type: NamedType): Lines {
   if (type.kind === 'enum')
     return block(`public enum ${type.name}: String, Sendable, CaseIterable`, type.values.map(rawCase));
-  if (type.kind === 'union') return block(`public enum ${type.name}: Sendable, Equatable`, unionBody(type.cases));
+  if (type.kind === 'union')
+    return block(`public enum ${type.name}: Sendable, Equatable`, unionBody(type.cases));
   // An app reads the properties of a new object from that object.
   const access = METHODS.some(({ creates, result }) => creates && result === type) ? '' : 'public ';
   return block(`${access}struct ${type.name}: Sendable, Equatable`, recordBody(type.fields, access));
@@ -79,7 +90,8 @@ function unionDecoder(cases: Cases): Lines {
   const branches = Object.entries(cases).flatMap(([kind, { fields }]) => {
     const values = Object.keys(fields).map((name) => `${name}: ${decoded(name)}`);
     const name = caseName(kind);
-    const assignment = values.length > 0 ? commaList(`self = try .${name}(`, values, ')') : [`self = .${name}`];
+    const assignment =
+      values.length > 0 ? commaList(`self = try .${name}(`, values, ')') : [`self = .${name}`];
     return [`case "${kind}":`, ...indent(assignment)];
   });
   return ['switch try String(json: json["kind"]) {', ...branches, 'default:', '  throw JSON.mismatch', '}'];
@@ -104,12 +116,16 @@ function callbackAssignment(name: string, type: Type): Lines {
   const { takes, gives } = type as Extract<Type, { kind: 'callback' }>;
   const invocation = `try await ${name}(${takes.kind === 'void' ? '' : 'value.decoded()'})`;
   const head = `call.callbacks["${name}"] = { ${takes.kind === 'void' ? '_' : 'value'} in`;
-  return gives.kind === 'void' ? [head, ...indent([invocation, 'return .null']), '}'] : [`${head} ${invocation}.json }`];
+  return gives.kind === 'void'
+    ? [head, ...indent([invocation, 'return .null']), '}']
+    : [`${head} ${invocation}.json }`];
 }
 
 function lastStatement({ creates, result }: Method<never>): string {
   if (creates === undefined)
-    return result.kind === 'void' ? 'try await Bridge.shared.run(call)' : 'return try await Bridge.shared.run(call).decoded()';
+    return result.kind === 'void'
+      ? 'try await Bridge.shared.run(call)'
+      : 'return try await Bridge.shared.run(call).decoded()';
   const http = creates === 'vault' ? ', http: http ?? HTTPOptions()' : '';
   return `return try await ${pascalCase(creates)}(Bridge.shared.create(call${http}))`;
 }
@@ -138,10 +154,12 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
 
 function membersOf(owner: keyof typeof API): Lines {
   const info = METHODS.find(({ creates }) => creates === owner)?.result;
-  const properties = Object.entries(info?.kind === 'record' ? info.fields : {}).map(([name, { type, doc }]) => [
-    ...comment(doc),
-    `public var ${name}: ${typeName(type)} { properties.${name} }`,
-  ]);
+  const properties = Object.entries(info?.kind === 'record' ? info.fields : {}).map(
+    ([name, { type, doc }]) => [
+      ...comment(doc),
+      `public var ${name}: ${typeName(type)} { properties.${name} }`,
+    ],
+  );
   const methods = Object.entries(API[owner]).map(([name, method]) => methodOf(owner, name, method));
   return paragraphs([...properties, ...methods]);
 }
@@ -169,6 +187,9 @@ export function swiftFiles(): Generated {
   };
   const header = ['// `npm run native` writes this file. Do not edit it.', 'import Foundation', ''];
   return Object.fromEntries(
-    Object.entries(files).map(([name, lines]) => [`${FOLDER}/${name}.swift`, [...header, ...lines, ''].join('\n')]),
+    Object.entries(files).map(([name, lines]) => [
+      `${FOLDER}/${name}.swift`,
+      [...header, ...lines, ''].join('\n'),
+    ]),
   );
 }

@@ -1,7 +1,11 @@
 /** The packages for phones, each in an app of its own, with a logged fleet and an S3 server. */
 import { join } from 'node:path';
 import { describeApps } from './scenario.ts';
+import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
 
 describeApps({
   embedded: async () => [process.execPath, join(import.meta.dirname, 'embedded-program.ts')],
+  swift: buildSwiftApp,
 });
+
+describeSwiftPackage();

@@ -3,7 +3,7 @@ import Foundation
 /// JSON-RPC with the script, in both directions (docs/spec/embedded.md).
 actor Bridge {
   /// Two engines must not share a state folder, so the process has one.
-  static let shared = Bridge(script: Engine.bundledScript)
+  static let shared = Bridge()
 
   private struct AppFunction {
     /// The call or the object that needs it.
@@ -18,6 +18,7 @@ actor Bridge {
   }
 
   private let script: @Sendable () throws -> String
+  private let argon2id: @Sendable (JSON) async throws -> Data
   private var engine: Engine?
   /// Calls and functions share one sequence. An object has the number of the call that made it.
   private var lastId = 0
@@ -27,8 +28,12 @@ actor Bridge {
   /// The script's open requests, by its own numbers.
   private var jobs: [Int: Job] = [:]
 
-  init(script: @escaping @Sendable () throws -> String) {
+  init(
+    script: @escaping @Sendable () throws -> String = Engine.bundledScript,
+    argon2id: @escaping @Sendable (JSON) async throws -> Data = Argon2id.hash
+  ) {
     self.script = script
+    self.argon2id = argon2id
   }
 
   // MARK: Calls of the app
@@ -71,7 +76,8 @@ actor Bridge {
       functions[number] = AppFunction(owner: id, body: body)
       arguments[name] = number.json
     }
-    let pending = request(call.method, id: id, params: ["target": call.target?.id, "handle": handle, "args": arguments])
+    let params: JSON = ["target": call.target?.id, "handle": handle, "args": arguments]
+    let pending = request(call.method, id: id, params: params)
     let reply = try await withTaskCancellationHandler {
       try await pending.value()
     } onCancel: { [engine] in
@@ -160,7 +166,7 @@ actor Bridge {
       guard let http = try objects[Int(json: params[0]["vault"])]?.http else { throw HostError("the vault is closed") }
       return try await http.fetch(params[0], body: payload)
     case "argon2id":
-      return try await Message(json: Argon2id.hash(params[0]).json)
+      return try await Message(json: argon2id(params[0]).json)
     case "callback":
       return try await Message(json: callBack(params[0].decoded(), with: params[1]))
     case "syncFile":

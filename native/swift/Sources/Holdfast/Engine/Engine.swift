@@ -15,7 +15,7 @@ final class Engine: @unchecked Sendable {
   private let outbox: AsyncThrowingStream<Message, any Error>.Continuation
   private var context: ScriptContext?
 
-  @Sendable static func bundledScript() throws -> String {
+  static func bundledScript() throws -> String {
     guard let file = Bundle.module.url(forResource: "embedded", withExtension: "js") else {
       throw HoldfastError(bug: "the app's bundle lacks embedded.js")
     }

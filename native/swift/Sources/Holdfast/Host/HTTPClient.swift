@@ -38,7 +38,8 @@ final class HTTPClient: Sendable {
     return try await withTaskCancellationHandler {
       try await outcome.value()
     } onCancel: {
-      task.cancel()
+      // On Linux, a cancellation from another thread races with the end of the transfer.
+      session.delegateQueue.addOperation { task.cancel() }
     }
   }
 
@@ -92,12 +93,11 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
   }
 
   func urlSession(_ session: URLSession, dataTask task: URLSessionDataTask, didReceive data: Data) {
-    guard let transfer = lock.withLock({ running[task.taskIdentifier] }), transfer.failure == nil else { return }
+    guard let transfer = transfer(of: task), transfer.failure == nil else { return }
     if transfer.body.count + data.count <= transfer.bytesMax {
       transfer.body.append(data)
     } else {
-      transfer.failure = HostError("the response has more than \(transfer.bytesMax) bytes")
-      task.cancel()
+      stop(task, because: "the response has more than \(transfer.bytesMax) bytes")
     }
   }
 
@@ -123,6 +123,8 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
     _ session: URLSession, task: URLSessionTask,
     needNewBodyStream completionHandler: @escaping @Sendable (InputStream?) -> Void
   ) {
+    // Linux calls this method on a queue on which `cancel` crashes.
+    session.delegateQueue.addOperation { self.stop(task, because: "the connection was lost") }
     completionHandler(nil)
   }
 
@@ -131,6 +133,22 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
     completionHandler: @escaping @Sendable (URLSession.AuthChallengeDisposition, URLCredential?) -> Void
   ) {
     let (disposition, credential) = onChallenge(challenge)
-    completionHandler(disposition, credential)
+    let space = challenge.protectionSpace
+    let wantsPassword = space.authenticationMethod == NSURLAuthenticationMethodHTTPBasic && !space.isProxy()
+    guard wantsPassword, disposition == .performDefaultHandling else {
+      return completionHandler(disposition, credential)
+    }
+    // On Linux, the default handling never ends the transfer.
+    transfer(of: task)?.failure = HostError("the server asks for a password")
+    completionHandler(.cancelAuthenticationChallenge, nil)
+  }
+
+  private func transfer(of task: URLSessionTask) -> Transfer? {
+    lock.withLock { running[task.taskIdentifier] }
+  }
+
+  private func stop(_ task: URLSessionTask, because reason: String) {
+    transfer(of: task)?.failure = HostError(reason)
+    task.cancel()
   }
 }

@@ -1,0 +1,10 @@
+// swift-tools-version: 6.0
+// An app that takes Holdfast from a git URL. test/native/swift-build.ts builds it.
+import PackageDescription
+
+let package = Package(
+  name: "App",
+  platforms: [.macOS(.v13)],
+  dependencies: [.package(url: Context.environment["HOLDFAST_GIT_URL"] ?? "", branch: "main")],
+  targets: [.executableTarget(name: "App", dependencies: [.product(name: "Holdfast", package: "holdfast")])]
+)

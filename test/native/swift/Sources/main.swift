@@ -1,0 +1,10 @@
+// The app of test/native/scenario.ts. It mirrors embedded-program.ts.
+let device: Device = try readSettings()
+
+switch CommandLine.arguments[1] {
+case "tour": try await show(device.tour())
+case "backup": try await show(device.backup())
+case "restore": try await show(device.restore())
+case "cancel": try await show(device.cancel())
+default: fatalError("there is no such step")
+}
