@@ -13,6 +13,7 @@ final class HTTPTests: XCTestCase {
   func testFollowsNoRedirect() async throws {
     let response = try await client.ask("POST", "/redirect", body: "token")
     XCTAssertEqual(response.json["status"], .number(307))
+    XCTAssertEqual(response.json["headers"]["Location"], .string("/echo"))
   }
 
   func testGivesARefusalToTheScript() async throws {

@@ -1,4 +1,4 @@
-// The app of test/native/scenario.ts. It mirrors embedded-program.ts.
+// The app of test/native/scenario.ts.
 let device: Device = try readSettings()
 
 switch CommandLine.arguments[1] {

@@ -160,7 +160,6 @@ actor Bridge {
   // MARK: Requests of the script
 
   private func answer(_ method: String, _ params: JSON, payload: Data?) async throws -> Message {
-    try Task.checkCancellation()
     switch method {
     case "fetch":
       guard let http = try objects[Int(json: params[0]["vault"])]?.http else { throw HostError("the vault is closed") }
@@ -173,7 +172,7 @@ actor Bridge {
       try await Files.sync(params[0].decoded())
     case "sleep":
       let ms = try UInt32(clamping: Int(json: params[0]))
-      try await Task.sleep(nanoseconds: UInt64(ms) * 1_000_000)
+      try? await Task.sleep(nanoseconds: UInt64(ms) * 1_000_000)
     case "abort":
       guard let job = try jobs[Int(json: params[0])] else { break }
       job.task.cancel()
@@ -186,6 +185,7 @@ actor Bridge {
   }
 
   private func callBack(_ number: Int, with argument: JSON) async throws -> JSON {
+    try Task.checkCancellation()
     guard let body = functions[number]?.body else { throw HostError("the callback's call has ended") }
     do {
       return try await body(argument)

@@ -98,7 +98,7 @@ public struct BackupItem: Sendable, Equatable {
   /// Its relative path in the snapshot, such as `messages.db` or `media`.
   public var name: String
   public var file: URL
-  /// Set it for a database, which is then compared in small chunks.
+  /// Set it for the copy of a database, which is then compared in small chunks.
   public var inPlace: Bool?
   /// False makes sizes say less about the content.
   public var compress: Bool?

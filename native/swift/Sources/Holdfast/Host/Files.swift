@@ -20,16 +20,19 @@ enum Files {
   }
 
   static func list(_ path: String) throws -> [String] {
-    var entries: UnsafeMutablePointer<UnsafeMutablePointer<dirent>?>?
-    let count = try check(path) { scandir($0, &entries, nil, nil) }
-    defer { free(entries) }
-    return UnsafeBufferPointer(start: entries, count: Int(count)).compactMap { entry in
-      defer { free(entry) }
-      // An entry is only as long as its name needs, so it must not be copied.
-      guard let start = UnsafeRawPointer(entry?.pointer(to: \.d_name)) else { return nil }
-      let name = String(cString: start.assumingMemoryBound(to: CChar.self))
-      return name == "." || name == ".." ? nil : name
+    try refuseNul(in: path)
+    guard let folder = opendir(path) else { throw HostError(errno: errno, subject: path) }
+    defer { closedir(folder) }
+    var names: [String] = []
+    // Only errno tells a failure from the end of the list.
+    errno = 0
+    // An entry is only as long as its name needs, so it must not be copied.
+    while let name = UnsafeRawPointer(readdir(folder)?.pointer(to: \.d_name)) {
+      names.append(String(cString: name.assumingMemoryBound(to: CChar.self)))
+      errno = 0
     }
+    guard errno == 0 else { throw HostError(errno: errno, subject: path) }
+    return names.filter { $0 != "." && $0 != ".." }
   }
 
   static func makeFolder(_ path: String) throws {
