@@ -72,7 +72,8 @@ export function describeSwiftPackage(): void {
       await using server = createServer(unitTestServer());
       await once(server.listen(0, '127.0.0.1'), 'listening');
       const flags = ['--scratch-path', join(BUILDS, 'tests'), '-Xswiftc', '-warnings-as-errors', ...QUICK];
-      const output = await withSwift(['timeout', '600', 'swift', 'test', '--disable-swift-testing', ...flags], {
+      const command = ['timeout', '600', 'swift', 'test', '--disable-swift-testing', ...flags];
+      const output = await withSwift(command, {
         HOLDFAST_TEST_SERVER: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
         JSC_useJIT: 'false',
       });
