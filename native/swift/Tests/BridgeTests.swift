@@ -72,7 +72,7 @@ final class BridgeTests: XCTestCase {
   func testFailsCallsWithoutQuotingABrokenScriptAndStartsAgain() async throws {
     for method in ["throw", "garble", "misnumber"] {
       let error = await errorOf { try await bridge.run(Call(method: method)) }
-      XCTAssertEqual((error as? HoldfastError)?.code, .alarm)
+      XCTAssertEqual((error as? HoldfastError)?.code, .system)
       XCTAssertFalse(String(reflecting: error).contains("secret"))
       try await bridge.run(Call(method: "echo"))
     }

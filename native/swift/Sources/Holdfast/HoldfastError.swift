@@ -31,7 +31,7 @@ public struct HoldfastError: Error {
   }
 
   init(bug message: String) {
-    self.init(code: .alarm, message: message)
+    self.init(code: .system, message: message)
   }
 
   init(json: JSON, underlyingError: (any Error)?) throws {
