@@ -2,7 +2,7 @@
  * Adapts the libraries of native apps, which take and give WebAuthn's JSON forms (Level 3, sections 5.1.8 and
  * 5.1.9, and `toJSON`): all bytes are base64url text there.
  */
-import { fail, fromBase64url, toBase64url } from '#protocol/base';
+import { concatBytes, fail, fromBase64url, toBase64url, toHex } from '#protocol/base';
 import type { Authenticators } from './webauthn.ts';
 
 /** A passkey library that speaks JSON, such as react-native-passkeys. */
@@ -38,10 +38,21 @@ function bytesOf(text: unknown): Uint8Array {
   return fromBase64url(given.replace(/=+$/, '').replaceAll('+', '-').replaceAll('/', '_'));
 }
 
+/** A key of ES256 in COSE. WebAuthn demands canonical CBOR, so it has this one form (Level 3, section 6.5.1.1). */
+const COSE_ES256 = /a5010203262001215820.{64}225820.{64}/;
+
+/** Apple's framework gives the key only in the attestation object. An assertion then proves that it is the right one. */
+function keyIn(attestationObject: Uint8Array): Uint8Array {
+  const at = toHex(attestationObject).search(COSE_ES256);
+  if (at < 0) return new Uint8Array();
+  const key = attestationObject.subarray(at / 2);
+  return concatBytes(key.subarray(10, 42), key.subarray(45, 77));
+}
+
 function credentialOf(json: unknown): Credential | null {
   const { id, rawId = id, response, clientExtensionResults } = Object(json);
   if (!rawId) return null;
-  const { clientDataJSON, authenticatorData, signature, publicKey } = Object(response);
+  const { clientDataJSON, authenticatorData, signature, publicKey, attestationObject } = Object(response);
   const { enabled, results } = Object(clientExtensionResults?.prf);
   const prf = { enabled, ...(results?.first && { results: { first: bytesOf(results.first) } }) };
   return {
@@ -53,7 +64,7 @@ function credentialOf(json: unknown): Credential | null {
       authenticatorData: bytesOf(authenticatorData),
       signature: bytesOf(signature),
       getAuthenticatorData: () => bytesOf(authenticatorData),
-      getPublicKey: () => bytesOf(publicKey),
+      getPublicKey: () => (publicKey ? bytesOf(publicKey) : keyIn(bytesOf(attestationObject))),
     },
     getClientExtensionResults: () => ({ prf }),
   } as Credential;

@@ -31,6 +31,21 @@ it('a library that speaks JSON, as react-native-passkeys on iOS, makes a passkey
   expect(made.value.reveal()).toHaveLength(32);
 });
 
+it("a passkey is made from its attestation object alone, as Apple's framework gives it", async () => {
+  const library = reactNativePasskeys(new SoftwareAuthenticator());
+  const asApple = async (options: object) => {
+    const { response, ...made } = await library.create(options);
+    const point = Buffer.from(Reflect.get(response, 'publicKey'), 'base64url').toString('hex');
+    const key = `a5 0102 0326 2001 215820${point.slice(0, 64)} 225820${point.slice(64)}`;
+    const authData = `${'11'.repeat(32)} 5d ${'00'.repeat(20)} 0020 ${Buffer.from(made.id, 'base64url').toString('hex')} ${key}`;
+    // {"fmt": "none", "attStmt": {}, "authData": ...}
+    const cbor = `a3 63666d74 646e6f6e65 6761747453746d74 a0 686175746844617461 58a4 ${authData}`;
+    const attestationObject = Buffer.from(cbor.replaceAll(' ', ''), 'hex').toString('base64url');
+    return { ...made, response: { clientDataJSON: response.clientDataJSON, attestationObject } };
+  };
+  expect((await create(jsonAuthenticators({ ...library, create: asApple }))).value.reveal()).toHaveLength(32);
+});
+
 it('a PRF value that comes as text is refused', async () => {
   const authenticator = Object.assign(new SoftwareAuthenticator(), { prf: 'text' });
   await expect(create(authenticator)).rejects.toEqual(refused('passkey-unsuitable', 'must be 32 bytes'));

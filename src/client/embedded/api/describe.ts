@@ -53,7 +53,7 @@ export function callback<A, R>(takes: Typed<A>, gives: Typed<R>): Typed<(value: 
   return { kind: 'callback', takes, gives };
 }
 
-export function fieldsOf(members: Members): Fields {
+function fieldsOf(members: Members): Fields {
   return Object.fromEntries(
     Object.entries(members).map(([name, member]) => [
       name,
