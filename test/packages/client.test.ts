@@ -76,7 +76,6 @@ const deviceOf = (person: string, cwd = project) => ({
 
 const VERIFYING = `
 import { auditBundle, HoldfastError, meaningOf, reportOf, verifyP256 } from '@holdfast/verify';
-import { codeBlocks } from '../docs/pages.ts';
 const policy = { thirdParties: 0, allowSimulated: false };
 try {
   const { findings } = auditBundle('{}', { roots: '{}', policy, nowMs: Date.now(), seen: undefined, verify: verifyP256 });

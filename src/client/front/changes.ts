@@ -1,5 +1,6 @@
 /** All that changes a vault. A page that only recovers never loads it. */
 
+export { usePrimitives } from '#protocol/native';
 export { dismissConflicts } from '../restored/records.ts';
 export { announced, cancelAll, cancelWithKey } from './announcements.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';

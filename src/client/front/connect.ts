@@ -18,6 +18,7 @@ import { PasskeyClient } from '../passkeys.ts';
 import type { TextStorage } from '../versioned-json.ts';
 import type { Account, VaultPolicy } from './account.ts';
 import { checkedStores } from './checked-stores.ts';
+import { changes } from './connection.ts';
 import { settle } from './interrupted.ts';
 import { loadFleetKeys, membersOf, type Profile, parseProfile } from './profile.ts';
 import { type Stores, storesIn } from './stores.ts';
@@ -105,7 +106,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   if (argon2id === undefined && 'HermesInternal' in globalThis)
     fail('configuration', 'Argon2id in JavaScript takes minutes on Hermes: pass a native one as `argon2id`');
   await checkPlatform(options.argon2id);
-  const native = primitives && { verify: (await import('#protocol/native')).usePrimitives(primitives) };
+  const native = primitives && { verify: (await changes()).usePrimitives(primitives) };
   const replaced = { ...native, ...replacements };
   const { entry, learned } = await loadFleetKeys({ ...replaced, profile, stores, fleet: wanted ?? 'active' });
   const clientKey = await stores.clientKey();
