@@ -12,6 +12,7 @@
 #   scripts/setup.sh --store      also S3-compatible stores for tests: MinIO and Garage, where micromamba is installed
 #   scripts/setup.sh --model      also spin and tcc, for the model of the protocol
 #   scripts/setup.sh --tools      also other backup programs, for tests of `holdfast exec`
+#   scripts/setup.sh --kotlin     also a JDK, and Gradle where micromamba can install it, for the Kotlin library
 #   scripts/setup.sh --sqlcipher  also SQLCipher, for the recipe that backs up its databases
 #   scripts/setup.sh --argon2     also the reference program of Argon2, for the benchmark of the packages for phones
 #   scripts/setup.sh --shells     also zsh and fish, for tests of completion
@@ -48,6 +49,7 @@ package_tools=no
 mutants=no
 prometheus=no
 haproxy=no
+gradle=no
 scanner=no
 restic=no
 quickjs=no
@@ -73,6 +75,7 @@ for flag in "$@"; do
     --store) conda+=(minio-server garage) ;;
     --model) tools+=(spin tcc) ;;
     --tools) tools+=(restic borgbackup rclone duplicity) ;;
+    --kotlin) tools+=(openjdk-17-jdk-headless unzip); gradle=yes ;;
     --sqlcipher) tools+=(sqlcipher) ;;
     --argon2) tools+=(argon2) ;;
     --shells) tools+=(zsh fish) ;;
@@ -427,6 +430,7 @@ from_debian_14() {
 from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
+  [ $gradle = no ] || try_conda_forge .gradle gradle --no-deps gradle=9.3.1
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
   [ $image = no ] || try_conda_forge .image-tools cosign cosign syft
   [ $restic = no ] || try_conda_forge .restic restic restic=0.18.1

@@ -29,6 +29,7 @@ import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { nativeBench } from './native/main.ts';
 import { swiftBench } from './native/swift.ts';
+import { kotlinBench } from './native/kotlin.ts';
 import { networkHsm } from './network-hsm.ts';
 import { overload } from './overload.ts';
 import { busyCores } from './proc.ts';
@@ -118,6 +119,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
   'history-tenfold': () => historyTenfold(quick),
+  kotlin: async () => (await import('./native/main.ts')).nativeBench('kotlin', kotlinBench, quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
@@ -137,6 +139,7 @@ const ON_REQUEST = [
   'history-night-tenfold',
   'history-tenfold',
   'swift',
+  'kotlin',
 ];
 
 /** How many cores other programs may keep busy before a measurement. */

@@ -1,5 +1,6 @@
 /** The generated files of the Kotlin and Swift packages. They are committed, so that an app's build needs no Node. */
 import { bundleEmbedded } from '../packages/embedded.ts';
+import { kotlinFiles } from './kotlin.ts';
 import type { Generated } from './model.ts';
 import { swiftFiles } from './swift.ts';
 
@@ -10,5 +11,6 @@ export function generatedFiles(project: string): Generated {
   return {
     [SCRIPT]: bundleEmbedded(project),
     ...swiftFiles(),
+    ...kotlinFiles(),
   };
 }

@@ -1,5 +1,6 @@
 /** The packages for phones, each in an app of its own, with a logged fleet and an S3 server. */
 import { join } from 'node:path';
+import { buildKotlinApp, describeKotlinLibrary } from './kotlin.ts';
 import { describeApps } from './scenario.ts';
 import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
 
@@ -9,3 +10,6 @@ describeApps({
 });
 
 describeSwiftPackage();
+  kotlin: buildKotlinApp,
+});
+describeKotlinLibrary();

@@ -1,0 +1,29 @@
+package holdfast.internal
+
+import kotlinx.coroutines.currentCoroutineContext
+import kotlinx.coroutines.isActive
+import kotlinx.serialization.json.JsonElement
+
+/** A function of the app. The script knows only its number. */
+internal class Callback private constructor(private val function: suspend (JsonElement) -> Any?) {
+    val id = nextId()
+
+    @Volatile
+    var lastThrown: Throwable? = null
+        private set
+
+    suspend fun call(argument: JsonElement): Any? = try {
+        function(argument)
+    } catch (error: Throwable) {
+        // The end of an aborted run must not hide the error of another.
+        if (currentCoroutineContext().isActive) lastThrown = error
+        throw error
+    }
+
+    companion object {
+        fun <R> of(function: suspend () -> R) = Callback { function() }
+
+        fun <A, R> of(function: suspend (A) -> R, decode: (JsonElement) -> A) =
+            Callback { function(decodeSafely(it, decode)) }
+    }
+}

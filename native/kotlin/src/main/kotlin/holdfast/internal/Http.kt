@@ -1,0 +1,97 @@
+package holdfast.internal
+
+import kotlinx.coroutines.CancellationException
+import kotlinx.coroutines.async
+import kotlinx.serialization.json.JsonElement
+import okhttp3.Authenticator
+import okhttp3.ConnectionPool
+import okhttp3.CookieJar
+import okhttp3.EventListener
+import okhttp3.Headers.Companion.toHeaders
+import okhttp3.MediaType
+import okhttp3.OkHttpClient
+import okhttp3.Protocol
+import okhttp3.Request
+import okhttp3.RequestBody
+import okhttp3.Response
+import okio.BufferedSink
+import java.time.Duration
+import java.util.concurrent.TimeUnit
+
+/** Enough for seven nodes, the app's server and the parallel transfers of a history. */
+private const val IDLE_CONNECTIONS_MAX = 16
+
+/** The HTTP client of one vault. Of the app's client it keeps how that connects: trust, pins, proxy and DNS. */
+internal class Http(appClient: OkHttpClient?) {
+    private val pool = ConnectionPool(IDLE_CONNECTIONS_MAX, 1, TimeUnit.MINUTES)
+
+    private val client by lazy {
+        val builder = appClient?.newBuilder() ?: OkHttpClient.Builder()
+        // They could log signed URLs, repeat a PUT, or send the app's login to the nodes.
+        builder.interceptors().clear()
+        builder.networkInterceptors().clear()
+        builder
+            .eventListener(EventListener.NONE)
+            .authenticator(Authenticator.NONE)
+            .cookieJar(CookieJar.NO_COOKIES)
+            .cache(null)
+            .followRedirects(false)
+            .connectionPool(pool)
+            // The script has its own timeouts. Its abort would leave a dead connection of HTTP/2 in the pool.
+            .protocols(listOf(Protocol.HTTP_1_1))
+            .callTimeout(Duration.ZERO)
+            .readTimeout(Duration.ZERO)
+            .writeTimeout(Duration.ZERO)
+            .build()
+    }
+
+    /** Answers the script's request `fetch`. */
+    suspend fun fetch(request: JsonElement, body: ByteArray?): Answer {
+        val call = client.newCall(requestOf(request, body))
+        // Not a child, because nothing interrupts a DNS lookup. A cancelled call sends nothing after it.
+        val answer = background.async { call.execute().use { answerOf(it, request["bytesMax"].asLong()) } }
+        try {
+            return answer.await()
+        } catch (cancellation: CancellationException) {
+            call.cancel()
+            throw cancellation
+        }
+    }
+
+    fun close() = pool.evictAll()
+}
+
+private fun requestOf(request: JsonElement, body: ByteArray?): Request {
+    val method = request["method"].asString()
+    val bytes = body ?: ByteArray(0).takeIf { method == "POST" || method == "PUT" }
+    return Request.Builder()
+        .url(request["url"].asString())
+        .headers(request["headers"].asMap { it.asString() }.toHeaders())
+        // A late copy of a PUT could bring back an object that a prune has deleted.
+        .method(method, bytes?.let { Body(it, mayRepeat = method != "PUT") })
+        .build()
+}
+
+private fun answerOf(response: Response, bytesMax: Long): Answer {
+    val source = response.body.source()
+    if (source.request(bytesMax + 1)) throw HostException("the answer has more than $bytesMax bytes")
+    val headers = response.headers.toMultimap().mapValues { it.value.joinToString() }
+    return Answer(mapOf("status" to response.code, "headers" to headers), source.readByteArray())
+}
+
+private class Body(private val bytes: ByteArray, private val mayRepeat: Boolean) : RequestBody() {
+    override fun contentType(): MediaType? = null
+
+    override fun contentLength() = bytes.size.toLong()
+
+    override fun isOneShot() = !mayRepeat
+
+    /** In pieces, because the sink copies all that it is given before it sends any. */
+    override fun writeTo(sink: BufferedSink) {
+        for (at in bytes.indices step PIECE_BYTES) sink.write(bytes, at, minOf(PIECE_BYTES, bytes.size - at))
+    }
+
+    private companion object {
+        const val PIECE_BYTES = 32 * 1024
+    }
+}

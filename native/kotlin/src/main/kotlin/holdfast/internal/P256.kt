@@ -1,0 +1,37 @@
+package holdfast.internal
+
+import org.bouncycastle.crypto.agreement.ECDHBasicAgreement
+import org.bouncycastle.crypto.ec.CustomNamedCurves
+import org.bouncycastle.crypto.params.ECDomainParameters
+import org.bouncycastle.crypto.params.ECPrivateKeyParameters
+import org.bouncycastle.crypto.params.ECPublicKeyParameters
+import org.bouncycastle.crypto.signers.ECDSASigner
+import org.bouncycastle.crypto.signers.PlainDSAEncoding
+import org.bouncycastle.math.ec.FixedPointCombMultiplier
+import org.bouncycastle.util.BigIntegers
+import java.math.BigInteger
+
+/** From Bouncy Castle, because Java's providers cannot derive a public key. It registers no provider. */
+internal object P256 {
+    private val domain = ECDomainParameters(CustomNamedCurves.getByName("secp256r1"))
+
+    fun publicKey(scalar: ByteArray): ByteArray =
+        FixedPointCombMultiplier().multiply(domain.g, parseScalar(scalar).d).getEncoded(false)
+
+    fun ecdh(scalar: ByteArray, point: ByteArray): ByteArray = ECDHBasicAgreement().run {
+        init(parseScalar(scalar))
+        BigIntegers.asUnsignedByteArray(fieldSize, calculateAgreement(parsePoint(point)))
+    }
+
+    fun verify(point: ByteArray, message: ByteArray, signature: ByteArray): Boolean = try {
+        val (r, s) = PlainDSAEncoding.INSTANCE.decode(domain.n, signature)
+        ECDSASigner().apply { init(false, parsePoint(point)) }.verifySignature(Primitives.sha256(message), r, s)
+    } catch (_: IllegalArgumentException) {
+        false
+    }
+
+    private fun parseScalar(scalar: ByteArray) = ECPrivateKeyParameters(BigInteger(1, scalar), domain)
+
+    /** Refuses a point that is not on the curve, whose product would reveal a part of the scalar. */
+    private fun parsePoint(point: ByteArray) = ECPublicKeyParameters(domain.curve.decodePoint(point), domain)
+}

@@ -1,0 +1,42 @@
+/**
+ * Builds the Kotlin library, and projects that depend on it.
+ * @needs kotlin
+ */
+import { execFile, execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const ROOT = join(import.meta.dirname, '../..');
+export const LIBRARY = join(ROOT, 'native/kotlin');
+export const JAVA_HOME = `/usr/lib/jvm/java-17-openjdk-${process.arch === 'x64' ? 'amd64' : process.arch}`;
+export const JAVA = join(JAVA_HOME, 'bin/java');
+
+/** In a run of a minute, the optimising compiler costs more than it gains. */
+export const SHORT_RUN = ['-XX:TieredStopAtLevel=1', '-XX:ReservedCodeCacheSize=200m', '-XX:+UseSerialGC'];
+
+/** Leaves no daemon running. */
+export async function gradle(project: string, ...args: string[]): Promise<void> {
+  const options = [
+    '--no-daemon',
+    `-Dorg.gradle.jvmargs=-Xms1g -Xmx2g -XX:MetaspaceSize=512m ${SHORT_RUN.join(' ')}`,
+    '-Pkotlin.compiler.execution.strategy=in-process',
+    '-Pkotlin.incremental=false',
+  ];
+  await promisify(execFile)(join(ROOT, 'node_modules/.gradle/bin/gradle'), [...options, ...args], {
+    cwd: project,
+    env: { ...process.env, JAVA_HOME, JAVA_OPTS: SHORT_RUN.join(' '), LC_ALL: 'C.UTF-8' },
+  }).catch(({ stdout, message }) => Promise.reject(new Error(`${message}${stdout}`)));
+}
+
+/** Fills the project's `build/jvm` with its class path, and `build/android` with what an Android app would get. */
+export async function buildWithLibrary(project: string, ...moreTasks: string[]): Promise<void> {
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const properties = [`-PholdfastRepository=${LIBRARY}/build/repository`, `-PholdfastVersion=${version}`];
+  await gradle(LIBRARY, 'publish');
+  await gradle(project, ...properties, 'jvmLibraries', 'androidLibraries', ...moreTasks);
+}
+
+/** The content of these entries of an archive, one after another. */
+export const unzip = (archive: string, ...entries: string[]): Buffer =>
+  execFileSync('unzip', ['-p', archive, ...entries], { maxBuffer: 64 << 20 });
