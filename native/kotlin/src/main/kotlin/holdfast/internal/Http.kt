@@ -25,8 +25,7 @@ private const val IDLE_CONNECTIONS_MAX = 16
 internal class Http(appClient: OkHttpClient?) {
     private val pool = ConnectionPool(IDLE_CONNECTIONS_MAX, 1, TimeUnit.MINUTES)
 
-    private val client by lazy {
-        val builder = appClient?.newBuilder() ?: OkHttpClient.Builder()
+    private val client = (appClient?.newBuilder() ?: OkHttpClient.Builder()).let { builder ->
         // They could log signed URLs, repeat a PUT, or send the app's login to the nodes.
         builder.interceptors().clear()
         builder.networkInterceptors().clear()

@@ -4,6 +4,7 @@ import app.Phone
 import app.Report
 import app.runStep
 import app.scenarioSteps
+import app.tryTwice
 import com.sun.management.OperatingSystemMXBean
 import holdfast.BackupKey
 import holdfast.Recovered
@@ -62,7 +63,7 @@ private suspend fun Phone.vault(): Report {
 }
 
 private suspend fun Phone.earlierVault(): Report {
-    val host = EarlierHost(this).apply { connect() }
+    val host = EarlierHost(this).also { tryTwice(it::connect) }
     host.call("store", passcode, BackupKey.generate())
     return measureVault({ host.call("recover", it)["key"].asString() }, { key, next -> host.call("rotate", key, next) })
 }
