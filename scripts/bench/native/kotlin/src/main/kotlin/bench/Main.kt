@@ -5,7 +5,6 @@ import app.Report
 import app.runStep
 import app.scenarioSteps
 import app.tryTwice
-import com.sun.management.OperatingSystemMXBean
 import holdfast.BackupKey
 import holdfast.Recovered
 import holdfast.Vault
@@ -17,7 +16,6 @@ import kotlinx.coroutines.delay
 import kotlinx.serialization.json.JsonObject
 import kotlinx.serialization.json.JsonPrimitive
 import java.io.File
-import java.lang.management.ManagementFactory
 import kotlin.system.measureTimeMillis
 
 /** The app of scripts/bench/native/main.ts. It has the scenario's steps too, so that R8 keeps what an app needs. */
@@ -38,23 +36,21 @@ private suspend fun Phone.storeNewKey(): Pair<Vault, BackupKey> {
     return connect().apply { store(passcode, key) } to key
 }
 
-/** Includes the JVM's compilers and its collector. */
-private fun cpuMsWithoutArgon2id(): Long {
-    val process = (ManagementFactory.getOperatingSystemMXBean() as OperatingSystemMXBean).processCpuTime
-    val hasher = Thread.getAllStackTraces().keys.single { it.name == "holdfast-argon2id" }
-    return (process - ManagementFactory.getThreadMXBean().getThreadCpuTime(hasher.id)) / 1_000_000
-}
-
 private suspend fun <K> Phone.measureVault(recover: suspend (String) -> K, rotate: suspend (K, String) -> Any): Report {
     val passcodes = listOf(passcode) + rounds.map { BackupKey.generate().toHex().take(12) }
-    val (recoverMs, rotateMs) = passcodes.zipWithNext { current, next ->
-        val began = cpuMsWithoutArgon2id()
+    val (recoveries, rotations) = passcodes.zipWithNext { current, next ->
+        val began = CpuTime.now()
         val key = recover(current)
-        val recovered = cpuMsWithoutArgon2id()
+        val recovered = CpuTime.now()
         rotate(key, next)
-        Pair(recovered - began, cpuMsWithoutArgon2id() - recovered)
+        Pair(recovered - began, CpuTime.now() - recovered)
     }.unzip()
-    return mapOf("recoverMs" to recoverMs, "rotateMs" to rotateMs)
+    return mapOf(
+        "recoverMs" to recoveries.map { it.processMs },
+        "rotateMs" to rotations.map { it.processMs },
+        "recoverThreadsMs" to recoveries.map { it.threadsMs },
+        "rotateThreadsMs" to rotations.map { it.threadsMs },
+    )
 }
 
 private suspend fun Phone.vault(): Report {
