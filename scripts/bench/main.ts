@@ -27,9 +27,9 @@ import { history, historyTenfold } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
+import { kotlinBench } from './native/kotlin.ts';
 import { nativeBench } from './native/main.ts';
 import { swiftBench } from './native/swift.ts';
-import { kotlinBench } from './native/kotlin.ts';
 import { networkHsm } from './network-hsm.ts';
 import { overload } from './overload.ts';
 import { busyCores } from './proc.ts';
@@ -119,7 +119,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
   'history-tenfold': () => historyTenfold(quick),
-  kotlin: async () => (await import('./native/main.ts')).nativeBench('kotlin', kotlinBench, quick),
+  kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
   swift: () => nativeBench('swift', swiftBench, quick),
 };

@@ -6,10 +6,9 @@ import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
 
 describeApps({
   embedded: async () => [process.execPath, join(import.meta.dirname, 'embedded-program.ts')],
+  kotlin: buildKotlinApp,
   swift: buildSwiftApp,
 });
 
 describeSwiftPackage();
-  kotlin: buildKotlinApp,
-});
 describeKotlinLibrary();

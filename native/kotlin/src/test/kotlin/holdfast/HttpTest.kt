@@ -76,7 +76,7 @@ class HttpTest {
         )
         server.enqueue(hangUp)
         val url = "${server.url("/secret")}"
-        for ((address, token) in listOf(url to "", "secret" to "", url to "secret\n")) {
+        for ((address, token) in listOf(url to "", "secret" to "", url to "a\nsecret")) {
             val args = arrayOf("url" to address, "headers" to mapOf("x-token" to token))
             val message = Remote(bridge).create("run", *args) { _, json -> json.asString() }
             assertFalse("secret" in message || "${server.port}" in message, message)

@@ -44,18 +44,10 @@ class Phone(settingsFile: File) {
         client.newCall(request.post(body.toRequestBody()).build()).execute().use { it.body.string() }
     }
 
-    suspend fun connect(folder: File = File(setting("folder"))): Vault = tryTwice {
+    suspend fun connect(folder: File = File(setting("folder"))): Vault =
         Holdfast.connect(setting("profile"), folder, patienceMs = PATIENCE_MS, httpClient = client) {
             post("/login", it.clientKey)
         }
-    }
-}
-
-/** On a busy machine, a JVM's first TLS handshake can take longer than the SDK waits for the fleet's keys. */
-suspend fun <T> tryTwice(connect: suspend () -> T): T = try {
-    connect()
-} catch (error: Exception) {
-    if ("did not answer in time" in error.message.orEmpty()) connect() else throw error
 }
 
 private fun clientTrusting(caFile: File): OkHttpClient {

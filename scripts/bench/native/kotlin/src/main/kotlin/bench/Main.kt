@@ -4,7 +4,6 @@ import app.Phone
 import app.Report
 import app.runStep
 import app.scenarioSteps
-import app.tryTwice
 import holdfast.BackupKey
 import holdfast.Recovered
 import holdfast.Vault
@@ -59,7 +58,7 @@ private suspend fun Phone.vault(): Report {
 }
 
 private suspend fun Phone.earlierVault(): Report {
-    val host = EarlierHost(this).also { tryTwice(it::connect) }
+    val host = EarlierHost(this).apply { connect() }
     host.call("store", passcode, BackupKey.generate())
     return measureVault({ host.call("recover", it)["key"].asString() }, { key, next -> host.call("rotate", key, next) })
 }
