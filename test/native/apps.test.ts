@@ -5,7 +5,7 @@ import { describeApps } from './scenario.ts';
 import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
 
 describeApps({
-  embedded: async () => [process.execPath, join(import.meta.dirname, 'embedded-program.ts')],
+  'react-native': async () => [process.execPath, join(import.meta.dirname, 'react-native/node-program.ts')],
   kotlin: buildKotlinApp,
   swift: buildSwiftApp,
 });

@@ -1,4 +1,4 @@
-/** One scenario for the app of each language. embedded-program.ts shows what each step does. */
+/** One scenario for the app of each language. react-native/app.ts shows what each step does. */
 import { hash, randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';

@@ -152,7 +152,9 @@ it.each([57, 59] as const)(
 
 it('reads only a regular file', async () => {
   const system = fileSystemOf(nodeDevice, primitives.sha256);
-  await expect(Array.fromAsync(system.read('/dev/null'))).rejects.toMatchObject({ code: 'path' });
+  await expect(system.read('/dev/null')[Symbol.asyncIterator]().next()).rejects.toMatchObject({
+    code: 'path',
+  });
 });
 
 it('stops reading a file that has shrunk', async () => {
