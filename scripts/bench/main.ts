@@ -24,7 +24,7 @@ import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healBesideRelease, healUnderLoad } from './heal.ts';
 import { history, historyTenfold } from './history/main.ts';
-import { historyNight, historyNightTenfold } from './history/nights.ts';
+import { historyNight, historyNightTenfold, historyNightTraffic } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { kotlinBench } from './native/kotlin.ts';
@@ -118,6 +118,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   history: () => history(quick),
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
+  'history-night-traffic': () => historyNightTraffic(quick),
   'history-tenfold': () => historyTenfold(quick),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   'backup-release': () => backupBesideRelease(quick ? 32 : 512),
@@ -137,6 +138,7 @@ const ON_REQUEST = [
   'history',
   'history-night',
   'history-night-tenfold',
+  'history-night-traffic',
   'history-tenfold',
   'swift',
   'kotlin',

@@ -28,15 +28,31 @@ async function secondsOf(work: () => Promise<unknown>): Promise<number> {
 }
 
 /** In 256 folders, as apps keep many files. */
-function addFile(data: string): Item {
+function newName(): string {
   const id = randomUUID();
-  const name = `${id.slice(0, 2)}/${id}.jpg`;
+  return `${id.slice(0, 2)}/${id}.jpg`;
+}
+
+/** Takes as much room in a manifest as a file does. */
+function itemInMemory(): Item {
+  const fingerprint = randomBytes(8).toString('base64url');
+  return {
+    name: newName(),
+    version: '1',
+    fingerprint: () => fingerprint,
+    data: () => randomBytes(ITEM_BYTES),
+  };
+}
+
+function addFile(data: string): Item {
+  const name = newName();
   mkdirSync(dirname(join(data, name)), { recursive: true });
   writeFileSync(join(data, name), randomBytes(ITEM_BYTES));
   return fileItem(name, join(data, name), { version: '1' });
 }
 
-async function measure(bench: string, count: number, measuredNights: number): Promise<void> {
+/** @param hasFiles without them, there is no comparison with restic */
+async function measure(bench: string, count: number, measuredNights: number, hasFiles = true): Promise<void> {
   if (!existsSync(RESTIC) || !storeInstalled) throw new Error('run scripts/setup.sh --restic --store');
   const { folder, remove } = temporaryFolder();
   const store = await startStore();
@@ -48,22 +64,27 @@ async function measure(bench: string, count: number, measuredNights: number): Pr
       cwd: folder,
       env: { RESTIC_PASSWORD: 'bench' },
     });
+  async function nightOfRestic(): Promise<Pick<Night, 'resticSeconds' | 'resticBytes'>> {
+    const before = bytesIn(join(folder, 'restic'));
+    let resticSeconds = await secondsOf(() => restic('backup', 'data'));
+    const resticBytes = bytesIn(join(folder, 'restic')) - before;
+    resticSeconds += await secondsOf(() => restic('forget', '--keep-last', String(KEEP), '--prune'));
+    return { resticSeconds, resticBytes };
+  }
   await restic('init');
 
   const items: Item[] = [];
   const nights: Night[] = [];
   for (let night = 0; night < KEEP + measuredNights; night += 1) {
     logProgress(`night ${night} with ${count} items`);
-    while (items.length < count + night * NEW_ITEMS) items.push(addFile(join(folder, 'data')));
+    while (items.length < count + night * NEW_ITEMS)
+      items.push(hasFiles ? addFile(join(folder, 'data')) : itemInMemory());
     items.sort((first, second) => (first.name < second.name ? -1 : 1));
     const { storage, traffic } = meteredStorage(handler, 'dana');
     const history = openHistory({ ...device, storage, format: 2 });
     const seconds = await secondsOf(() => history.backup(items).then(() => history.prune({ keep: KEEP })));
-    const before = bytesIn(join(folder, 'restic'));
-    let resticSeconds = await secondsOf(() => restic('backup', 'data'));
-    const resticBytes = bytesIn(join(folder, 'restic')) - before;
-    resticSeconds += await secondsOf(() => restic('forget', '--keep-last', String(KEEP), '--prune'));
-    if (night >= KEEP) nights.push({ ...traffic, seconds, resticSeconds, resticBytes });
+    const beside = hasFiles ? await nightOfRestic() : { resticSeconds: 0, resticBytes: 0 };
+    if (night >= KEEP) nights.push({ ...traffic, seconds, ...beside });
   }
 
   const mean = (what: keyof Night): number =>
@@ -79,9 +100,11 @@ async function measure(bench: string, count: number, measuredNights: number): Pr
     listingsMB: megabytes(mean('listingBytes')),
     listedBytesEach: Math.round(listedBytesEach),
     computedListingsMBFor50GB: megabytes((mean('packListings') * listedBytesEach * 50e9) / PACK_BYTES),
-    resticUpMB: megabytes(mean('resticBytes') - NEW_ITEMS * ITEM_BYTES),
-    seconds: round(mean('seconds')),
-    ofRestic: round(mean('seconds') / mean('resticSeconds')),
+    ...(hasFiles && {
+      resticUpMB: megabytes(mean('resticBytes') - NEW_ITEMS * ITEM_BYTES),
+      seconds: round(mean('seconds')),
+      ofRestic: round(mean('seconds') / mean('resticSeconds')),
+    }),
   });
   await stop();
   await remove();
@@ -91,3 +114,7 @@ export const historyNight = (quick: boolean) => measure('history-night', quick ?
 
 export const historyNightTenfold = (quick: boolean) =>
   measure('history-night-tenfold', quick ? 5000 : 500_000, quick ? 1 : 3);
+
+/** Half a million files take very long on a slow disk, and the traffic is the same without them. */
+export const historyNightTraffic = (quick: boolean) =>
+  measure('history-night-tenfold', quick ? 5000 : 500_000, quick ? 1 : 3, false);

@@ -16,6 +16,9 @@ const ROOT = join(import.meta.dirname, '../../..');
 const RELEASE_0_5 = 'c297bf8a';
 const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
 
+/** A JVM's compilers stay busy for many rounds. */
+const VAULT_ROUNDS = { kotlin: 24, swift: 6 };
+
 /** The median of the later half, when a JVM is warm. */
 const warm = (times: readonly number[]): number => percentile(times.slice(times.length >> 1), 0.49);
 
@@ -42,7 +45,7 @@ async function measureVault(backend: Backend, app: Command, rounds: number): Pro
   const run = (step: string, user: string, more: object) =>
     runApp(app, step, { ...backend.newDevice(user), ...more });
   const today = await run('vault', 'today', { rounds });
-  const earlier = await run('vault', 'earlier', { rounds: Math.ceil(rounds / 2), script });
+  const earlier = await run('vault', 'earlier', { rounds: Math.ceil(rounds / 4), script });
   const { ms } = await run('argon2id', 'hasher', { rounds, ...DEFAULT_KDF });
   return {
     ...compared('recover', today.recoverMs, earlier.recoverMs),
@@ -82,7 +85,7 @@ export async function nativeBench(
   const { command, addedBytes } = await build();
   const backend = await Backend.up(false);
   const stop = closing(() => backend.down());
-  report(`${language}-vault`, await measureVault(backend, command, quick ? 2 : 6));
+  report(`${language}-vault`, await measureVault(backend, command, quick ? 2 : VAULT_ROUNDS[language]));
   report(`${language}-history`, await measureHistory(backend, command, quick));
   report(`${language}-size`, { addedMB: round(addedBytes / 1e6) });
   await stop();
