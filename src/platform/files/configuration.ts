@@ -30,13 +30,13 @@ function isSubnet(text: string): boolean {
   return family !== 0 && Number(bits) <= (family === 4 ? 32 : 128);
 }
 
-/** The proxies in front of a public listener. */
 export const subnets = v.list(
   v.pipe(v.string(), v.check(isSubnet, 'expected an address or a subnet, as 10.0.0.0/8')),
   0,
   64,
 );
 
+/** The proxies in front of a public listener. */
 export const proxies = documented(
   v.optional(subnets, []),
   "Addresses and subnets of the proxies in front of this listener. It believes their X-Forwarded-For, and nobody else's.",

@@ -192,3 +192,11 @@ it('gives each account on a phone its own state of a history', async () => {
   expect(shared).toEqual([]);
   expect(new Set(writers.values()).size).toBe(2);
 });
+
+it('restores no database while it cannot tell whether a log lies beside it', async () => {
+  const { phone, history } = await backedUp();
+  phone.fails = (_, path) => path.endsWith('/db-wal') && 'EIO';
+  await expect(history.call('history.restore', { folder: newFolder() })).rejects.toMatchObject({
+    code: 'device-storage',
+  });
+});

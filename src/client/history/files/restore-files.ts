@@ -18,10 +18,12 @@ const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 const refuseTaken = (): never => fail('path', 'another file is in its place');
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
-function unlessFailing<T>(work: () => T): T | undefined {
+/** @param codes the errors that are ignored, by default all */
+function unlessFailing<T>(work: () => T, codes?: readonly string[]): T | undefined {
   try {
     return work();
-  } catch {
+  } catch (error) {
+    if (codes !== undefined && !codes.includes((error as { code?: string }).code ?? '')) throw error;
     return undefined;
   }
 }
@@ -100,7 +102,7 @@ class FolderRestore {
 
   #clear(keepsHalfOf: (item: ItemInfo) => boolean): void {
     // Another process may have finished, and removed the folder.
-    const left = unlessFailing(() => this.#files.list(this.#staging)) ?? [];
+    const left = unlessFailing(() => this.#files.list(this.#staging), ['ENOENT']) ?? [];
     if (left.length === 0) return;
     const kept = new Set(this.#snapshot.items.filter(keepsHalfOf).map(({ name }) => this.#partOf(name)));
     for (const part of left.map((name) => `${this.#staging}/${name}`))
@@ -132,7 +134,7 @@ class FolderRestore {
   #refuseLogs(name: string): void {
     for (const log of LOG_SUFFIXES.map((suffix) => name + suffix)) {
       // With the suffix, the name may be too long for a file.
-      const there = unlessFailing(() => this.#files.find(`${this.#root}/${log}`));
+      const there = unlessFailing(() => this.#files.find(`${this.#root}/${log}`), REFUSALS);
       if (
         there?.kind === 'file' &&
         there.bytes > 0 &&

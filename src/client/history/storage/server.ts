@@ -44,7 +44,7 @@ export function serverStorage(options: ServerStorageOptions): HistoryStorage {
     firstPrefix ??= prefix;
     // Half of a backup would land in each person's part of the bucket.
     if (prefix !== firstPrefix)
-      fail('pass-refused', 'somebody else is logged in now: open the history again');
+      fail('pass-refused', 'somebody else is logged in now: connect again for that account');
     isVersioned = versioned;
     return urls;
   });
