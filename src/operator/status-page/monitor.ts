@@ -115,8 +115,10 @@ export class FleetMonitor {
   async #fetchTroubles(name: string): Promise<readonly string[] | undefined> {
     const metricsUrl = this.#options.metrics.get(name);
     if (metricsUrl === undefined) return undefined;
-    const text = await this.#read(new URL('/ready', metricsUrl).href, 503).catch(() => undefined);
-    return text === undefined ? undefined : parse(readiness, parseReadyJson(text)).troubles;
+    // These are only details, so a proxy's error page must not hide the node's state.
+    return this.#read(new URL('/ready', metricsUrl).href, 503)
+      .then((text) => parse(readiness, parseReadyJson(text)).troubles)
+      .catch(() => undefined);
   }
 
   async #measure(name: string): Promise<NodeMetrics> {

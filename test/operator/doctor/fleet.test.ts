@@ -131,3 +131,13 @@ test('while most nodes are down, it says that spares cannot be counted, and not 
   expect(out).toMatch(/^warning +spares +too few nodes answer/m);
   expect(out).not.toContain('spare of');
 });
+
+test("an error page at a stopped node's metrics address ends no other check", async () => {
+  await fleet.stop(1);
+  await using listener = createServer((_, response) => response.writeHead(503).end('<!DOCTYPE html>'));
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const metrics = new Map([['node-1', `http://127.0.0.1:${(listener.address() as AddressInfo).port}`]]);
+  const report = await examine(join(fleet.folder, 'profile.json'), { ...options, metrics });
+  expect(errorsIn(report)).toContainEqual(expect.stringMatching(/^node-1: not ready/));
+  expect(report.duties.map(({ what }) => what)).toContain('last snapshot: no node tells it');
+});
