@@ -23,12 +23,14 @@ if [ -f $etc/installed ]; then
   [ "$(sed -n 1p $etc/installed)" = "$node" ] || refuse "this host runs $(sed -n 1p $etc/installed), not $node"
   before=$(sed -n 2p $etc/installed)
   [ "$before" -le "$replaced" ] || refuse 'this folder is older than the last replacement of the token'
+  [ ! -s $etc/stage ] || [ "$(cat $etc/stage)" -le "$stage" ] || refuse 'this folder is from before a fleet was added or retired'
 elif [ -f $etc/node.json ]; then
   refuse "$etc/node.json was not installed by this script: move it away if it may be replaced"
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
 printf '%s\n' "$node" "$before" >$etc/installed
+echo "$stage" >$etc/stage
 install -m 0644 holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
 systemd-sysusers /etc/sysusers.d/holdfast.conf
 
@@ -70,7 +72,8 @@ for file in etc/* $(find units -type f); do
   case $file in etc/*) to=$etc/${file#etc/} ;; *) to=$units/${file#units/} ;; esac
   cmp -s "$file" "$to" && continue
   case $file in
-    *.succession.json | *.shares.json | */tls.csr | */acme.env | *certificate*) ;;
+    */tls.csr) [ ! -f "$to" ] || touch $etc/certify ;;
+    *.succession.json | *.shares.json | */acme.env | *certificate*) ;;
     units/holdfast-server.*) touch $etc/restart-server ;;
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;
@@ -101,7 +104,7 @@ done
 
 systemctl daemon-reload
 if [ -f etc/acme.env ]; then
-  [ -s $etc/tls.pem ] || systemctl start holdfast-certificate || refuse 'no certificate yet: see journalctl -u holdfast-certificate'
+  { [ -s $etc/tls.pem ] && [ ! -f $etc/certify ]; } || systemctl start holdfast-certificate || refuse 'no certificate yet: see journalctl -u holdfast-certificate'
   systemctl enable --now holdfast-certificate.timer
 fi
 if [ -f $etc/restart ]; then
@@ -110,6 +113,6 @@ elif [ -f $etc/restart-server ]; then
   systemctl try-restart holdfast-server
 fi
 systemctl enable --now holdfast-core holdfast-server
-rm -f $etc/restart $etc/restart-server
+rm -f $etc/restart $etc/restart-server $etc/certify
 [ $# = 0 ] || exec /usr/local/bin/holdfast custodian give --all
 echo "${node%% *} is installed. If it was started just now, it waits for its custodians: holdfast custodian give"

@@ -42,6 +42,8 @@ const fleet = v.strictObject({
   measurements: v.optional(v.list(v.strictObject({ digest: id, rebuild: word }), 0, 16), []),
   evidence: v.optional(v.list(v.strictObject({ about: word, url: v.url(255), file: word }), 0, 64), []),
   attestations: v.optional(v.list(v.strictObject({ format: word, url: v.url(255), file: word }), 0, 128), []),
+  state: v.optional(v.picklist(['retiring', 'retired'])),
+  urls: v.optional(v.dictionary(v.string(), https)),
   weight: v.optional(v.int(0, 100)),
   successions: v.optional(v.array(word), []),
   hosts: v.optional(word),
@@ -126,6 +128,7 @@ const config = v.strictObject({
     v.list(fleet, 1, 32),
     'The fleets. `transcript` is the file of the ceremony that made the fleet: the keys come only from there. `measurements` (`digest`, `rebuild`) name the code that it may run. ' +
       '`evidence` names files (`about`, `file`) and where they are published (`url`). `weight` says how many new accounts the fleet takes, in proportion to the others: 0 to 100, by default 1. ' +
+      '`state` makes `publish` list the fleet as `retiring` or `retired`, which cannot be undone. `urls` has the addresses of nodes that have moved, by name. ' +
       "`attestations` names the vendors' attestations of sealing keys in hardware, also of spares (`format`, `file`), and where they are published (`url`). " +
       '`successions` lists the transcripts of all ceremonies that certified a spare, or let one take over. `hosts` is that of its last `enrol-host` ceremony. ' +
       '`custody` lists those that gave tokens to TPMs, and `waiting` the measurements of images to which these may pass their PINs. ' +

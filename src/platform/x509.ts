@@ -1,6 +1,6 @@
 /**
- * Writes the two kinds of X.509 certificates (RFC 5280, section 4.1) that nodes use among themselves, in DER
- * (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It parses nothing.
+ * Writes the two kinds of X.509 certificates (RFC 5280, section 4.1) that nodes use among themselves, and requests
+ * for others, in DER (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It parses nothing.
  */
 import { createHash, createPublicKey, type KeyObject, randomBytes, type X509Certificate } from 'node:crypto';
 import { uncompress } from './openssl/curve.ts';
@@ -89,10 +89,35 @@ export async function writeCertificate(
     spkiOf(publicKey),
     der(0xa3, sequence(...EXTENSIONS[kind])),
   );
-  const signature = await sign(body);
+  return signedPem('CERTIFICATE', body, await sign(body));
+}
+
+const EXTENSION_REQUEST = hex('06092a864886f70d01090e');
+const SUBJECT_ALTERNATIVE_NAME = hex('0603551d11');
+const COMMON_NAME_LENGTH_MAX = 64;
+
+/** Writes a request for a certificate (RFC 2986). @param hosts DNS names @returns PEM */
+export async function writeRequest(
+  publicKey: Uint8Array,
+  hosts: readonly string[],
+  sign: (bytes: Uint8Array) => Promise<Uint8Array>,
+): Promise<string> {
+  const subject = hosts.find(({ length }) => length <= COMMON_NAME_LENGTH_MAX);
+  const names = sequence(...hosts.map((host) => der(0x82, Buffer.from(host))));
+  const extensions = sequence(sequence(SUBJECT_ALTERNATIVE_NAME, der(0x04, names)));
+  const body = sequence(
+    integer(Uint8Array.of(0)),
+    subject === undefined ? sequence() : commonName(subject),
+    spkiOf(publicKey),
+    der(0xa0, sequence(EXTENSION_REQUEST, der(0x31, extensions))),
+  );
+  return signedPem('CERTIFICATE REQUEST', body, await sign(body));
+}
+
+function signedPem(label: string, body: Uint8Array, signature: Uint8Array): string {
   const pair = sequence(integer(signature.subarray(0, 32)), integer(signature.subarray(32)));
   const base64 = sequence(body, ECDSA_WITH_SHA256, bitString(pair)).toString('base64');
-  return `-----BEGIN CERTIFICATE-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END CERTIFICATE-----`;
+  return `-----BEGIN ${label}-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END ${label}-----`;
 }
 
 /** Names a TLS key: the SHA-256 of its SubjectPublicKeyInfo, in hex. */

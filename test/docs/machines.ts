@@ -156,11 +156,11 @@ export class Room {
 }
 
 /** Signs in where the command sends them, and types the passcode. */
-export function user(passcode = '830947'): Person {
+export function user(passcode = '830947', name = 'alice'): Person {
   let isSignedIn = false;
   return (shown) => {
     const url = /open this page in any browser:\s+(\S+)\s+It asks/.exec(shown)?.[1];
-    if (url !== undefined && !isSignedIn) void visit(url, 'alice');
+    if (url !== undefined && !isSignedIn) void visit(url, name);
     isSignedIn ||= url !== undefined;
     return /(?:[Pp]asscode|Again): $/.test(shown) ? passcode : undefined;
   };

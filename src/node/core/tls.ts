@@ -52,7 +52,7 @@ const CURVES = [
 const RANDOMS_BYTES = 64;
 
 /**
- * Lets the TLS key sign nothing but handshakes.
+ * Lets the TLS key sign no bytes of the server's choice but handshakes.
  * @param allowsTls12 whether clients see this key. Their listener also speaks TLS 1.2, which signs two random
  *   values and an ephemeral key.
  * @throws `not-allowed`

@@ -37,6 +37,9 @@ export function snapshotRoutes({
     if (receipt) ages.noteDrill(receipt);
     return {};
   });
+  routes['/snapshot/certificateRequest'] = guarded(secretDigest, snapshotApi.certificateRequest, (body) =>
+    call('certificateRequest', body),
+  );
   routes['/snapshots'] = { type: 'application/json', text: async () => JSON.stringify(ages.sites) };
   return routes;
 }

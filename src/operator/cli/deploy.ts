@@ -23,16 +23,18 @@ import {
 } from '../deployment/later-ceremonies.ts';
 import { machineRecipient } from '../deployment/logged/operator-secrets.ts';
 import { firstRootOf, publishingKeysParameters, rootCeremony } from '../deployment/logged/root-ceremony.ts';
-import { fetchSignedRoots } from '../deployment/logged/roots.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
 import { noteOf } from '../deployment/release.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
+import { generateFiles } from './deploy/generate.ts';
 import { type ReplaceOptions, replaceToken } from './deploy/replace.ts';
 import { defineRestore } from './deploy/restore.ts';
+import { defineRetire } from './deploy/retire.ts';
 import { snapshotCommand } from './deploy/snapshot.ts';
 import { generateAll, type HoldOptions, hold, type LoadOptions, load } from './deploy/steps.ts';
+import { successionCommands } from './deploy/succeed.ts';
 import { upCommand } from './deploy/up.ts';
 import { upgradeCommand } from './deploy/upgrade.ts';
 
@@ -101,17 +103,12 @@ export function deployCommands(): Command {
         );
       return hold(loaded, DEPLOYMENT, parameters, options);
     });
-  command('generate', 'write the files again, after a change to the deployment file').action(
-    async (options: Options) => {
-      const loaded = await load(options);
-      try {
-        await fetchSignedRoots(loaded.deployment, loaded.history);
-      } finally {
-        // The other files do not wait for the witness.
-        await generateAll(loaded);
-      }
-    },
-  );
+  command('generate', 'write the files again, after a change to the deployment file')
+    .option(
+      '--metrics <url...>',
+      'for a new host name: the metrics listener of a node that has lost its old one',
+    )
+    .action(generateFiles);
   ceremony('sign', 'sign the new release that the file names')
     .option('--new-key', 'the release key is lost: make another in the blank token "signing", with new cards')
     .action(async (options: Options & { newKey?: true }) => {
@@ -198,6 +195,8 @@ export function deployCommands(): Command {
       'after the loss of most tokens: let the spares take over, and restore a snapshot',
     ),
   );
+  for (const added of successionCommands()) group.addCommand(added);
+  defineRetire(onNodes('retire', "destroy this fleet's keys, after its users have moved to its successor"));
   return group.addHelpText(
     'after',
     `

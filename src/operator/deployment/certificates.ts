@@ -1,11 +1,13 @@
 /** Certifies the nodes, if the deployment file names the key of its authority. */
-import { createPrivateKey, type KeyObject } from 'node:crypto';
+import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { readCertificates, readConfiguredFile, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
-import { hostOf } from '../clients/https.ts';
+import { hasOtherHosts, hostsOf } from './addresses.ts';
 import type { Deployment } from './deployment.ts';
+import { History } from './history.ts';
 import { HOSTS } from './layout.ts';
 
 const DAY_MS = 86_400_000;
@@ -39,15 +41,24 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
   return { certificate: own.toString(), key };
 }
 
-/** Writes each tls.pem that is missing or ends soon. Only then does it need the key. */
+/** Writes each tls.pem that is missing, ends soon, or has other names than a moved site. Only then does it need the key. */
 export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (deployment.tls.caKeyFile === undefined) return;
-  for (const { name, url } of deployment.sites) {
+  const folder = { deployment, history: new History(deployment) };
+  if (folder.history.retirement !== undefined) return;
+  for (const site of deployment.sites) {
+    const { name } = site;
+    const hosts = hostsOf(folder, site);
     const at = (file: string): string => deployment.at(`${HOSTS}/${name}/${file}`);
     const [before] = existsSync(at('tls.pem')) ? readCertificates(at('tls.pem'), 'tls.pem') : [];
-    if (before !== undefined && before.validToDate > validFor(RENEW_DAYS).notAfter) continue;
+    const fits = before !== undefined && (!hasOtherHosts(folder, site) || hasExactly(before, hosts));
+    if (fits && before.validToDate > validFor(RENEW_DAYS).notAfter) continue;
     const authority = ownAuthority(deployment) ?? fail('alarm', 'a key without its authority');
-    const node = { name, publicKey: keyOfRequest(readText(at('tls.csr'))), hosts: [hostOf(url)] };
+    const node = { name, publicKey: keyOfRequest(readText(at('tls.csr'))), hosts };
     writeAtomically(at('tls.pem'), await certify(authority, node, validFor(730)), { isPublic: true });
   }
 }
+
+const hasExactly = (certificate: X509Certificate, hosts: readonly string[]): boolean =>
+  certificate.subjectAltName?.split(', ').length === hosts.length &&
+  hosts.every((host) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)));

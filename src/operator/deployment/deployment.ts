@@ -33,6 +33,7 @@ export interface Site extends HostKeys {
   readonly region: string;
   readonly operator: string;
   readonly url: string;
+  readonly aliases?: readonly string[] | undefined;
   /** host:port, as is `metrics`. */
   readonly peer: string;
   readonly metrics: string;
@@ -116,6 +117,7 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       region,
       operator: site.operator ?? parsed.organisation ?? '',
       url: url.replace(/\/$/, ''),
+      aliases: site.aliases,
       peer: site.peer ?? `${new URL(url).hostname}:8444`,
       metrics: site.metrics ?? '127.0.0.1:9464',
       agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,

@@ -17,6 +17,7 @@ import {
   type Site,
 } from './deployment.ts';
 import type { History } from './history.ts';
+import { firstCeremonyName } from './lineage/lineage.ts';
 import type { Release } from './release.ts';
 
 /** Clients that pin the entry keep it for as long as the fleet lives. */
@@ -88,7 +89,7 @@ export function firstParameters(
     })),
     ...(root ? loggedHoldings(deployment) : []),
   ];
-  const attended = attendedOf(deployment, name, holdings);
+  const attended = attendedOf(deployment, firstCeremonyName(deployment), holdings);
   return {
     ...attended,
     namespace: name,

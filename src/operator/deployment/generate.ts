@@ -14,6 +14,7 @@ import { readText } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import { changedUrls, recordAddresses, requirePublishableUrls } from './addresses.ts';
 import { clientProfile } from './configs.ts';
 import { type Deployment, LOGGED_ROLES } from './deployment.ts';
 import type { History } from './history.ts';
@@ -28,7 +29,10 @@ import {
   SHEETS,
   within,
 } from './layout.ts';
-import { loggedFiles } from './logged/operator-files.ts';
+import { clientEntry, newestInService } from './lineage/entries.ts';
+import { type Lineage, readLineage, takesUsers } from './lineage/lineage.ts';
+import { requireNoRollback, saveSummary } from './lineage/summary.ts';
+import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
 import { noteOf, type Release, releaseKeyOf } from './release.ts';
 import { sheets } from './sheets.ts';
@@ -36,11 +40,22 @@ import { DELIVERED_FILES } from './token-files.ts';
 
 /** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
 export function generate(deployment: Deployment, history: History, release: Release): void {
-  const { at, sites } = deployment;
+  const { at } = deployment;
   requireSameFleet(deployment, history);
+  const lineage = readLineage({ deployment, history });
+  const { own } = lineage;
+  requireNoRollback(own);
+  requirePublishableUrls(own);
+  const sites = own.state === 'retired' ? [] : deployment.sites;
   const note =
     noteOf(release, history) ??
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
+  recordAddresses(own);
+  saveSummary(deployment, {
+    state: own.state,
+    measurements: measurementsOf(deployment, release),
+    urls: changedUrls(own),
+  });
   const tokens = sites.flatMap(({ name }) => {
     const { inForce, spare } = history.tokensOf(name);
     return spare === undefined ? [inForce] : [inForce, spare];
@@ -50,7 +65,7 @@ export function generate(deployment: Deployment, history: History, release: Rele
   const files: Files = Object.assign(
     { [RELEASE_KEYS]: `${releaseKeyOf(history)}\n`, [`${release.file}.note`]: note },
     loggedFiles(deployment, history, release),
-    within(CLIENTS, clientFiles(deployment, history)),
+    own.state === 'planned' ? {} : sharedFiles(lineage),
     within(SHEETS, sheets(deployment, custody)),
     ...sites.map((site) =>
       within(`${HOSTS}/${site.name}`, hostFiles(deployment, history, site, { ...release, note })),
@@ -62,18 +77,34 @@ export function generate(deployment: Deployment, history: History, release: Rele
         : {};
     }),
   );
+  if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
   for (const { name } of sites) clearHost(at(`${HOSTS}/${name}`), files[`${HOSTS}/${name}/tls.csr`]);
   for (const folder of [SHEETS, ...globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') })])
     rmSync(at(folder), { recursive: true, force: true });
   for (const [path, content] of Object.entries(files)) write(at(path), content);
 }
 
-function clientFiles(deployment: Deployment, { entry, tpmCustody }: History): Files {
+/** By their absolute paths. Each folder has the same files for clients, so nobody hands out those of a fleet that users leave. */
+function sharedFiles(lineage: Lineage): Files {
+  const clients = clientFiles(lineage);
+  const folders = lineage.all
+    .filter(takesUsers)
+    .map(({ deployment }) => within(deployment.at(CLIENTS), clients));
+  return Object.assign(operatorConfigFile(lineage), ...folders);
+}
+
+function clientFiles(lineage: Lineage): Files {
+  const { deployment, history } = newestInService(lineage);
+  const { tpmCustody } = history;
+  const entry = clientEntry(lineage);
+  const inUse = lineage.all.filter(({ state }) => state === 'active' || state === 'retiring');
   const { at, tls, login } = deployment;
   const isSimulated = entry.fleets.some(({ nodes }) => nodes.some(({ token }) => token.simulated));
   // An HSM that counts as simulated by mistake must not make clients accept simulated ones.
   const isTrial =
-    deployment.sites.some(({ token, custody }) => 'softhsm' in token.token && custody === 'cards') ||
+    inUse
+      .flatMap((member) => member.deployment.sites)
+      .some(({ token, custody }) => 'softhsm' in token.token && custody === 'cards') ||
     tpmCustody.some(({ published }) => published.host.simulated);
   const root = signedRoots(deployment).at(-1);
   const allowTpmOnly = tpmCustody.some(({ published }) => published.storage === 'disk');
@@ -90,7 +121,7 @@ function clientFiles(deployment: Deployment, { entry, tpmCustody }: History): Fi
 }
 
 /** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
-export function requireSameFleet({ file, name, sites }: Deployment, history: History): void {
+export function requireSameFleet({ file, name, sites, runtime }: Deployment, history: History): void {
   const { entry } = history;
   const nodes = entry.fleets[0]?.nodes ?? [];
   const names = (all: readonly { readonly name: string }[]) =>
@@ -98,11 +129,12 @@ export function requireSameFleet({ file, name, sites }: Deployment, history: His
       .map((one) => one.name)
       .sort()
       .join(', ');
+  const permanent = ['region', 'operator', ...(runtime === 'appliance' ? (['url'] as const) : [])] as const;
   const pairs = [
     ['name', name, entry.namespace],
     ['sites', names(sites), names(nodes)],
     ...sites.flatMap((site, i) =>
-      (['region', 'operator', 'url'] as const).map((key) => [
+      permanent.map((key) => [
         `sites.${i}.${key}`,
         site[key],
         nodes.find((node) => node.name === site.name)?.[key],
@@ -119,7 +151,7 @@ export function requireSameFleet({ file, name, sites }: Deployment, history: His
     fail('configuration', `${file}: ${key}: the fleet was made with "${made}", and that cannot change`);
 }
 
-/** Removes what earlier runs wrote, and sets a certificate aside if the node has another key now. */
+/** Removes what earlier runs wrote, and sets a certificate aside if the node has another key or name now. */
 function clearHost(folder: string, request: unknown): void {
   for (const name of ['etc', 'units', 'softhsm', DELIVERED_FILES, 'launcher'])
     rmSync(`${folder}/${name}`, { recursive: true, force: true });

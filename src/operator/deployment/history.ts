@@ -17,6 +17,7 @@ import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { changedSuccessions } from '../ceremony/plans/kind.ts';
 import { kindOf } from '../ceremony/plans/kinds.ts';
 import { parseSigningParameters } from '../ceremony/plans/release-signing-parameters.ts';
+import { RETIREMENT } from '../ceremony/plans/retirement.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { successionIn } from '../ceremony/steps/existing-fleet.ts';
 import { type ProposedSpare, type TpmCustody, termsOf } from '../ceremony/steps/tpm-custody.ts';
@@ -88,6 +89,16 @@ export class History {
       this.#finished.find(({ verified }) => verified?.entry)?.verified?.entry ??
       fail('missing', `${this.folder} holds no finished ceremony of a fleet: run "holdfast deploy ceremony"`)
     );
+  }
+
+  /** Of the first ceremony, once that has begun. */
+  get name(): string | undefined {
+    return this.ceremonies[0]?.parameters['ceremony']?.toString();
+  }
+
+  /** The ceremony that has destroyed the fleet's keys. */
+  get retirement(): Ceremony | undefined {
+    return this.#finished.find(({ plan }) => plan === RETIREMENT);
   }
 
   get fleetId(): Id {

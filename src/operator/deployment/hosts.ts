@@ -13,14 +13,17 @@ import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { applianceFiles } from './appliance.ts';
+import { requestOf } from './certificate-requests.ts';
 import { nodeConfig, tokenConfig } from './configs.ts';
 import { composeFiles, kubernetesFiles } from './containers.ts';
 import type { Deployment, Site } from './deployment.ts';
 import type { History } from './history.ts';
 import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
+import { nodeEntryOf } from './lineage/entries.ts';
+import { readLineage, stageOf } from './lineage/lineage.ts';
 import { signedRoots } from './logged/roots.ts';
 import { type Release, releaseKeyOf } from './release.ts';
-import { pinnedEntryOf, withSnapshotSecret } from './snapshots.ts';
+import { withSnapshotSecret } from './snapshots.ts';
 import { DELIVERED_FILES, filesOf, INSTALLED_FILES, withFilesIn } from './token-files.ts';
 
 export interface SignedRelease extends Release {
@@ -38,7 +41,7 @@ export function hostFiles(
   const { inForce, replaced } = history.tokensOf(site.name);
   const made = history.locationOf(inForce);
   const custody = history.custodyOf(inForce);
-  const request = history.files(`${inForce}/tls.csr`)[0] ?? '';
+  const request = requestOf({ deployment, history }, site.name);
   const held = history.tpmCustodyOf(inForce);
   const token = { name: inForce, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
@@ -56,7 +59,7 @@ export function hostFiles(
     ),
     // The first: bundles bring the later ones, without a restart.
     ...(root && { [ROOT_FILE]: root.text }),
-    [ENTRY_FILE]: `${(root ? history.entry : pinnedEntryOf(deployment, history)).line}\n`,
+    [ENTRY_FILE]: `${nodeEntryOf({ deployment, history }).line}\n`,
     // Not the spare's: a node could ask its custodians for those.
     [shareFileName(inForce)]: jsonText(custody),
     // Those of the other nodes too, so that this one refuses any other chain of theirs.
@@ -102,6 +105,7 @@ export function hostFiles(
   const settings = {
     node: `${site.name} of the fleet ${history.entry.fleets[0]?.fleet.id}`,
     replaced,
+    stage: stageOf(readLineage({ deployment, history })),
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
   };

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { adoptedPinFile, type TokenLocation } from '#hsm/config';
 import { fail, toBase64url } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
+import { addressedEntry } from './addresses.ts';
 import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site, signingTokenName } from './deployment.ts';
 import { attendedOf, counterRoom, keyNameOf } from './first-ceremony.ts';
@@ -21,7 +22,7 @@ export interface Context {
 }
 
 export const ceremonyName = ({ deployment, history }: Context): string =>
-  `${deployment.name} ${history.nextNumber}`;
+  `${history.name ?? deployment.name} ${history.nextNumber}`;
 
 export function siteNamed({ deployment: { sites } }: Context, name: string): Site {
   const known = sites.map((site) => site.name).join(', ');
@@ -137,7 +138,7 @@ export function takeOverParameters(context: Context, names: readonly string[]): 
   });
   return {
     ...attendedByHolders(context, [first.successor.name, ...others.map(({ successor }) => successor.name)]),
-    entry: context.history.entry.line,
+    entry: addressedEntry(context).line,
     ...first,
     ...(others.length > 0 && { others }),
   };
@@ -156,7 +157,7 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
   const old = isDead ? undefined : inForce(context, name);
   return {
     ...attendedByHolders(context, [successor, spare.name, ...(old ? [old.name] : [])]),
-    entry: context.history.entry.line,
+    entry: addressedEntry(context).line,
     succession,
     successor: existing(context, successor),
     old,

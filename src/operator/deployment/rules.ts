@@ -131,7 +131,10 @@ function siteProblems(
   ];
 }
 
-function loggedProblems({ signing, logged }: DeploymentFile, { level, sites }: Deployment): Problem[] {
+function loggedProblems(
+  { signing, logged, succeeds }: DeploymentFile,
+  { level, sites }: Deployment,
+): Problem[] {
   const crowded = spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions');
   const names: readonly string[] = Object.entries(LOGGED_ROLES).flat(2);
   return [
@@ -140,8 +143,11 @@ function loggedProblems({ signing, logged }: DeploymentFile, { level, sites }: D
       ['level'],
       `a logged fleet has no majority in one region, and this one has it in ${crowded?.evidence['region']}`,
     ),
+    ...(['witness', 'thirdParties'] as const).flatMap((key) =>
+      when(logged !== undefined && !logged[key] && succeeds === undefined, ['logged', key], 'missing'),
+    ),
     ...when(
-      logged !== undefined && logged.tokens === undefined && signing.module !== SOFTHSM,
+      logged?.witness !== undefined && logged.tokens === undefined && signing.module !== SOFTHSM,
       ['logged'],
       'name three blank tokens in "tokens": root, entries and operator',
     ),
@@ -183,7 +189,7 @@ function custodyProblems({ sites, runtime, level, logged, appliance, accounts }:
       'an appliance takes no "tokenFiles"',
     ),
     ...when(
-      (appliance?.cosignerThreshold ?? 1) > (logged?.thirdParties.length ?? 1),
+      (appliance?.cosignerThreshold ?? 1) > (logged?.thirdParties?.length ?? 1),
       ['appliance', 'cosignerThreshold'],
       'expected at most the number of logged.thirdParties',
     ),

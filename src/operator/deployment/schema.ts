@@ -76,6 +76,10 @@ const site = v.strictObject({
   region: described(word, 'Where the node is. Permanent.'),
   operator: described(v.optional(word), 'Who runs the node, unless `organisation` runs all. Permanent.'),
   url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
+  aliases: described(
+    v.optional(v.list(matching(/^[a-z0-9.-]{1,253}$/, 'expected a host name in small letters'), 0, 16)),
+    'More host names for its certificate. Default: those that `url` had before.',
+  ),
   peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
   metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
   ...hostKeys,
@@ -94,8 +98,14 @@ const site = v.strictObject({
 });
 
 const logged = v.strictObject({
-  witness: described(path, 'The offer.json of the witness, which keeps the log.'),
-  thirdParties: described(v.list(path, 1, 16), 'The offer.json of each cosigner.'),
+  witness: described(
+    v.optional(path),
+    'The offer.json of the witness, which keeps the log. Required, unless the fleet succeeds a logged one.',
+  ),
+  thirdParties: described(
+    v.optional(v.list(path, 1, 16)),
+    'The offer.json of each cosigner. Required with `witness`.',
+  ),
   standby: v.optional(
     v.strictObject({
       offer: described(path, 'The offer.json of a standby, which continues the log if the witness is lost.'),
@@ -131,6 +141,10 @@ export const deploymentSchema = v.strictObject({
   name: described(
     matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'expected a name such as vault.example.org'),
     'The namespace of all accounts. Permanent.',
+  ),
+  succeeds: described(
+    v.optional(path),
+    'The deployment file of the fleet that this one replaces. Permanent, except for its path.',
   ),
   level: described(
     v.picklist(['pinned', 'logged']),

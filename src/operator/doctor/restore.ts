@@ -6,12 +6,14 @@ import { isAbsent } from '#protocol/spares';
 import { weakQuorum } from '#protocol/votes';
 import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import { requestOf } from '../deployment/certificate-requests.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import type { History } from '../deployment/history.ts';
 import { HOSTS } from '../deployment/layout.ts';
+import { nodeEntryOf } from '../deployment/lineage/entries.ts';
 import { isRecentSuccessor } from '../deployment/replacement-guard.ts';
 import {
-  END_READMISSION,
+  endReadmissionStep,
   installStep,
   SEND_TO_WITNESS,
   spareStep,
@@ -95,9 +97,11 @@ function isWritten(
     const file = deployment.at(`${HOSTS}/${name}/${path}`);
     return text !== undefined && existsSync(file) && readText(file).includes(text);
   };
-  if (!has('tls.csr', history.files(`${token}/tls.csr`)[0])) return false;
+  if (history.tokensOf(name).inForce !== token) return false;
+  if (!has('tls.csr', requestOf({ deployment, history }, name))) return false;
   if (!isPinned(deployment)) return true;
-  const { line, fleets } = pinnedEntryOf(deployment, history);
+  const { fleets } = pinnedEntryOf(deployment, history);
+  const { line } = nodeEntryOf({ deployment, history });
   return fleets[0]?.restored?.snapshot === snapshot && has(`etc/${ENTRY_FILE}`, line);
 }
 
@@ -105,7 +109,8 @@ async function hostStep({ deployment, history }: Examined, node: NamedState): Pr
   if (hasTrouble(node, 'waits-for-custodians')) return `${node.name}: ${REMEDIES['waits-for-custodians']}`;
   if (isDown(node)) return installStep(deployment, node.name);
   if (!isPinned(deployment)) return undefined;
-  const isCurrent = (await runningEntry(deployment, node.name)) === pinnedEntryOf(deployment, history).digest;
+  const isCurrent =
+    (await runningEntry(deployment, node.name)) === nodeEntryOf({ deployment, history }).digest;
   return isCurrent ? undefined : installStep(deployment, node.name);
 }
 
@@ -125,7 +130,7 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
   const { restored, readmitted } = listed;
   const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
   if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
-    report.add('warning', 'restore', 'its readmission is still in force', END_READMISSION);
+    report.add('warning', 'restore', 'its readmission is still in force', endReadmissionStep(deployment));
   if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
     report.add(
       'warning',

@@ -26,7 +26,16 @@ const DAY_MS = 24 * HOUR_MS;
 const BACKDATED_MS = HOUR_MS;
 
 /** A fleet from its transcript, with its published evidence. */
-export type PlannedFleet = Omit<FleetInput, 'state' | 'since'>;
+export type PlannedFleet = Omit<FleetInput, 'state' | 'since'> & { readonly wantedState?: Change['to'] };
+
+/** @param urls by the names of nodes */
+export function withUrls<T extends Pick<FleetInput, 'nodes'>>(
+  fleet: T,
+  urls: Readonly<Record<string, string>>,
+): T {
+  const moved = new Map(Object.entries(urls));
+  return { ...fleet, nodes: fleet.nodes.map((node) => ({ ...node, url: moved.get(node.name) ?? node.url })) };
+}
 
 /** Clients of older releases ignore weights and register with the first active fleet, which is harmless. */
 const WEIGHT = 'fleets.weight';
@@ -106,11 +115,17 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
     });
   const now = isoSeconds(nowMs);
   const sequence = (last?.sequence ?? 0) + 1;
-  const planned = fleets.map((wanted): FleetInput => {
+  const planned = fleets.map(({ wantedState, ...wanted }): FleetInput => {
     const lastFleet = previous.find(({ id }) => id === wanted.id);
     const fleet = withReplaceable(wanted, lastFleet);
     const { state = 'active', since = now } = lastFleet ?? {};
-    const status = change?.fleet === fleet.id ? applyChange(change, state, since, now) : { state, since };
+    const to = change?.fleet === fleet.id ? change.to : wantedState;
+    if (to === 'retired' && wantedState === 'retiring')
+      fail(
+        'not-allowed',
+        'fleets.state says that this fleet still has its keys: run "holdfast deploy retire" in its folder',
+      );
+    const status = to ? applyChange({ fleet: fleet.id as Id, to }, state, since, now) : { state, since };
     if (status.state === 'retired') return inOrder({ ...fleet, ...status });
     const signing = {
       ...absence(fleet, lastFleet, last, options),

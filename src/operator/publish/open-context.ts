@@ -14,7 +14,7 @@ import { signNote } from '#protocol/notes';
 import { hash, verifyP256 } from '#protocol/statements';
 import { entryText } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
-import { changedSuccessions } from '../ceremony/plans/kind.ts';
+import { changedSuccessions, namesIn } from '../ceremony/plans/kind.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { connectNodes } from '../clients/nodes.ts';
 import { connectWitness } from '../clients/witness.ts';
@@ -22,7 +22,7 @@ import type { OperatorConfig } from '../config.ts';
 import { openCosigningKey, openTls, signWithReleaseKeys } from '../keys.ts';
 import { withAttestations } from './attestations.ts';
 import type { OperatorContext, Progress, Roots } from './context.ts';
-import { fleetsOf, mergeSuccessions, type PlannedFleet } from './draft.ts';
+import { fleetsOf, mergeSuccessions, type PlannedFleet, withUrls } from './draft.ts';
 import { OperatorState } from './state.ts';
 
 type FleetConfig = OperatorConfig['fleets'][number];
@@ -93,6 +93,8 @@ export function plannedOf({
   evidence,
   attestations,
   weight,
+  state,
+  urls = {},
   successions,
   hosts,
   custody = [],
@@ -112,6 +114,10 @@ export function plannedOf({
     digest: hash(readFileSync(file)),
     url,
   }));
+  const unknown = Object.keys(urls).find(
+    (name) => !entry.fleets.some(({ nodes }) => namesIn(nodes).includes(name)),
+  );
+  if (unknown !== undefined) fail('configuration', `fleets.urls: this fleet has no node ${unknown}`);
   const share = weight !== undefined && { weight };
   const known = entry.fleets.flatMap(({ nodes }) => nodes.map(({ id }): string => id));
   const spares = successions.flatMap((file) => {
@@ -133,7 +139,8 @@ export function plannedOf({
   return fleetsOf(enrolled).map(({ state: _, since: __, ...fleet }) =>
     withAttestations(
       {
-        ...fleet,
+        ...withUrls(fleet, urls),
+        ...(state && { wantedState: state }),
         measurements,
         evidence: published,
         ...share,

@@ -40,4 +40,4 @@ export {
 } from '../rpc.ts';
 export { StreamPort } from '../stream-port.ts';
 export { listenAtPath } from '../unix-socket.ts';
-export { keyObject, NO_END_MS, spkiDigest, spkiOf, writeCertificate } from '../x509.ts';
+export { keyObject, NO_END_MS, spkiDigest, spkiOf, writeCertificate, writeRequest } from '../x509.ts';

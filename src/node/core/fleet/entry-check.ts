@@ -74,8 +74,11 @@ export function requireUnchangedAbsentees(
     fail('untrue-entry', 'the entry states that this node is absent, but it is running', { node: self });
   for (const { node, signed } of fleet.absent ?? []) {
     const text = nodeText(entry, node) ?? '{}';
-    // A ceremony's entry has no attestations, so the first entry of the log may add one.
-    const bare = signed === NO_ID ? JSON.stringify({ ...JSON.parse(text), attestation: undefined }) : text;
+    // A ceremony's entry has no attestations, so the first entry of the log may add one. It may also have
+    // an address that changed while the fleet was pinned.
+    const address = entry.sequence === 1 && { url: ownPartIn(before, node)?.node.url };
+    const bare =
+      signed === NO_ID ? JSON.stringify({ ...JSON.parse(text), attestation: undefined, ...address }) : text;
     if (![text, bare].includes(nodeText(before, node) ?? ''))
       fail(
         'untrue-entry',

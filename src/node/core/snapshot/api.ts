@@ -42,9 +42,16 @@ export const snapshotOperations = {
   endRestore: { request: empty, reply: empty },
 } as const;
 
+/** For a node with a new address. The core writes the request itself, so the caller chooses only host names. */
+export const certificateRequest = {
+  request: v.strictObject({ hosts: v.list(v.pipe(v.string(), v.regex(/^[a-z0-9.-]{1,253}$/)), 1, 32) }),
+  reply: v.strictObject({ pem: v.text(16_384) }),
+} as const;
+
 /** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
 export const snapshotApi = {
   ...snapshotOperations,
+  certificateRequest,
   report: {
     request: v.strictObject({ parts: v.optional(snapshotParts), receipt: v.optional(signedStatement) }),
     reply: empty,

@@ -23,7 +23,7 @@ import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
-import { snapshotOperations } from '../snapshot/api.ts';
+import { certificateRequest, snapshotOperations } from '../snapshot/api.ts';
 import type { Write } from '../store/tables.ts';
 import { repairs } from '../tasks/repair-progress.ts';
 
@@ -208,6 +208,8 @@ export const coreOperations = {
   /** A new TLS certificate for peers, in PEM. That of a successor is followed by its links. */
   certificate: operation(nothing, v.string()),
   handshake: operation(binary(256), exactly(64)),
+  /** Earlier cores lack this. */
+  certificateRequest,
 
   notices: operation(v.strictObject({ tenant, limit: v.int(0, 100) }), maybe(noticeMessage)),
   removeNotices: operation(v.strictObject({ tenant, numbers: list(count, 100), isLost: flag }), nothing),

@@ -27,7 +27,8 @@ import {
 import { NO_SERVER, type ServerLink } from './server-link.ts';
 
 /** A core whose token is open, and which has read the server's store. */
-export interface OpenCore extends Pick<Handlers<CoreOperations>, 'certificate' | 'handshake' | 'support'> {
+export interface OpenCore
+  extends Pick<Handlers<CoreOperations>, 'certificate' | 'certificateRequest' | 'handshake' | 'support'> {
   readonly fleet: Fleet;
   readonly core: Core;
   readonly passes: Passes;
@@ -143,6 +144,7 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
     withdrawals: async (received) => current().withdrawals?.(received) ?? [],
     voteWithdrawal: (request) => current().core.voteWithdrawal(request),
     certificate: () => current().certificate(),
+    certificateRequest: (request) => current().certificateRequest(request),
     handshake: (bytes) => current().handshake(bytes),
     notices: ({ tenant, limit }) => current().notices.next(tenant, limit),
     removeNotices: ({ tenant, numbers, isLost }) => current().notices.remove(tenant, numbers, isLost),

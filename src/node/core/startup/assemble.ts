@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { unlessRefused } from '#hsm/config';
 import { claimsWithin, isHaGroup, openToken } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
-import { type Closers, writeAtomically } from '#platform/system';
+import { type Closers, writeAtomically, writeRequest } from '#platform/system';
 import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
 import { type FleetEntry, fleetsBeside } from '#protocol/fleet';
 import { verifyEvidence } from '#protocol/member';
@@ -188,6 +188,9 @@ export async function assemble(
       });
       return [leaf, ...(own.successor?.certificates ?? [])].join('\n');
     },
+    certificateRequest: async ({ hosts }) => ({
+      pem: await writeRequest(token.tlsKey, hosts, token.signHandshake),
+    }),
     handshake: (bytes) => {
       requireHandshake(bytes, config.public.tlsKeyFile === undefined);
       return token.signHandshake(bytes);

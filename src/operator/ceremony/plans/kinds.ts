@@ -18,6 +18,7 @@ import { releaseSigningKind } from './release-signing.ts';
 import { replaceNodeKind } from './replace-node.ts';
 import { replaceSpareKind } from './replace-spare.ts';
 import { retireFleetKind } from './retire-fleet.ts';
+import { retirementKind } from './retirement.ts';
 import { rootKeysKind } from './root-keys.ts';
 import { takeOverKind } from './take-over.ts';
 import { tlsRenewalKind } from './tls-renewal.ts';
@@ -47,6 +48,7 @@ export function kindOf(name: unknown): CeremonyKind {
     proposeSpareKind,
     certifySpareKind,
     replaceSpareKind,
+    retirementKind,
     operatorKeysKind,
     developmentSpareKind,
   ];

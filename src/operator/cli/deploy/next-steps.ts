@@ -13,13 +13,13 @@ import {
   APPROVE,
   CEREMONIES,
   CLIENTS,
-  GIVE_TO_PUBLISH,
   HOSTS,
   OPERATOR,
-  OPERATOR_CONFIG,
   REQUEST_FILE,
   SHEETS,
 } from '../../deployment/layout.ts';
+import { readLineage, takesUsers } from '../../deployment/lineage/lineage.ts';
+import { publisherOf, publishingCommands } from '../../deployment/lineage/links.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
@@ -27,14 +27,16 @@ import { spareStep } from '../../deployment/restore/next-steps.ts';
 
 export function showGenerated(deployment: Deployment, history: History, release: Release): void {
   const { at, sites, runtime, level } = deployment;
-  const shown = (path: string): string => relative('.', at(path));
-  const uncertified = sites.filter(({ name }) => !existsSync(at(`${HOSTS}/${name}/tls.pem`)));
+  const shown = (path: string): string => shownPath(deployment, path);
+  const { own } = readLineage({ deployment, history });
+  const running = own.state === 'retired' ? [] : sites;
+  const uncertified = running.filter(({ name }) => !existsSync(at(`${HOSTS}/${name}/tls.pem`)));
   const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
-  const isPublished = existsSync(at(`${OPERATOR}/state/bundle.json`));
+  const isPublished = existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
   const toPublish = [
     ...standbySteps(deployment, history),
     ...(proposalsOf(deployment, history, release).length > 0 ? [APPROVE] : []),
-    `Run "holdfast operator publish --config ${shown(OPERATOR_CONFIG)}". If it waits, custodians run: ${GIVE_TO_PUBLISH}`,
+    publishStep(deployment),
     ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
   ];
   const toLog =
@@ -61,10 +63,28 @@ export function showGenerated(deployment: Deployment, history: History, release:
   const isUnattended = sites.every(({ custody }) => custody === 'tpm');
   const afterJoin =
     isUnattended && !isPublished ? 'holdfast deploy up --key KEY' : 'holdfast deploy generate';
+  const toSucceed = [
+    ...steps.slice(0, 2 + uncertified.length),
+    `Give each custodian their sheet from ${shown(SHEETS)}.`,
+    'When all nodes are ready, run: holdfast deploy succeed',
+  ];
+  if (!takesUsers(own)) return showNext('The files are written.', toSucceed);
+  if (own.state === 'retired' && !pendingRoot(deployment, history))
+    return showNext(
+      'The files are written.',
+      level === 'logged' ? toLog : ['Nothing: this fleet is retired.'],
+    );
   const next = pendingRoot(deployment, history)
     ? [...steps.slice(0, 1 + uncertified.length), ...signingSteps(shown(REQUEST_FILE), afterJoin)]
     : steps;
   showNext('The files are written.', [...formerCustodians(deployment, history), ...next]);
+}
+
+export const shownPath = ({ at }: Deployment, path: string): string => relative('.', at(path));
+
+export function publishStep(deployment: Deployment): string {
+  const { config, give } = publishingCommands(deployment, '.');
+  return `Run "holdfast operator publish --config ${config}". If it waits, custodians run: ${give}`;
 }
 
 export function showNext(done: string, steps: readonly string[]): void {

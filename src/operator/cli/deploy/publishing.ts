@@ -8,6 +8,7 @@ import { Web } from '../../clients/https.ts';
 import { LOGGED_ROLES } from '../../deployment/deployment.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { APPROVE, OPERATOR_CONFIG } from '../../deployment/layout.ts';
+import { publisherOf } from '../../deployment/lineage/links.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { readPartners } from '../../deployment/logged/partners.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
@@ -23,7 +24,7 @@ export async function isApproved(
   { deployment, history }: Pick<Context, 'deployment' | 'history'>,
   change: Change,
 ): Promise<boolean> {
-  const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
+  const log = readLogAccess(publisherOf(deployment).at(OPERATOR_CONFIG));
   try {
     await fetchApproval(log, history.changeId(change), idFromBytes(systemRandom(32)));
     return true;

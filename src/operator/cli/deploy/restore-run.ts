@@ -4,7 +4,8 @@ import { jsonText } from '#protocol/base';
 import { generate } from '../../deployment/generate.ts';
 import { History } from '../../deployment/history.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
-import { RESTORE_FILE, withDeploymentLock } from '../../deployment/layout.ts';
+import { RESTORE_FILE } from '../../deployment/layout.ts';
+import { withLineageLock } from '../../deployment/lineage/links.ts';
 import { DEPLOYMENT_FILE } from '../../deployment/read.ts';
 import type { ScannedSnapshot } from '../../deployment/restore/plan.ts';
 import { type RestoreProgress, saveProgress } from '../../deployment/restore/progress.ts';
@@ -55,7 +56,7 @@ export class RestoreRun {
 
   /** Reads the file again, which may have changed during a wait. It certifies nothing, and so needs no key. */
   writeFiles(): Promise<void> {
-    return withDeploymentLock(this.#context.deployment, async () => {
+    return withLineageLock(this.#context.deployment, async () => {
       const { deployment, history, release } = await loadForSnapshots(this.request.options);
       generate(deployment, history, release);
     });

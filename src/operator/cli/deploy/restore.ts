@@ -7,8 +7,9 @@ import { withLockFile } from '#platform/deployment';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { isSameRestore } from '#transparency/admission';
-import { GIVE_TO_PUBLISH, OPERATOR_CONFIG } from '../../deployment/layout.ts';
-import { END_READMISSION, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
+import { OPERATOR_CONFIG } from '../../deployment/layout.ts';
+import { publisherOf, publishingCommands } from '../../deployment/lineage/links.ts';
+import { endReadmissionStep, SEND_TO_WITNESS, spareStep } from '../../deployment/restore/next-steps.ts';
 import { abandonRestore, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { servedEntry } from '../../deployment/site-state.ts';
 import { endPinnedReadmission, isPinned } from '../../deployment/snapshots.ts';
@@ -119,8 +120,8 @@ async function getApproval(
     (await isApproved(run.context, proposalOf(plan).change)) ? undefined : SEND_TO_WITNESS,
   );
   run.record(plan, 'sent');
-  say(`If this waits, custodians run: ${GIVE_TO_PUBLISH}`);
-  await runPublishing({ config: deployment.at(OPERATOR_CONFIG) }, async (context) => {
+  say(`If this waits, custodians run: ${publishingCommands(deployment).give}`);
+  await runPublishing({ config: publisherOf(deployment).at(OPERATOR_CONFIG) }, async (context) => {
     // A new node signs an entry only if it has the one before.
     await refresh(context);
     return publish(context, {
@@ -143,7 +144,7 @@ async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
   run.record(plan, 'finished');
 
   print(RESTORED);
-  if (endsReadmission && !isPinned(deployment)) print(END_READMISSION);
+  if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(deployment));
   // Later nodes end it by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);

@@ -22,7 +22,9 @@ import { firstParameters } from '../../deployment/first-ceremony.ts';
 import { generate, requireSameFleet } from '../../deployment/generate.ts';
 import { History } from '../../deployment/history.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
-import { withDeploymentLock } from '../../deployment/layout.ts';
+import { readLineage } from '../../deployment/lineage/lineage.ts';
+import { withLineageLock } from '../../deployment/lineage/links.ts';
+import { requireCompatible } from '../../deployment/lineage/rules.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { readDeployment } from '../../deployment/read.ts';
@@ -58,6 +60,7 @@ export async function load({
 }: LoadOptions): Promise<Context> {
   const deployment = readDeployment(file);
   const history = new History(deployment);
+  requireCompatible(readLineage({ deployment, history }));
   if (history.nextNumber > 1) requireSameFleet(deployment, history);
   const softHsms = new Map([...softhsm, ...tokenFiles].map(([node, folder]) => [node, resolve(folder)]));
   return { deployment, history, softHsms, release: await readRelease(deployment) };
@@ -65,7 +68,7 @@ export async function load({
 
 /** @returns the history as it is now */
 export function writeFiles({ deployment, release }: Context): Promise<History> {
-  return withDeploymentLock(deployment, async () => {
+  return withLineageLock(deployment, async () => {
     const history = new History(deployment);
     await writeOperatorSecrets(deployment, history);
     generate(deployment, history, release);
@@ -115,7 +118,7 @@ function showChecked({ folder, verdict, changes }: Ready, { strict }: HoldOption
   if (strict && verdict !== 'passed') process.exitCode = EXIT.incomplete;
 }
 
-async function requireReady(
+export async function requireReady(
   loaded: Context,
   kind: string,
   wanted: object,

@@ -26,6 +26,8 @@ import {
   ROOTS,
   within,
 } from '../layout.ts';
+import type { Lineage, Member } from '../lineage/lineage.ts';
+import { summaryOf } from '../lineage/summary.ts';
 import type { Release } from '../release.ts';
 import { CREDENTIAL } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
@@ -52,7 +54,6 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
       [PROPOSALS_FILE]: jsonText(proposalsOf(deployment, history, release)),
     }),
     ...within(OPERATOR, {
-      'operator.json': jsonText(operatorConfig(deployment, history, release)),
       ...(witness.authority !== undefined && { 'witness-ca.pem': witness.authority }),
       ...('softhsm' in place && {
         'softhsm2.conf': `directories.tokendir = ${join(place.softhsm, 'tokens')}\n`,
@@ -76,7 +77,7 @@ export function fleetConfig(
   const transcriptOf = ({ folder }: Ceremony): string => path(join(folder, TRANSCRIPT_FILE));
   const transcripts = (what: 'entry' | 'custody'): string[] =>
     ceremonies.filter(({ verified }) => verified?.[what]).map(transcriptOf);
-  const { attestationsUrl } = loggedOf(deployment);
+  const { attestationsUrl } = deployment.logged ?? {};
   const attestations = globSync('*/*', { cwd: deployment.at(ATTESTATIONS) }).sort();
   if (attestations.length > 0 && attestationsUrl === undefined)
     fail('configuration', `${deployment.file}: logged.attestationsUrl: say where ${ATTESTATIONS}/ is served`);
@@ -132,9 +133,9 @@ function imageSources(
     }));
 }
 
-const measurementsOf = (deployment: Deployment, { measurement }: Release): string[] => [
+export const measurementsOf = (deployment: Deployment, { measurement }: Release): string[] => [
   measurement,
-  ...loggedOf(deployment).measurements,
+  ...(deployment.logged?.measurements ?? []),
 ];
 
 /** What the witness must approve before it admits the next entry. */
@@ -144,8 +145,26 @@ export function proposalsOf(deployment: Deployment, history: History, release: R
   return history.entry.fleets.flatMap(({ fleet }) => changes.map((change) => ({ fleet: fleet.id, change })));
 }
 
-function operatorConfig(deployment: Deployment, history: History, release: Release): object {
-  const { at, tls } = deployment;
+/** operator.json with all fleets, by its absolute path. Empty until the operator has signed a root. */
+export function operatorConfigFile({ all }: Lineage): Files {
+  const members = all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
+  const [publisher] = members;
+  if (publisher === undefined || proposedRoots(publisher.history).length === 0) return {};
+  return { [publisher.deployment.at(OPERATOR_CONFIG)]: jsonText(operatorConfig(publisher, members)) };
+}
+
+function memberConfig({ deployment, history, state }: Member, path: (file: string) => string): FleetConfig {
+  const { measurements, urls } = summaryOf(deployment);
+  return {
+    ...fleetConfig(deployment, history, measurements, path),
+    ...((state === 'retiring' || state === 'retired') && { state }),
+    ...(Object.keys(urls).length > 0 && { urls }),
+  };
+}
+
+function operatorConfig({ deployment, history }: Member, members: readonly Member[]): object {
+  const { at } = deployment;
+  const newest = members.at(-1)?.deployment ?? deployment;
   const { url, log, authority } = readPartners(deployment).witness;
   const path = (file: string): string => relative(at(OPERATOR), at(file));
   const tokenOf = (name: string) =>
@@ -155,7 +174,6 @@ function operatorConfig(deployment: Deployment, history: History, release: Relea
       'desk/custodians',
     );
   const [entries, operator] = LOGGED_ROLES.publishing;
-  const measurements = measurementsOf(deployment, release);
   return {
     stateDir: 'state',
     rootsDir: path(ROOTS),
@@ -163,10 +181,10 @@ function operatorConfig(deployment: Deployment, history: History, release: Relea
     release: [tokenOf(entries)],
     tls: { certificateFile: 'tls.pem', keyFile: 'tls-key.pem' },
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
-    nodesAuthorityFile: tls.caFile && path(tls.caFile),
+    nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
     // Custodians come once a year.
     validDays: VALID_DAYS_MAX,
-    fleets: [fleetConfig(deployment, history, measurements, path)],
+    fleets: members.map((member) => memberConfig(member, path)),
   };
 }
 

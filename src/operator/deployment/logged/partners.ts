@@ -5,8 +5,6 @@ import { parseVkey } from '#protocol/notes';
 import { type Offer, readOffer } from '#transparency/witness';
 import type { Deployment } from '../deployment.ts';
 
-export type Logged = NonNullable<Deployment['logged']>;
-
 type LogOffer = Offer & { readonly log: NonNullable<Offer['log']> };
 
 export interface Partners {
@@ -16,9 +14,9 @@ export interface Partners {
 }
 
 /** @throws `configuration` unless the file describes a logged deployment */
-export function loggedOf({ file, level, logged }: Deployment): Logged {
-  return level === 'logged' && logged !== undefined
-    ? logged
+export function loggedOf({ file, level, logged }: Deployment) {
+  return level === 'logged' && logged?.witness !== undefined && logged.thirdParties !== undefined
+    ? { ...logged, witness: logged.witness, thirdParties: logged.thirdParties }
     : fail('configuration', `${file}: set "level: logged", and name the witness's offer in "logged"`);
 }
 

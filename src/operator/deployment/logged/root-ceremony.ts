@@ -14,6 +14,8 @@ import { type Deployment, LOGGED_ROLES, locateToken } from '../deployment.ts';
 import { attendedOf, loggedHoldings } from '../first-ceremony.ts';
 import type { History } from '../history.ts';
 import { attendedByHolders, type Context, ceremonyName, existing } from '../later-ceremonies.ts';
+import { type Folder, type Member, readLineage } from '../lineage/lineage.ts';
+import { publisherOf } from '../lineage/links.ts';
 import { inFolderNamed } from '../token-files.ts';
 import { fleetConfig } from './operator-files.ts';
 import { machineRecipient } from './operator-secrets.ts';
@@ -37,6 +39,7 @@ export async function rootCeremony(
   nowMs: number,
 ): Promise<{ readonly kind: string; readonly parameters: object } | undefined> {
   const { deployment, history } = context;
+  requirePublisher(deployment);
   const [last] = proposedRoots(history);
   const kind = last === undefined ? OPERATOR_KEYS : 'next-root';
   if (history.unfinished?.plan === kind) {
@@ -81,11 +84,18 @@ function requirePublishable({ deployment, history }: Context): void {
   }
 }
 
-/** A root demands as much as the fleet has. */
-const spreadOf = ({ sites }: Deployment): Spread =>
-  spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions-and-operators')
-    ? 'regions'
-    : 'regions-and-operators';
+function requirePublisher(deployment: Deployment): void {
+  const { folder } = publisherOf(deployment);
+  if (folder !== deployment.folder)
+    fail('not-allowed', `this fleet is published under the root in ${folder}: sign roots there`);
+}
+
+/** A root demands as much as all running fleets have. */
+function spreadOf(folder: Folder): Spread {
+  const isCrowded = ({ deployment: { sites }, state }: Member) =>
+    state !== 'retired' && spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions-and-operators');
+  return readLineage(folder).all.some(isCrowded) ? 'regions' : 'regions-and-operators';
+}
 
 function partnerKeys(deployment: Deployment, history: History) {
   const { witness, thirdParties } = readPartners(deployment);
@@ -96,7 +106,7 @@ function partnerKeys(deployment: Deployment, history: History) {
     ...(standby && { standby }),
     ...(closed.length > 0 && { tpmCustody: closed }),
     namespace: deployment.name,
-    spread: spreadOf(deployment),
+    spread: spreadOf({ deployment, history }),
     log: witness.log.vkey,
     witness: witness.vkey,
     witnessRootKey: witness.log.rootKey,
@@ -119,6 +129,7 @@ const newTokensOf = (deployment: Deployment): FirstRoot['tokens'] => ({
 /** Makes new keys for entries and countersignatures, without the old tokens or their cards. The next root names them. */
 export async function publishingKeysParameters(context: Context): Promise<object> {
   const { deployment, history } = context;
+  requirePublisher(deployment);
   if (proposedRoots(history).length === 0)
     fail('missing', 'there are no keys to replace yet: leave out --new-keys');
   const keyed = (name: string, key: 'entries' | 'operator') => ({
@@ -149,6 +160,7 @@ function newPublishingKeysOf({ newPublishingKeys }: History) {
 
 /** Also before there is a fleet. Its ceremony then finds out whether the root can demand TPM custody. */
 export async function firstRootOf({ deployment, history }: Context, nowMs: number): Promise<FirstRoot> {
+  requirePublisher(deployment);
   return {
     ...partnerKeys(deployment, history),
     expires: isoSeconds(nowMs + VALID_MS),

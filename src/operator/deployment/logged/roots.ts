@@ -13,10 +13,12 @@ import { Web } from '../../clients/https.ts';
 import type { Deployment } from '../deployment.ts';
 import type { History } from '../history.ts';
 import { REQUEST_FILE, ROOTS } from '../layout.ts';
+import { publisherOf } from '../lineage/links.ts';
 import { readPartners } from './partners.ts';
 
 /** Oldest first. While there is none, the deployment is pinned. */
-export function signedRoots({ at, level }: Deployment): readonly Root[] {
+export function signedRoots(deployment: Deployment): readonly Root[] {
+  const { at, level } = deployment.level === 'logged' ? publisherOf(deployment) : deployment;
   return level === 'logged' && existsSync(at(`${ROOTS}/1.root.json`)) ? readRoots(at(ROOTS), ROOTS) : [];
 }
 

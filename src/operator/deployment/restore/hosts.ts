@@ -3,8 +3,9 @@ import { equalBytes, type Id } from '#protocol/base';
 import { reachableListeners } from '../../clients/readiness.ts';
 import type { SnapshotNode } from '../../snapshot/client.ts';
 import type { Context } from '../later-ceremonies.ts';
+import { nodeEntryOf } from '../lineage/entries.ts';
 import { runningEntry } from '../site-state.ts';
-import { hasChangedApproval, isPinned, pinnedEntryOf } from '../snapshots.ts';
+import { hasChangedApproval, isPinned } from '../snapshots.ts';
 import { installStep } from './next-steps.ts';
 import type { PlannedSite } from './plan.ts';
 
@@ -31,7 +32,7 @@ export async function inspectHosts(
     if (state.snapshot !== snapshot) return 'lacks the approval';
     // Nodes name only the snapshot. With different approvals of it they would wait for different peers.
     if (!hasChangedApproval(deployment)) return undefined;
-    const isCurrent = (await runningEntry(deployment, name)) === pinnedEntryOf(deployment, history).digest;
+    const isCurrent = (await runningEntry(deployment, name)) === nodeEntryOf({ deployment, history }).digest;
     return isCurrent ? undefined : 'does not show the latest approval at its public address';
   };
 

@@ -1,10 +1,12 @@
 /** The steps of a restore that people take. `deploy restore` and `doctor` both name them. */
 import { existsSync } from 'node:fs';
 import type { Deployment } from '../deployment.ts';
-import { HOSTS, OPERATOR_CONFIG, RESTORE_FILE } from '../layout.ts';
+import { HOSTS, RESTORE_FILE } from '../layout.ts';
+import { publishingCommands } from '../lineage/links.ts';
 
 export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
-export const END_READMISSION = `End the readmission: holdfast operator publish --end-readmission --config ${OPERATOR_CONFIG}`;
+export const endReadmissionStep = (deployment: Deployment): string =>
+  `End the readmission: holdfast operator publish --end-readmission --config ${publishingCommands(deployment).config}`;
 
 export function installStep({ at, runtime, tls, sites }: Deployment, name: string): string {
   const folder = `${HOSTS}/${name}`;

@@ -1,0 +1,186 @@
+/** `holdfast deploy retire`: destroys the keys of a fleet that its users have left (docs/operate/new-fleet.md). */
+import { setTimeout as pause } from 'node:timers/promises';
+import { type Command, InvalidArgumentError } from 'commander';
+import { print } from '#platform/output';
+import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
+import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
+import { History } from '../../deployment/history.ts';
+import type { Context } from '../../deployment/later-ceremonies.ts';
+import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
+import {
+  countRemaining,
+  listedFleet,
+  listenersOf,
+  readySites,
+  runningSites,
+} from '../../deployment/lineage/count.ts';
+import { newestInService } from '../../deployment/lineage/entries.ts';
+import { type Lineage, readLineage, shortId, takesUsers } from '../../deployment/lineage/lineage.ts';
+import {
+  countUntilStopped,
+  requireAbandoned,
+  type StoppingFleet,
+} from '../../deployment/lineage/remaining.ts';
+import {
+  dropLastCount,
+  lostSites,
+  readLastCount,
+  retirementParameters,
+  saveLastCount,
+  setOutdatedAside,
+} from '../../deployment/lineage/retirement.ts';
+import { proposedRoots } from '../../deployment/logged/roots.ts';
+import { unfinishedRestore } from '../../deployment/restore/progress.ts';
+import { isPinned } from '../../deployment/snapshots.ts';
+import type { SnapshotNode } from '../../snapshot/client.ts';
+import { publishStep, showNext, shownPath } from './next-steps.ts';
+import { type AccessOptions, METRICS_HELP } from './snapshot.ts';
+import { type HoldOptions, hold, type LoadOptions, load, perform, requireReady } from './steps.ts';
+import { writeFolders } from './succeed.ts';
+
+type Left = LastCount['left'];
+
+export interface RetireOptions extends LoadOptions, HoldOptions, Pick<AccessOptions, 'metrics'> {
+  readonly lost?: readonly string[];
+  readonly abandon?: Left;
+}
+
+const PAUSE_MS = 1000;
+
+export function defineRetire(command: Command): void {
+  command
+    .option('--abandon <keys>', 'destroy up to this many keys that have not moved, or "unknown"', parseLeft)
+    .option('--lost <token...>', 'tokens and spares that are dead, or whose cards are lost')
+    .option('--metrics <url...>', METRICS_HELP)
+    .action(retire);
+}
+
+function parseLeft(text: string): Left {
+  if (text === 'unknown') return text;
+  if (/^\d{1,15}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a number of keys, or "unknown".');
+}
+
+export async function retire(options: RetireOptions): Promise<void> {
+  const context = await load(options);
+  const { deployment, history } = context;
+  const lineage = readLineage(context);
+  if (lineage.own.state === 'retired')
+    return options.script || options.check ? showRetired(lineage) : finish(lineage);
+  requireRetirable(lineage);
+  const lost = [...new Set(options.lost)].sort();
+  const excused = lostSites(context, lost);
+  const parametersFor = (left: Left) =>
+    retirementParameters(context, lost, readLastCount(deployment) ?? now(left));
+  if (options.script) return hold(context, RETIREMENT, parametersFor(options.abandon ?? 0), options);
+
+  await requireWorkingSuccessor(lineage);
+  const listeners = await listenersOf(context, options.metrics);
+  const fleet = stoppingFleet(context, listeners);
+  if ((await fleet.state()) !== 'stopped') dropLastCount(deployment);
+  let count = readLastCount(deployment);
+  const left = count?.left ?? (await firstCount(context, listeners, excused, options));
+  requireAbandoned(left, options.abandon);
+  if (options.check) return hold(context, RETIREMENT, parametersFor(left), options);
+
+  if (count === undefined) {
+    // A missing token is better found while the nodes still run.
+    if (history.unfinished === undefined)
+      await requireReady(context, RETIREMENT, parametersFor(left), options);
+    print(`Keys left in fleet ${shortId(context)}: ${left}.`);
+    print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
+    count = now(await countUntilStopped(fleet, left, options.abandon));
+    // Otherwise a machine that has lost its network would take the nodes for stopped.
+    await requireWorkingSuccessor(lineage);
+    saveLastCount(deployment, count);
+  }
+  setOutdatedAside(context, lost, count);
+  const current = { ...context, history: new History(deployment) };
+  if (current.history.retirement === undefined)
+    await perform(current, RETIREMENT, retirementParameters(current, lost, count), options);
+  await finish(lineage);
+}
+
+const now = (left: Left): LastCount => ({ left, stopped: isoSeconds(systemClock()) });
+const namesOf = ({ deployment }: Context): string[] => deployment.sites.map(({ name }) => name);
+
+function requireRetirable({ earlier, own, later }: Lineage): void {
+  const older = earlier.find(({ state }) => state !== 'retired');
+  if (older !== undefined)
+    fail('not-allowed', `the oldest fleet is retired first: run this in ${older.deployment.folder}`);
+  if (!later.some(takesUsers))
+    fail(
+      'not-allowed',
+      `users have nowhere to move from fleet ${shortId(own)}: finish "holdfast deploy succeed" for a new fleet first`,
+    );
+  const { unfinished } = own.history;
+  if (unfinished !== undefined && unfinished.plan !== RETIREMENT)
+    fail('not-allowed', `finish the ceremony in ${unfinished.folder} first`);
+}
+
+/** If the new fleet has lost the keys that moved, the old one's spares and snapshots are their last copy. */
+async function requireWorkingSuccessor(lineage: Lineage): Promise<void> {
+  const newest = newestInService(lineage);
+  const hasQuorum = (await readySites(newest)).length >= listedFleet(newest).fleet.quorum;
+  if (!hasQuorum || unfinishedRestore(newest.deployment))
+    fail(
+      'not-allowed',
+      `the new fleet ${shortId(newest)} is not ready, or out of reach: run "holdfast doctor" in ${newest.deployment.folder}`,
+    );
+}
+
+async function firstCount(
+  context: Context,
+  listeners: readonly SnapshotNode[],
+  excused: readonly string[],
+  options: RetireOptions,
+): Promise<Left> {
+  const counted = await countRemaining(context, listeners, excused).catch((error) => {
+    if (!(error instanceof HoldfastError)) throw error;
+    if (options.abandon === 'unknown') return undefined;
+    return fail('not-allowed', `${error.message}\nStart the nodes, or name dead tokens with --lost`);
+  });
+  // Spares that took over without their snapshot look like this.
+  if (counted?.total === 0 && options.abandon === undefined)
+    fail(
+      'not-allowed',
+      'these nodes know of no key, not even a moved one. If the fleet was never used, add --abandon 0',
+    );
+  return counted?.left ?? 'unknown';
+}
+
+function stoppingFleet(context: Context, listeners: readonly SnapshotNode[]): StoppingFleet {
+  return {
+    count: async () => (await countRemaining(context, listeners, namesOf(context))).left,
+    state: async () => {
+      if ((await readySites(context)).length >= listedFleet(context).fleet.quorum) return 'serving';
+      if ((await runningSites(context)).length > 0) return 'stopping';
+      const answers = await Promise.allSettled(listeners.map(({ call }) => call('restoreState', {})));
+      return answers.some(({ status }) => status === 'fulfilled') ? 'stopping' : 'stopped';
+    },
+    pause: () => pause(PAUSE_MS),
+  };
+}
+
+async function finish(lineage: Lineage): Promise<void> {
+  await writeFolders([lineage.own, ...lineage.later]);
+  showRetired(lineage);
+}
+
+function showRetired(lineage: Lineage): void {
+  const { own, later } = lineage;
+  const { deployment } = newestInService(lineage);
+  const hosts = later.map((member) => shownPath(member.deployment, HOSTS)).join(' and ');
+  const hasRoot = proposedRoots(own.history).length > 0;
+  showNext(`Fleet ${shortId(own)} is retired.`, [
+    isPinned(deployment)
+      ? `Install the folders of ${hosts}, at one host at a time.`
+      : publishStep(deployment),
+    'Do that now: until then, nobody can create an account.',
+    `Give users the folder ${shownPath(deployment, CLIENTS)}.`,
+    "Stop this fleet's snapshots, delete them, and erase its hosts' disks.",
+    hasRoot
+      ? 'Keep this folder, its refresh timer, and the tokens and cards for root and publishing. They serve all later fleets.'
+      : 'Keep this folder. The later fleets read it.',
+  ]);
+}

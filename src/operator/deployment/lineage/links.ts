@@ -1,0 +1,70 @@
+/** How the folders of successive fleets name each other (docs/operate/new-fleet.md). */
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, relative } from 'node:path';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { id } from '#protocol/api';
+import { fail, jsonText } from '#protocol/base';
+import * as v from '#protocol/schema';
+import type { Deployment } from '../deployment.ts';
+import { CEREMONIES, OPERATOR, OPERATOR_CONFIG, withDeploymentLock } from '../layout.ts';
+import { readDeployment } from '../read.ts';
+
+/** It is beside the transcripts, of which the operator keeps copies. */
+export const SUCCESSOR_FILE = `${CEREMONIES}/successor.json`;
+const successorSchema = v.strictObject({
+  file: v.string(),
+  fleet: id,
+  /** Whether the earlier nodes have shown that they know it. Only then do profiles name it. */
+  isKnown: v.boolean(),
+});
+type Successor = v.Output<typeof successorSchema>;
+
+export const isSameFile = (a: string, b: string): boolean =>
+  existsSync(a) && existsSync(b) && realpathSync(a) === realpathSync(b);
+
+/** @returns the deployments before this one, oldest first @throws `configuration` */
+export function predecessorsOf(deployment: Deployment): Deployment[] {
+  const found: Deployment[] = [];
+  let current = deployment;
+  while (current.succeeds !== undefined) {
+    const file = current.at(current.succeeds);
+    if (!existsSync(file))
+      fail(
+        'configuration',
+        `${current.file}: succeeds: there is no ${file}. Keep the folder of an earlier fleet, also when it is retired`,
+      );
+    if ([deployment, ...found].some(({ folder }) => isSameFile(folder, dirname(file))))
+      fail('configuration', `${current.file}: succeeds: each fleet needs a folder of its own`);
+    current = readDeployment(file);
+    found.unshift(current);
+  }
+  return found;
+}
+
+/** The deployment whose folder has the roots and `operator`. One log lists all fleets, so later ones have neither. */
+export const publisherOf = (deployment: Deployment): Deployment =>
+  predecessorsOf(deployment).find(({ level }) => level === 'logged') ?? deployment;
+
+/** What people type to publish, with paths from the deployment's folder or from `from`. */
+export function publishingCommands(deployment: Deployment, from = deployment.folder) {
+  const path = (file: string): string => relative(from, publisherOf(deployment).at(file));
+  return {
+    config: path(OPERATOR_CONFIG),
+    give: `holdfast custodian give --socket ${path(OPERATOR)}/desk/custodians --shares ${path(CEREMONIES)}`,
+  };
+}
+
+/** A command in one folder also writes in the others, so all take the lock of the first. */
+export const withLineageLock = <T>(deployment: Deployment, run: () => Promise<T>): Promise<T> =>
+  withDeploymentLock(predecessorsOf(deployment)[0] ?? deployment, run);
+
+export function readSuccessor({ at }: Deployment): Successor | undefined {
+  if (!existsSync(at(SUCCESSOR_FILE))) return undefined;
+  const link = readConfiguration(at(SUCCESSOR_FILE), successorSchema).value;
+  return { ...link, file: at(link.file) };
+}
+
+export function saveSuccessor({ at, folder }: Deployment, link: Successor): void {
+  const file = relative(folder, link.file);
+  writeAtomically(at(SUCCESSOR_FILE), jsonText({ ...link, file }), { isPublic: true });
+}

@@ -1,0 +1,86 @@
+/** The parameters of `holdfast deploy retire`, and what it keeps between two runs. */
+import { existsSync, renameSync, rmSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { fail, jsonText } from '#protocol/base';
+import { type LastCount, lastCount } from '../../ceremony/plans/retirement.ts';
+import { goneStepId } from '../../ceremony/steps/destroy-token.ts';
+import type { Deployment } from '../deployment.ts';
+import { attendedOf } from '../first-ceremony.ts';
+import { type Context, ceremonyName, existing, inForce } from '../later-ceremonies.ts';
+import { CEREMONIES } from '../layout.ts';
+import type { Folder } from './lineage.ts';
+
+/** Stopped nodes cannot count again, and custodians would have to start them. */
+const LAST_COUNT = `${CEREMONIES}/last-count.json`;
+
+export const readLastCount = ({ at }: Deployment): LastCount | undefined =>
+  existsSync(at(LAST_COUNT)) ? readConfiguration(at(LAST_COUNT), lastCount).value : undefined;
+
+export const saveLastCount = ({ at }: Deployment, count: LastCount): void =>
+  writeAtomically(at(LAST_COUNT), jsonText(count), { isPublic: true });
+
+export const dropLastCount = ({ at }: Deployment): void => rmSync(at(LAST_COUNT), { force: true });
+
+function tokensOf({ deployment, history }: Folder) {
+  return deployment.sites.flatMap(({ name: site }) => {
+    const { inForce: name, spare, succession, replaced } = history.tokensOf(site);
+    const own = { site, name, succession, incarnation: replaced, isSpare: false };
+    return spare === undefined
+      ? [own]
+      : [own, { ...own, name: spare, incarnation: replaced + 1, isSpare: true }];
+  });
+}
+
+/** @returns the sites whose token in force is among the lost ones @throws `configuration` */
+export function lostSites(folder: Folder, lost: readonly string[]): string[] {
+  const tokens = tokensOf(folder);
+  const names = tokens.map(({ name }) => name);
+  const unknown = lost.find((name) => !names.includes(name));
+  if (unknown !== undefined) fail('configuration', `--lost: ${unknown} is none of ${names.join(', ')}`);
+  return tokens.filter(({ name, isSpare }) => !isSpare && lost.includes(name)).map(({ site }) => site);
+}
+
+export function retirementParameters(context: Context, lost: readonly string[], count: LastCount): object {
+  const { deployment, history } = context;
+  const all = tokensOf(context);
+  const present = all.filter(({ name }) => !lost.includes(name));
+  // Every ceremony names custodians, also one that opens no token.
+  const cards = (present.length > 0 ? present : all).map(({ name }) => history.custodyOf(name));
+  const holdings = cards.map(({ token, role, shares }) => ({
+    role,
+    tokens: [token],
+    custodians: shares.map(({ custodian }) => ({ name: custodian })),
+  }));
+  const attended = attendedOf(deployment, ceremonyName(context), holdings);
+  return {
+    ...attended,
+    ...count,
+    network: deployment.network ?? 'a network that reaches the nodes',
+    custody: { ...attended.custody, threshold: Math.max(...cards.map(({ threshold }) => threshold)) },
+    entry: history.entry.line,
+    tokens: present.map(({ site, name, succession, incarnation, isSpare }) => ({
+      ...(isSpare ? existing(context, name) : inForce(context, site)),
+      succession,
+      incarnation,
+    })),
+    lost,
+  };
+}
+
+/** Makes room for another ceremony, if a token has died or the nodes have run since the unfinished one began. */
+export function setOutdatedAside(folder: Folder, lost: readonly string[], { stopped }: LastCount): void {
+  const { history } = folder;
+  const begun = history.unfinished;
+  if (begun === undefined) return;
+  if (begun.parameters['stopped'] === stopped && String(begun.parameters['lost']) === String(lost)) return;
+  const destroyed = tokensOf(folder)
+    .map(({ name }) => name)
+    .filter((name) => begun.lines.some(({ step }) => step === goneStepId(name, 'sealing')));
+  if (!destroyed.every((name) => lost.includes(name)))
+    fail(
+      'configuration',
+      `the ceremony must begin again, without the tokens that it has destroyed: add --lost ${destroyed.join(' ')}`,
+    );
+  renameSync(begun.folder, join(history.folder, `unfinished-${basename(begun.folder)}-${Date.now()}`));
+}

@@ -1,0 +1,97 @@
+/** The rules between the deployment files of successive fleets. */
+import { isDeepStrictEqual } from 'node:util';
+import { fail } from '#protocol/base';
+import type { NamedToken } from '../../ceremony/plans/kind.ts';
+import type { Deployment } from '../deployment.ts';
+import { readAuthority } from '../layout.ts';
+import type { Lineage, Member } from './lineage.ts';
+
+/** @throws `configuration` with all problems of the first file that has any */
+export function requireCompatible({ all }: Lineage): void {
+  for (const [i, member] of all.entries()) {
+    const problems = new Set(all.slice(0, i).flatMap((earlier) => problemsOf(member, earlier)));
+    if (problems.size > 0)
+      fail('configuration', [...problems].map((text) => `${member.deployment.file}: ${text}`).join('\n'));
+  }
+}
+
+function problemsOf(member: Member, earlier: Member): string[] {
+  const { deployment } = member;
+  const { file, level, runtime } = earlier.deployment;
+  const problems: string[] = [];
+  if ([runtime, deployment.runtime].includes('appliance'))
+    problems.push('succeeds: a fleet of appliances is replaced by hand: see docs/operate/upgrade.md');
+  if (deployment.level !== level && (level === 'logged' || earlier.state !== 'retired'))
+    problems.push(`level: expected ${level}, as in ${file}`);
+  const { witness, thirdParties, standby, tokens } = deployment.logged ?? {};
+  if (level === 'logged' && (witness || thirdParties || standby || tokens))
+    problems.push(
+      'logged: remove witness, thirdParties, standby and tokens: the first logged fleet has them',
+    );
+  if (earlier.state === 'retired') return problems;
+  problems.push(...accountProblems(deployment, earlier.deployment));
+  problems.push(...siteProblems(deployment, earlier.deployment));
+  if (member.state !== 'planned') return problems;
+  if (authorityOf(deployment) !== authorityOf(earlier.deployment))
+    problems.push(
+      `tls.caFile: expected the same authorities as in ${file}, because users' profiles have them`,
+    );
+  return [...problems, ...tokenProblems(deployment, earlier)];
+}
+
+const authorityOf = ({ at, tls }: Deployment) => tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile');
+
+/** An account's id is made from these. */
+const accountKeys = ({ name, login }: Deployment): Record<string, unknown> => ({
+  name,
+  'login.issuer': login.issuer,
+  'login.tenant': login.tenant,
+  'login.node.subjectClaim': login.node['subjectClaim'] ?? 'sub',
+});
+
+function accountProblems(deployment: Deployment, earlier: Deployment): string[] {
+  const own = accountKeys(deployment);
+  return Object.entries(accountKeys(earlier))
+    .filter(([key, value]) => own[key] !== value)
+    .map(([key, value]) => `${key}: expected ${value}, as in ${earlier.file}, or users find no account`);
+}
+
+/** A site's name is also that of its token, its folder and its containers. */
+function siteProblems({ sites }: Deployment, earlier: Deployment): string[] {
+  return (['name', 'url', 'peer'] as const).flatMap((key) => {
+    const taken = sites
+      .map((site) => site[key])
+      .filter((value) => earlier.sites.some((old) => old[key] === value));
+    return taken.length === 0
+      ? []
+      : `sites: give each a new ${key}, because ${earlier.file} uses ${taken.join(', ')}`;
+  });
+}
+
+/** A ceremony takes only empty tokens. But a second token with the same label would make the first ambiguous. */
+function tokenProblems({ signing, sites }: Deployment, { deployment, history }: Member): string[] {
+  const names = deployment.sites.flatMap(({ name }) => {
+    const { inForce, spare } = history.tokensOf(name);
+    return spare === undefined ? [inForce] : [inForce, spare];
+  });
+  const used = [history.signingToken, ...names].map((name) => ({ name, token: history.locationOf(name) }));
+  const wanted = [signing, ...sites.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))];
+  return wanted.flatMap((token) =>
+    used
+      .filter((old) => mayBeConfused(token, old))
+      .map(
+        (old) =>
+          `the token ${token.name} has the label or serial number of ${old.name} in ${deployment.file}: name a blank token, with a "label" of its own`,
+      ),
+  );
+}
+
+function mayBeConfused({ name, token }: NamedToken, { name: oldName, token: old }: NamedToken): boolean {
+  // Tokens that are files have a folder each.
+  if ('softhsm' in token || 'softhsm' in old || token.tokenFiles) return false;
+  if (token.module !== old.module || token.initString !== old.initString) return false;
+  if (token.serial !== undefined && old.serial !== undefined) return token.serial === old.serial;
+  return (
+    isDeepStrictEqual(token.environment, old.environment) && (token.label ?? name) === (old.label ?? oldName)
+  );
+}

@@ -1,0 +1,40 @@
+/** What each folder of a lineage tells the others when it generates its files. */
+import { existsSync } from 'node:fs';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { fail, jsonText } from '#protocol/base';
+import * as v from '#protocol/schema';
+import type { Deployment } from '../deployment.ts';
+import { type Member, STATES } from './lineage.ts';
+
+const SUMMARY_FILE = 'fleet-state.json';
+
+const summarySchema = v.object({
+  state: v.picklist(STATES),
+  /** Of its signed releases. Its deployment file may be half edited, or name an archive that is gone. */
+  measurements: v.array(v.string()),
+  urls: v.dictionary(v.string(), v.string()),
+});
+export type Summary = v.Output<typeof summarySchema>;
+
+function readSummary({ at }: Deployment): Summary | undefined {
+  return existsSync(at(SUMMARY_FILE)) ? readConfiguration(at(SUMMARY_FILE), summarySchema).value : undefined;
+}
+
+/** @throws `missing` */
+export const summaryOf = (deployment: Deployment): Summary =>
+  readSummary(deployment) ??
+  fail('missing', `${deployment.at(SUMMARY_FILE)} is missing: run "holdfast deploy generate" in that folder`);
+
+export function saveSummary({ at }: Deployment, summary: Summary): void {
+  writeAtomically(at(SUMMARY_FILE), jsonText(summary), { isPublic: true });
+}
+
+/** An old copy of `ceremonies` must not send users back to a fleet that they have left. @throws `configuration` */
+export function requireNoRollback({ deployment, state }: Member): void {
+  const before = readSummary(deployment)?.state ?? state;
+  if (STATES.indexOf(state) >= STATES.indexOf(before)) return;
+  fail(
+    'configuration',
+    `${deployment.at(SUMMARY_FILE)} says that this fleet is ${before}, but the ceremonies do not. Restore their newest copy, or run "holdfast deploy succeed" again in the newer fleet's folder`,
+  );
+}
