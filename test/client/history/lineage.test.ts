@@ -106,6 +106,18 @@ it('keeps the largest rivals up to the bound, and notices a hidden one', async (
   expect((await phone.prune({ keep: 1 })).blockedBy).toEqual([id]);
 });
 
+it('lets near copies go before the rival that alone has the earlier messages', async () => {
+  const { site, phone, id } = await begin();
+  for (const pages of [9, 10, 11, 12]) {
+    await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow();
+    const { rivals } = await phone.backup([database(pages, 'new'), ...PHOTOS]);
+    expect(rivals).toHaveLength(pages - 8);
+  }
+  await phone.prune({ keep: 1, keepRivals: 1 });
+  expect(await phone.list()).toHaveLength(2);
+  expect(await site.restored(id)).toEqual(contentOf(FULL));
+});
+
 it('deletes a snapshot and a history only if a fleet confirms the key, and goes on afterwards', async () => {
   const { site, phone, id } = await begin();
   const second = await phone.backup([...FULL, photo(99)]);

@@ -54,20 +54,52 @@ export async function chooseRemoval(
     else if (!isOld && counts && ++goodCount === keep) floor = id;
   }
   if (floor === undefined) return { expired: [], deleted: [] };
-  return { floor, expired, deleted: byWorth(catalogue, rivals).slice(keepRivals) };
+  if (rivals.length <= keepRivals) return { floor, expired, deleted: [] };
+
+  const remaining = entries.filter(({ id }) => !expired.includes(id));
+  const sized: SizedRival[] = [];
+  for (const entry of rivals) {
+    const next = nextOfDevice(entry, remaining);
+    const sharedBytes = next && (await isGood(next)) ? await bytesInCommon(entry, next, read) : 0;
+    sized.push({ entry, ownBytes: (entry.record?.content.bytes ?? 0) - sharedBytes });
+  }
+  return { floor, expired, deleted: byWorth(catalogue, sized).slice(keepRivals) };
+}
+
+interface SizedRival {
+  readonly entry: Entry;
+  /** Without those that its device's next snapshot has too. A rival that was kept only in doubt has few. */
+  readonly ownBytes: number;
+}
+
+/** @param entries the newest first */
+function nextOfDevice(entry: Entry, entries: readonly Entry[]): Entry | undefined {
+  const device = entry.record?.content.lineage?.device;
+  if (device === undefined) return undefined;
+  const later = entries.slice(0, entries.indexOf(entry));
+  return later.filter(({ record }) => record?.content.lineage?.device === device).pop();
+}
+
+async function bytesInCommon(
+  earlier: Entry,
+  later: Entry,
+  read: Pick<Collector, 'manifestOf'>,
+): Promise<number> {
+  const before = await read.manifestOf(earlier);
+  const after = await read.manifestOf(later);
+  return before && after ? differenceOf(before, after).sharedBytes : 0;
 }
 
 /** Former defaults take turns with the others: many near copies of one must not push out a lost phone's only snapshot. */
-function byWorth({ ancestry }: Catalogue, rivals: readonly Entry[]): string[] {
-  const bytesOf = ({ record }: Entry): number => record?.content.bytes ?? 0;
+function byWorth({ ancestry }: Catalogue, rivals: readonly SizedRival[]): string[] {
   const counts = { formerDefault: 0, other: 0, continued: rivals.length };
   const kindOf = ({ id, record }: Entry): keyof typeof counts => {
     if (record !== undefined && !ancestry.heads.includes(id)) return 'continued';
     return record?.content.lineage?.isDefault ? 'formerDefault' : 'other';
   };
   return [...rivals]
-    .sort((first, second) => bytesOf(second) - bytesOf(first))
-    .map((entry) => ({ id: entry.id, rank: counts[kindOf(entry)]++ }))
+    .sort((first, second) => second.ownBytes - first.ownBytes)
+    .map(({ entry }) => ({ id: entry.id, rank: counts[kindOf(entry)]++ }))
     .sort((first, second) => first.rank - second.rank)
     .map(({ id }) => id);
 }
