@@ -45,6 +45,7 @@ RUN apt-get update \
  && useradd --uid 10001 --user-group --home-dir /var/lib/holdfast --create-home holdfast \
  && useradd --uid 10002 --user-group --home-dir /var/lib/holdfast-server --create-home holdfast-server \
  && chmod 0700 /var/lib/holdfast /var/lib/holdfast-server \
+ && install -d -o holdfast -g holdfast -m 0700 /var/lib/holdfast-pin \
  && install -d -o holdfast -g holdfast-server -m 2750 /run/holdfast
 COPY --from=release /opt/holdfast /opt/holdfast
 RUN ln -s /opt/holdfast/release/bin/holdfast /opt/holdfast/release/node_modules/node-linux-*/bin/node /usr/local/bin/

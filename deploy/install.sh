@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs or updates one node under systemd. Run it as root, from the folder that "holdfast deploy" wrote for this host.
-# It restarts only the process that must read a change. If that is the core, custodians must come.
+# It restarts only the process that must read a change. If that is the core, custodians must come, unless the host stores its PIN.
 # With --unlock, it then asks for their cards.
 set -eu
 umask 022
@@ -26,6 +26,11 @@ if [ -f $etc/installed ]; then
   [ ! -s $etc/stage ] || [ "$(cat $etc/stage)" -le "$stage" ] || refuse 'this folder is from before a fleet was added or retired'
 elif [ -f $etc/node.json ]; then
   refuse "$etc/node.json was not installed by this script: move it away if it may be replaced"
+fi
+
+if [ "$store_pin" = tpm ]; then
+  echo trial | systemd-creds encrypt --name=trial --with-key=host+tpm2 --tpm2-pcrs= - - >/dev/null ||
+    refuse 'systemd cannot use a TPM on this host: install tpm2-tools, or choose "storePin: disk" for this site'
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
@@ -56,7 +61,7 @@ fi
 if [ "$before" != "$replaced" ]; then
   systemctl stop holdfast-server holdfast-core
   for old in $state/core $state-server; do [ ! -d $old ] || mv $old "$old.replaced-$before"; done
-  rm -f $etc/tls.pem
+  rm -f $etc/tls.pem $state-pin/pin.cred
   printf '%s\n' "$node" "$replaced" >$etc/installed
 fi
 
@@ -73,7 +78,7 @@ for file in etc/* $(find units -type f); do
   cmp -s "$file" "$to" && continue
   case $file in
     */tls.csr) [ ! -f "$to" ] || touch $etc/certify ;;
-    *.succession.json | *.shares.json | */acme.env | *certificate*) ;;
+    *.succession.json | *.shares.json | */acme.env | *certificate* | */pin-store.sh | units/holdfast-pin*) ;;
     units/holdfast-server.*) touch $etc/restart-server ;;
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;
@@ -102,7 +107,14 @@ done
 # Also after a ceremony has written there as another user.
 [ ! -d $state/token-files ] || find $state/token-files -ignore_readdir_race ! -user holdfast -exec chown -h holdfast: {} +
 
+if [ "$store_pin" = never ] && [ -f $units/holdfast-pin.socket ]; then
+  systemctl disable --now holdfast-pin.socket
+  rm -rf $state-pin $etc/pin-store.sh $units/holdfast-pin@.service $units/holdfast-pin.socket
+  echo 'warning: the stored PIN is deleted, but copies of this disk stay valid. "holdfast deploy custody" changes the PIN.' >&2
+fi
+
 systemctl daemon-reload
+[ "$store_pin" = never ] || systemctl enable --now holdfast-pin.socket
 if [ -f etc/acme.env ]; then
   { [ -s $etc/tls.pem ] && [ ! -f $etc/certify ]; } || systemctl start holdfast-certificate || refuse 'no certificate yet: see journalctl -u holdfast-certificate'
   systemctl enable --now holdfast-certificate.timer
@@ -115,4 +127,5 @@ fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart $etc/restart-server $etc/certify
 [ $# = 0 ] || exec /usr/local/bin/holdfast custodian give --all
-echo "${node%% *} is installed. If it was started just now, it waits for its custodians: holdfast custodian give"
+if [ "$store_pin" = never ]; then condition='If it was started just now'; else condition='Unless it has stored its PIN'; fi
+echo "${node%% *} is installed. $condition, it waits for its custodians: holdfast custodian give"

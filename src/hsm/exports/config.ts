@@ -7,7 +7,7 @@ export { codeOn, ROW_LETTERS, readCard, readRow, rowCheckOf } from '../pin/card.
 export { CARD_PIN_LENGTH_MAX, fitPinFormat, generatePin } from '../pin/generate.ts';
 export { obtainPin, type PinOptions, readPin, readPinAtOnce } from '../pin/pin.ts';
 export { hasUnrepeatablePins, inheritedPin } from '../pin/reexec.ts';
-export { unlessRefused } from '../pin/refused-pins.ts';
+export { isWrongPin, unlessRefused } from '../pin/refused-pins.ts';
 export { ShareCollector } from '../pin/share-collector.ts';
 export {
   CODE_MAX,
@@ -23,6 +23,7 @@ export {
   SET_BYTES,
   type Share,
 } from '../pin/shares.ts';
+export { type PinStoreStatus, readPinStoreStatus, writePinStoreStatus } from '../pin/store-status.ts';
 export {
   configuredLocation,
   labelledLocation,
@@ -35,6 +36,8 @@ export {
   formatLine,
   IDLE_MS,
   linesOf,
+  type PinProtection,
+  pinProtection,
   readLine,
   refusal,
   type UnlockState,

@@ -10,6 +10,7 @@ import { readSecret } from '#platform/system';
 import { fail, Secret } from '#protocol/base';
 import { inheritedPin, keepPin } from './reexec.ts';
 import type { PinLocation } from './token-config.ts';
+import type { PinProtection } from './unlock-messages.ts';
 import { waitForCustodians } from './unlock-socket.ts';
 
 /** Receives reports while the program waits for a PIN. */
@@ -24,6 +25,8 @@ export interface PinOptions {
   readonly stop: AbortSignal;
   /** The configuration key that errors name. Default `token`. */
   readonly key?: string;
+  /** Tells custodians that the caller will store the PIN. */
+  readonly storesPin?: PinProtection | undefined;
   /** For a command that takes the custodians' cards itself, in place of the socket. That PIN is not kept. */
   readonly cardsPin?: (() => Secret<string>) | undefined;
 }
@@ -31,26 +34,26 @@ export interface PinOptions {
 /** @throws `configuration` naming the key; the reason of `stop` if it was aborted */
 export async function obtainPin(
   location: PinLocation,
-  { trace, stop, key = 'token', cardsPin }: PinOptions,
+  { trace, stop, key = 'token', cardsPin, storesPin }: PinOptions,
 ): Promise<Secret<string>> {
   if (cardsPin && location.pin?.custodians) return cardsPin();
   const { label } = location;
   const inherited = inheritedPin(label);
   if (inherited !== undefined) return inherited;
-  const obtained = await fromSource(location, { trace, stop, key });
+  const obtained = await fromSource(location, { trace, stop, key, storesPin });
   keepPin(label, obtained, location.pin?.custodians !== undefined || location.pin?.fd !== undefined);
   return obtained;
 }
 
 function fromSource(
   location: PinLocation,
-  { trace, stop, key }: PinOptions,
+  { trace, stop, key, storesPin }: PinOptions,
 ): Promise<Secret<string>> | Secret<string> {
   const { label, pinFile, pin } = location;
   if (pinFile !== undefined)
     trace.warn({ pinFile }, 'DEVELOPMENT: the PIN of the token is in a file, in clear');
   if (pin?.custodians !== undefined)
-    return fromCustodians(pin.custodians.token ?? label, pin.custodians, trace, stop);
+    return fromCustodians(pin.custodians.token ?? label, pin.custodians, { trace, stop, storesPin });
   return readPinAtOnce(location, key);
 }
 
@@ -106,11 +109,10 @@ type Custodians = NonNullable<NonNullable<PinLocation['pin']>['custodians']>;
 function fromCustodians(
   token: string,
   { socket, ceremony }: Custodians,
-  trace: PinLog,
-  stop: AbortSignal,
+  { trace, stop, storesPin }: PinOptions,
 ): Promise<Secret<string>> {
   return waitForCustodians(
-    { ceremony, token, socket },
+    { ceremony, token, socket, storesPin },
     ({ given, needed }, refused) => {
       if (refused !== undefined)
         trace.warn({ token, why: refused.message, ...refused.evidence }, 'a share was refused');

@@ -10,7 +10,7 @@ import { fail, HoldfastError, type Secret } from '#protocol/base';
 /** CKR_PIN_EXPIRED, CKR_PIN_LOCKED and CKR_USER_PIN_NOT_INITIALIZED: the same PIN may work after a repair. */
 const NOT_WRONG: readonly unknown[] = ['0xa3', '0xa4', '0x102'];
 
-const isWrongPin = (error: unknown): boolean =>
+export const isWrongPin = (error: unknown): boolean =>
   error instanceof HoldfastError &&
   error.code === 'pin-refused' &&
   error.evidence['call'] === 'C_Login' &&

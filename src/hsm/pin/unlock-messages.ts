@@ -16,6 +16,10 @@ const LINE_MAX = 4096;
 /** How long to wait for a line. People type before they connect. */
 export const IDLE_MS = 10_000;
 
+/** What protects a PIN that a host stores: its TPM, or only whatever protects its disk. */
+export const pinProtection = v.picklist(['tpm', 'disk']);
+export type PinProtection = v.Output<typeof pinProtection>;
+
 export const unlockState = v.strictObject({
   type: v.literal(CUSTODY_TYPE),
   ceremony: v.string(),
@@ -23,6 +27,8 @@ export const unlockState = v.strictObject({
   given: v.pipe(v.array(v.strictObject({ index: v.int(), custodian: v.string() })), v.readonly()),
   /** How many shares are needed. 0 until the first share arrives, which states the threshold. */
   needed: v.int(),
+  /** Present if the host will store the PIN. Commands that could not tell the custodian refuse this field. */
+  storesPin: v.optional(pinProtection),
 });
 export type UnlockState = v.Output<typeof unlockState>;
 

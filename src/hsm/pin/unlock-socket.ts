@@ -17,6 +17,7 @@ import {
   formatLine,
   IDLE_MS,
   linesOf,
+  type PinProtection,
   readLine,
   shareMessage,
   type UnlockState,
@@ -46,6 +47,7 @@ export interface UnlockOptions {
   readonly token: string;
   /** The path of the socket. */
   readonly socket: string;
+  readonly storesPin?: PinProtection | undefined;
 }
 
 /**
@@ -55,7 +57,7 @@ export interface UnlockOptions {
  * @throws the reason of `stop` if it was aborted; `configuration` if others can write to the socket's folder
  */
 export async function waitForCustodians(
-  { ceremony, token, socket }: UnlockOptions,
+  { ceremony, token, socket, storesPin }: UnlockOptions,
   onShare: ShareListener,
   waiting: () => void,
   stop: AbortSignal,
@@ -64,6 +66,7 @@ export async function waitForCustodians(
     socket,
     new ShareCollector({ ceremony, token, pin: 'user' }),
     onShare,
+    storesPin,
   );
   waiting();
   try {
@@ -83,6 +86,7 @@ export async function openUnlockSocket(
   path: string,
   collector: ShareCollector,
   onShare: ShareListener,
+  storesPin?: PinProtection,
 ): Promise<UnlockSocket> {
   requireOwnFolder(dirname(path));
   const { promise: pin, resolve } = Promise.withResolvers<Secret<string>>();
@@ -91,6 +95,7 @@ export async function openUnlockSocket(
     ceremony: collector.entrusted.ceremony,
     token: collector.entrusted.token,
     ...collector.progress,
+    ...(storesPin && { storesPin }),
   });
   const inTurn = oneAtATime();
   const receive = async (client: Socket): Promise<void> => {

@@ -13,6 +13,7 @@ import type { Config } from './config/config.ts';
 import { publicationPolicy } from './fleet/bundle-check.ts';
 import { configuredEntry } from './fleet/entry-check.ts';
 import { eventLogger, nodeNames, openLog } from './log.ts';
+import { prepareAutoUnlock } from './pin-store/auto-unlock.ts';
 import { type Serving, serve } from './socket/serve.ts';
 import { serverLink } from './socket/server-link.ts';
 import { acceptServers, type ServerCommand, spawnServers } from './socket/servers.ts';
@@ -60,15 +61,25 @@ export async function startCore(
       'core and server run as the same user: start them apart, with `node core` and `node server`',
     );
   const ending = new AbortController();
-  const unlock = await prepareUnlock(
-    { config, entry, measurement, log },
-    AbortSignal.any([stop, ending.signal]),
-  );
+  const stopping = AbortSignal.any([stop, ending.signal]);
+  const autoUnlock = prepareAutoUnlock(config, log, stopping);
+  const unlock = await prepareUnlock({ config, entry, measurement, log, autoUnlock }, stopping);
   stop.throwIfAborted();
   const parts = new Closers();
   const pin = Promise.withResolvers<Setup['pin']>();
   const logEvent = eventLogger(log);
-  const setup = { config, entry, policy, measurement, clock: systemClock, log, logEvent, parts, resync };
+  const setup = {
+    config,
+    entry,
+    policy,
+    measurement,
+    clock: systemClock,
+    log,
+    logEvent,
+    parts,
+    resync,
+    autoUnlock,
+  };
   const { serving, identity, settled } = opener(setup, pin.promise, heal);
   const session = (stream: Parameters<typeof serve>[0]) => serve(stream, { ...serving, waits: unlock.waits });
   const keepsPin = () => config.token.pin?.custodians !== undefined && hasUnrepeatablePins();

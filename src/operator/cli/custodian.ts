@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { Command, Option } from 'commander';
-import { ShareCollector, type UnlockState } from '#hsm/config';
+import { readPinStoreStatus, ShareCollector, type UnlockState } from '#hsm/config';
 import { HttpClient } from '#platform/http';
 import { print, printJson, say } from '#platform/output';
 import { readJson, readText } from '#platform/system';
@@ -16,6 +16,7 @@ import { cardAmong } from '../ceremony/cards/print.ts';
 import { openShares } from '../ceremony/cards/share-files.ts';
 import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
 import { HOSTS } from '../deployment/layout.ts';
+import { STORAGE_NOTICES } from '../deployment/pin-store.ts';
 import { readCardCode } from './ceremony/card-code.ts';
 import { LineReader } from './ceremony/line-reader.ts';
 import { loadCards, storeCards } from './ceremony/smart-card.ts';
@@ -55,7 +56,7 @@ async function nodeHasPin(): Promise<boolean> {
 async function isUnlockedAfterStart(socket: string): Promise<boolean> {
   if (socket !== NODE_SOCKET || !existsSync(dirname(socket))) return false;
   for (let waited = 0; waited < START_SECONDS && !existsSync(socket); waited += 1) {
-    if (await nodeHasPin()) return true;
+    if (readPinStoreStatus(socket) ? hasStoredPin(socket) : await nodeHasPin()) return true;
     if (waited === 0)
       say(`No node asks for its PIN now. Waiting up to ${START_SECONDS} seconds for one that is starting.`);
     await pause(1_000);
@@ -63,17 +64,39 @@ async function isUnlockedAfterStart(socket: string): Promise<boolean> {
   return false;
 }
 
+/** @throws `configuration` if the node has tried and failed */
+function hasStoredPin(socket: string): boolean {
+  const status = readPinStoreStatus(socket);
+  if (status?.state === 'failed')
+    fail('configuration', `the node has its PIN, but could not store it, and keeps trying: ${status.why}`);
+  return status?.state === 'stored';
+}
+
+/** The custodians must not go home in the belief that the node can restart without them. */
+async function untilPinIsStored(socket: string): Promise<void> {
+  // systemd removes the folder when the core ends.
+  for (let waited = 0; waited < START_SECONDS && existsSync(dirname(socket)); waited += 1) {
+    if (hasStoredPin(socket))
+      return say('The host has stored the PIN. The node now restarts without custodians.');
+    await pause(1_000);
+  }
+  fail('token-unavailable', 'the node has not confirmed that it stored the PIN: read the log of its core');
+}
+
 /** @returns whether more custodians must come */
 async function give(options: Options, reader: LineReader): Promise<boolean> {
   const { socket, json } = options;
-  const { token, ceremony } = await readUnlockState(socket);
+  const { token, ceremony, storesPin } = await readUnlockState(socket);
   say(
     `A program waits for the PIN of token ${token} (ceremony ${ceremony}). Is that the one that you came for?`,
   );
-  const given = await giveShare(socket, await readShare({ ceremony, token }, options, SHARE_FOLDERS, reader));
+  if (storesPin) say(`This host will store the PIN, and restart without you. ${STORAGE_NOTICES[storesPin]}`);
+  const share = await readShare({ ceremony, token }, options, SHARE_FOLDERS, reader);
+  const given = await giveShare(socket, share, storesPin);
   if (given.needed === 0 && !json)
     print(`${token}: enough custodians gave their shares, and the program has its PIN`);
   else show(given, json);
+  if (given.needed === 0 && storesPin) await untilPinIsStored(socket);
   return given.needed > 0;
 }
 
@@ -222,8 +245,8 @@ async function withReader<T>(ask: (reader: LineReader) => Promise<T>): Promise<T
   }
 }
 
-function show({ token, ceremony, given, needed }: UnlockState, json: true | undefined): void {
-  if (json) return printJson({ token, ceremony, given, needed });
+function show({ token, ceremony, given, needed, storesPin }: UnlockState, json: true | undefined): void {
+  if (json) return printJson({ token, ceremony, given, needed, storesPin });
   const names = given.map(({ index, custodian }) =>
     custodian === '' ? `share ${index}` : `${custodian} (share ${index})`,
   );

@@ -7,13 +7,14 @@ import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { CUSTODIANS_SOCKET, LOGIN_CA } from './layout.ts';
+import { pinStoreOf } from './pin-store.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 export type Addresses = Pick<Site, 'name' | 'url' | 'peer' | 'metrics'>;
 
 /** What configurations need of a deployment. */
 export interface Fleet extends Pick<Deployment, 'runtime' | 'login' | 'tls' | 'node' | 'profile'> {
-  readonly sites: readonly (Addresses & Pick<Site, 'node' | 'timeoutSeconds'>)[];
+  readonly sites: readonly (Addresses & Pick<Site, 'node' | 'timeoutSeconds' | 'storePin'>)[];
 }
 
 const isObject = (value: unknown): value is Json =>
@@ -79,6 +80,7 @@ export function nodeConfig(
     core: { socket: '/run/holdfast/core', dataDir: '/var/lib/holdfast/core' },
     dataDir: '/var/lib/holdfast-server',
     token,
+    ...(site.storePin && { pinStore: pinStoreOf(runtime, site.name, site.storePin) }),
     ...(site.timeoutSeconds && { tokenTimeoutSeconds: site.timeoutSeconds }),
     public: { port: ports.public, tlsCertificateFile: 'tls.pem' },
     peer: { port: ports.peer },

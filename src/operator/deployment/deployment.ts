@@ -1,6 +1,6 @@
 /** A deployment with its defaults filled in, as ceremonies and generated files need it. */
 import { dirname, join, relative, resolve } from 'node:path';
-import { type TokenLocation, timeoutEnvironment } from '#hsm/config';
+import { type PinProtection, type TokenLocation, timeoutEnvironment } from '#hsm/config';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import { ANY_CEREMONY } from './layout.ts';
 import type { DeploymentFile } from './schema.ts';
@@ -37,6 +37,8 @@ export interface Site extends HostKeys {
   /** host:port, as is `metrics`. */
   readonly peer: string;
   readonly metrics: string;
+  /** Undefined if its host does not store the PIN. */
+  readonly storePin?: PinProtection | undefined;
   /** Only appliances use these four. */
   readonly agent: string;
   readonly sealPin: boolean;
@@ -112,6 +114,7 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       groups = [],
       timeoutSeconds,
     } = parsed.modules[site.token.module] ?? {};
+    const storePin = site.storePin ?? parsed.storePin;
     return {
       name,
       region,
@@ -121,6 +124,7 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       peer: site.peer ?? `${new URL(url).hostname}:8444`,
       metrics: site.metrics ?? '127.0.0.1:9464',
       agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,
+      ...(storePin !== 'never' && { storePin }),
       sealPin: site.sealPin,
       custody: site.custody,
       endorsement: site.endorsement,

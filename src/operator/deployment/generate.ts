@@ -10,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { say } from '#platform/output';
 import { readText } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
@@ -34,6 +35,7 @@ import { type Lineage, readLineage, takesUsers } from './lineage/lineage.ts';
 import { requireNoRollback, saveSummary } from './lineage/summary.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
+import { pinStoreWarnings, requireReleaseForPinStore } from './pin-store.ts';
 import { noteOf, type Release, releaseKeyOf } from './release.ts';
 import { sheets } from './sheets.ts';
 import { DELIVERED_FILES } from './token-files.ts';
@@ -47,6 +49,7 @@ export function generate(deployment: Deployment, history: History, release: Rele
   requireNoRollback(own);
   requirePublishableUrls(own);
   const sites = own.state === 'retired' ? [] : deployment.sites;
+  requireReleaseForPinStore(deployment, release);
   const note =
     noteOf(release, history) ??
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
@@ -78,6 +81,7 @@ export function generate(deployment: Deployment, history: History, release: Rele
     }),
   );
   if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
+  for (const warning of pinStoreWarnings(deployment)) say(`warning: ${warning}`);
   for (const { name } of sites) clearHost(at(`${HOSTS}/${name}`), files[`${HOSTS}/${name}/tls.csr`]);
   for (const folder of [SHEETS, ...globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') })])
     rmSync(at(folder), { recursive: true, force: true });

@@ -22,6 +22,7 @@ import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } fr
 import { nodeEntryOf } from './lineage/entries.ts';
 import { readLineage, stageOf } from './lineage/lineage.ts';
 import { signedRoots } from './logged/roots.ts';
+import { pinStoreFiles } from './pin-store.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 import { withSnapshotSecret } from './snapshots.ts';
 import { DELIVERED_FILES, filesOf, INSTALLED_FILES, withFilesIn } from './token-files.ts';
@@ -108,6 +109,7 @@ export function hostFiles(
     stage: stageOf(readLineage({ deployment, history })),
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
+    store_pin: site.storePin ?? 'never',
   };
   return {
     ...common,
@@ -121,6 +123,7 @@ export function hostFiles(
     [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(history)}\n`,
     'etc/tls.csr': request,
     ...launcherFiles(),
+    ...pinStoreFiles(site),
     ...acmeFiles(deployment),
     ...unitFiles(
       site,

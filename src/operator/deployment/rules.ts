@@ -28,6 +28,7 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
     ...siteProblems(file, deployment),
     ...tokenProblems(file),
     ...custodyProblems(deployment),
+    ...pinStoreProblems(file),
     ...peopleProblems(file, deployment),
     ...loggedProblems(file, deployment),
     ...generatedProblems(deployment),
@@ -129,6 +130,22 @@ function siteProblems(
       ),
     ]),
   ];
+}
+
+function pinStoreProblems({ runtime, storePin, sites }: DeploymentFile): Problem[] {
+  const choices: Keyed[] = [
+    [['storePin'], storePin],
+    ...sites.map((site, i): Keyed => [['sites', i, 'storePin'], site.storePin ?? 'never']),
+  ];
+  return choices.flatMap(([path, choice]) =>
+    runtime === 'appliance'
+      ? when(choice !== 'never', path, 'an appliance keeps its PIN by "sealPin"')
+      : when(
+          choice === 'tpm' && runtime !== 'systemd',
+          path,
+          `${runtime} cannot bind a PIN to a TPM: "disk" stores it without one`,
+        ),
+  );
 }
 
 function loggedProblems(

@@ -67,6 +67,8 @@ const hostKeys = {
   ),
 };
 
+const storePin = v.picklist(['never', 'tpm', 'disk']);
+
 const site = v.strictObject({
   name: described(
     // A token's label has 32 bytes, and a spare's ends in "-spare-14".
@@ -88,6 +90,7 @@ const site = v.strictObject({
     "Who keeps the PINs of the site's tokens: custodians, or the TPMs of their appliances. `tpm` is experimental, and permanent.",
   ),
   sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
+  storePin: described(v.optional(storePin), 'In place of `storePin`, for this site.'),
   custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
   token: described(token, "The node's token."),
   spare: described(
@@ -158,6 +161,10 @@ export const deploymentSchema = v.strictObject({
   runtime: described(
     v.optional(v.picklist(['systemd', 'compose', 'kubernetes', 'appliance']), 'systemd'),
     'What runs the nodes.',
+  ),
+  storePin: described(
+    v.optional(storePin, 'never'),
+    "Whether hosts store their PIN once custodians have given it, and so restart by themselves. tpm: bound to the host's TPM, with systemd. disk: also without a TPM, so that a stolen disk can give the PIN.",
   ),
   image: described(
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),

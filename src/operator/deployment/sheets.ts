@@ -1,7 +1,8 @@
 /** One sheet for each custodian: which cards they keep, and what to do with them. It holds no secret. */
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
-import { type Deployment, RELEASE_ROLE } from './deployment.ts';
+import { type Deployment, RELEASE_ROLE, type Site } from './deployment.ts';
 import { type Files, GIVE_TO_PUBLISH } from './layout.ts';
+import { STORAGE_NOTICES } from './pin-store.ts';
 
 const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
   appliance: 'holdfast custodian give --node NODE',
@@ -34,8 +35,22 @@ export function sheets(deployment: Deployment, custody: readonly ShareFile[]): F
   return Object.fromEntries(files);
 }
 
+/** When and where a card for these sites is typed. */
+function occasion(runtime: Deployment['runtime'], sites: readonly Site[]): string {
+  if (runtime === 'appliance')
+    return 'When a node waits for it, go to your own copy of the folder that has "hosts", and run';
+  const notices = sites.flatMap(({ name, storePin }) =>
+    storePin ? `The host of ${name} stores the PIN. ${STORAGE_NOTICES[storePin]}\n  ` : [],
+  );
+  const need =
+    notices.length === 0
+      ? 'A node needs it after each restart.'
+      : 'A node needs your card whenever it starts without a stored PIN.';
+  return `${notices.join('')}${need} On the node's host, run`;
+}
+
 function sheet(
-  { name: fleet, people, runtime }: Deployment,
+  { name: fleet, people, runtime, sites }: Deployment,
   name: string,
   own: readonly ShareFile[],
 ): string {
@@ -43,9 +58,12 @@ function sheet(
   const cardOf = ({ shares }: ShareFile) => shares.find(({ custodian }) => custodian === name)?.recipient;
   const cards = [...Map.groupBy(own, cardOf).values()].map((files) => {
     const { role, threshold, shares } = files[0] as ShareFile;
+    const opened = sites.filter((site) =>
+      files.some(({ token }) => token.replace(/-spare-\d+$/, '') === site.name),
+    );
     const use =
       USES.get(role) ??
-      `  ${runtime === 'appliance' ? 'When a node waits for it, go to your own copy of the folder that has "hosts", and run' : "A node needs it after each restart. On the node's host, run"}
+      `  ${occasion(runtime, opened)}
       ${GIVE[runtime]}
   and type the two rows of the code. Bring it to the ceremony that replaces a token, too.`;
     return `Your card for the role "${role}"

@@ -22,11 +22,15 @@ export interface TemplateOptions {
   readonly release?: string | undefined;
 }
 
+const STORE_PIN =
+  '# storePin: disk # Nodes then restart without custodians, and a stolen disk gives the PIN.';
+
 /** The lines of each runtime. */
 export const RUNTIMES: Readonly<Record<string, string>> = {
-  systemd: 'systemd # or appliance; or compose or kubernetes, with "image"',
-  compose: `compose\nimage: ${FILL_IN}`,
-  kubernetes: `kubernetes\nimage: ${FILL_IN}`,
+  systemd:
+    'systemd # or appliance; or compose or kubernetes, with "image"\n# storePin: tpm # Hosts then restart without custodians. Without a TPM: disk.',
+  compose: `compose\nimage: ${FILL_IN}\n${STORE_PIN}`,
+  kubernetes: `kubernetes\nimage: ${FILL_IN}\n${STORE_PIN}`,
   appliance: `appliance
 appliance: { makers: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
 network: the network of the hosts # The ceremony enrols them.`,

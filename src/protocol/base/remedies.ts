@@ -18,6 +18,8 @@ const OF_TROUBLES = {
   'certificate-ends': RENEW_CERTIFICATE,
   'token-fills':
     'Add "node: { countersDir: /var/lib/holdfast/core/counters }" to the deployment file, and run "holdfast deploy generate". Then install the hosts again, one at a time.',
+  'pin-not-stored':
+    'Correct what the message names, and the node stores its PIN again. Until then, a restart of the core needs custodians.',
   'few-descriptors': 'Raise the limit of open files ("LimitNOFILE" of systemd), or lower "connectionsMax".',
   'peer-unreachable':
     'Check the other node. If it is healthy, check its address in "peers", the firewall, and both clocks.',

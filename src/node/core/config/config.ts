@@ -22,6 +22,7 @@ import {
 } from '#platform/system';
 import * as v from '#protocol/schema';
 import { FRESHNESS_MS } from '#protocol/trust';
+import { pinStoreAt, pinStoreConfig } from '../pin-store/config.ts';
 import { DEFAULT_LOCK_DELAY_MS, DEFAULT_TIMING } from '../time.ts';
 import { OLD_KEYS } from './old-config.ts';
 import { tenants } from './tenants.ts';
@@ -246,6 +247,7 @@ const config = v.strictObject({
   /** Without it, the store is in `dataDir`. */
   database: v.optional(database),
   token,
+  pinStore: v.optional(pinStoreConfig),
   tokenSessions: documented(
     v.optional(v.pipe(count, v.maxValue(64)), 2),
     'Sessions in which the token signs and evaluates at the same time. Under load, each gets a thread. Raise it for an HSM on the network if calls wait for the token.',
@@ -311,6 +313,7 @@ export function readConfig(file: string): Config {
       },
     }),
     token: locationAt(hsm, at),
+    ...(rest.pinStore && { pinStore: pinStoreAt(rest.pinStore, at) }),
     public: {
       ...clients,
       tlsCertificateFile: at(clients.tlsCertificateFile),

@@ -133,6 +133,7 @@ const health = v.strictObject({
     state: v.picklist(['up', 'away', 'dead']),
     failing: v.optional(v.strictObject({ call: word, returned: word })),
     isDiskFull: flag,
+    pinNotStored: v.optional(v.string()),
     calls: count,
     waiting: count,
     spentMs: v.number(),

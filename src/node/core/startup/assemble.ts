@@ -27,6 +27,7 @@ import { KnownWithdrawals } from '../fleet/withdrawals.ts';
 import { withdrawalsFile } from '../fleet/withdrawals-file.ts';
 import { type Log, type LogEvent, messageOf } from '../log.ts';
 import { accountServices } from '../login/account-services.ts';
+import type { AutoUnlock } from '../pin-store/auto-unlock.ts';
 import type { OpenCore } from '../socket/serve.ts';
 import type { ServerLink } from '../socket/server-link.ts';
 import { openRecords, type StoreWithOutbox } from '../store/records.ts';
@@ -44,6 +45,8 @@ export interface Setup {
   readonly policy: PublicationPolicy | undefined;
   readonly measurement: Id;
   readonly pin: Secret<string>;
+  /** If the host stores its PIN. */
+  readonly autoUnlock?: AutoUnlock | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly logEvent: LogEvent;
@@ -57,7 +60,8 @@ export interface Setup {
  * @param heal lets damaged or missing counters begin again, in quarantine
  * @throws `configuration` naming the key; errors of the token
  */
-export async function takeToken({ config, entry, pin, clock, log, logEvent, parts }: Setup, heal: boolean) {
+export async function takeToken(setup: Setup, heal: boolean) {
+  const { config, entry, pin, autoUnlock, clock, log, logEvent, parts } = setup;
   const { module, label, serial, profile, initString } = config.token;
   const { countersDir, tokenSessions: workers, tenants } = config;
   const dataDir = config.core?.dataDir ?? config.dataDir;
@@ -77,9 +81,11 @@ export async function takeToken({ config, entry, pin, clock, log, logEvent, part
     onAway: ({ message, evidence }: HoldfastError) =>
       log.warn({ why: message, ...evidence }, 'the token is away'),
   };
+  const open = () =>
+    openToken({ module, label, serial, profile, initString, pin, workers, outside, ...watch });
   const token = parts.add(
     await unlessRefused(join(dataDir, 'refused-pins'), { label, pin }, () =>
-      openToken({ module, label, serial, profile, initString, pin, workers, outside, ...watch }),
+      autoUnlock ? autoUnlock.logIn(pin, open) : open(),
     ),
     (it) => it.close(),
   );
@@ -202,8 +208,9 @@ export async function assemble(
     },
     health: () => {
       const { state, failing, isDiskFull = false, calls, waiting, spentMs } = token;
+      const pinNotStored = setup.autoUnlock?.trouble;
       return {
-        token: { state, failing, isDiskFull, calls, waiting, spentMs },
+        token: { state, failing, isDiskFull, calls, waiting, spentMs, pinNotStored },
         accountServices: services.health(),
         notices: new Map(notified.map((tenant) => [tenant, outbox.counts(tenant)])),
         droppedLogLines: log.dropped,

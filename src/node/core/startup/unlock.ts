@@ -12,7 +12,7 @@ import { checkCode, checkCoreFiles, checkToken, namedFleet } from './preflight.t
 
 const LOOK_MS = 2_000;
 
-type Known = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log'>;
+type Known = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log' | 'autoUnlock'>;
 
 export interface Unlock {
   /** Answers a server, which asks only once its own checks have passed. */
@@ -23,16 +23,17 @@ export interface Unlock {
 
 /** Reads a PIN that needs no people at once, so that no child inherits its descriptor. @throws `configuration` */
 export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Unlock> {
-  const { config, entry, measurement, log } = known;
+  const { config, entry, measurement, log, autoUnlock } = known;
   const { pin: source, label } = config.token;
-  const obtain = () => obtainPin(config.token, { trace: log, stop });
+  const obtain = (signal: AbortSignal) =>
+    obtainPin(config.token, { trace: log, stop: signal, storesPin: config.pinStore?.protection });
   // A PIN in a file costs nothing, and the start itself makes the same checks.
   if (source !== undefined) {
     namedFleet(config, entry);
     checkCoreFiles(config);
     checkCode(config, entry, measurement);
   }
-  const given = source?.custodians && inheritedPin(label) === undefined ? undefined : await obtain();
+  const given = source?.custodians && inheritedPin(label) === undefined ? undefined : await obtain(stop);
   const asked = Promise.withResolvers<void>();
   let wait: CoreWait | undefined = source && { for: 'token', why: 'the core looks for it' };
   return {
@@ -45,12 +46,14 @@ export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Un
         await waitForToken(known, stop, (why) => {
           wait = { for: 'token', why: why.slice(0, 400) };
         });
-      if (given === undefined) {
+      const fromCustodians = async (signal: AbortSignal): Promise<Secret<string>> => {
         wait = { for: 'custodians', why: `holdfast custodian give --socket ${source?.custodians?.socket}` };
-        if (afterServer && !stop.aborted) await Promise.race([asked.promise, once(stop, 'abort')]);
-      }
+        if (afterServer && !signal.aborted) await Promise.race([asked.promise, once(signal, 'abort')]);
+        signal.throwIfAborted();
+        return obtain(signal);
+      };
       stop.throwIfAborted();
-      const pin = given ?? (await obtain());
+      const pin = given ?? (await (autoUnlock ? autoUnlock.obtain(fromCustodians) : fromCustodians(stop)));
       wait = undefined;
       return pin;
     },

@@ -43,6 +43,8 @@ export interface TokenHealth {
   readonly failing?: { readonly call: string; readonly returned: string } | undefined;
   /** Whether the disk with the token's files, or with the counters, is full. */
   readonly isDiskFull?: boolean;
+  /** Why a host that is to store its PIN would need custodians at its next start. */
+  readonly pinNotStored?: string | undefined;
   /** Number of calls so far. */
   readonly calls: number;
   /** Number of calls that wait or run now. */

@@ -128,6 +128,7 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
       ? [tell('shares-lost', `shares that this token lacks, and an earlier one had: ${health.lostShares}`)]
       : []),
     ...hostTroubles(node),
+    ...(node.token.pinNotStored ? [tell('pin-not-stored', node.token.pinNotStored)] : []),
     ...fillTrouble(health),
     ...forked.map((id) =>
       tell('chain-forked', `a token of ${node.names.get(id) ?? id} certified two successors`),

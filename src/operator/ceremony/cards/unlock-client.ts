@@ -2,7 +2,16 @@
 import { lstatSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname } from 'node:path';
-import { formatLine, IDLE_MS, linesOf, readLine, refusal, type UnlockState, unlockState } from '#hsm/config';
+import {
+  formatLine,
+  IDLE_MS,
+  linesOf,
+  type PinProtection,
+  readLine,
+  refusal,
+  type UnlockState,
+  unlockState,
+} from '#hsm/config';
 import { fail, type Secret } from '#protocol/base';
 import * as v from '#protocol/schema';
 
@@ -14,12 +23,21 @@ export const readUnlockState = (path: string): Promise<UnlockState> => exchange(
 
 /**
  * Gives a share.
+ * @param announced how the custodian was told that the host will store the PIN, if at all
  * @returns the state of the unlock socket after it
  * @throws the reason why the share was refused, or as `readUnlockState`
  */
-export const giveShare = (path: string, share: Secret<string>): Promise<UnlockState> => exchange(path, share);
+export const giveShare = (
+  path: string,
+  share: Secret<string>,
+  announced?: PinProtection,
+): Promise<UnlockState> => exchange(path, share, announced);
 
-async function exchange(path: string, share: Secret<string> | undefined): Promise<UnlockState> {
+async function exchange(
+  path: string,
+  share: Secret<string> | undefined,
+  announced?: PinProtection,
+): Promise<UnlockState> {
   requireSafeSocket(path);
   const socket = connect(path);
   socket.setTimeout(IDLE_MS, () => socket.destroy());
@@ -29,6 +47,11 @@ async function exchange(path: string, share: Secret<string> | undefined): Promis
       (await lines().catch(() => undefined)) ?? fail('missing', 'nobody waits for custodians there any more');
     const before = readLine(unlockState, await next());
     if (share === undefined) return before;
+    if (before.storesPin !== announced)
+      fail(
+        'not-allowed',
+        'the host has changed whether or how it stores the PIN, and got no share: begin again',
+      );
     socket.write(formatLine({ share: share.reveal() }));
     const answer = readLine(v.union([unlockState, refusal]), await next());
     if (!('error' in answer)) return answer;
