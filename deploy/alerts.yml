@@ -37,15 +37,20 @@ groups:
           summary: 'The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left. See "`disk-full`".'
           description: "Free space on the disk. The node resumes by itself."
       - alert: HoldfastCertificateEnds
-        expr: holdfast_certificate_ends_timestamp_seconds - time() < 21 * 86400
+        expr: holdfast_certificate_ends_timestamp_seconds - time() < 30 * 86400
         annotations:
           summary: 'People cannot reach {{ $labels.instance }} in {{ $value | humanizeDuration }}. See "`certificate-ends`".'
           description: 'Have "tls.csr" signed again and replace "tls.pem", or run "systemctl start holdfast-certificate".'
       - alert: HoldfastDatabaseCertificateEnds
-        expr: holdfast_database_certificate_ends_timestamp_seconds - time() < 21 * 86400
+        expr: holdfast_database_certificate_ends_timestamp_seconds - time() < 30 * 86400
         annotations:
           summary: '{{ $labels.instance }} loses its database in {{ $value | humanizeDuration }}. See "The certificate of the database ends".'
           description: 'Renew it, and reload the database: "SELECT pg_reload_conf()".'
+      - alert: HoldfastAuthorityEnds
+        expr: max(holdfast_authority_ends_timestamp_seconds) - time() < 180 * 86400
+        annotations:
+          summary: 'The certificates of your own authority are refused in {{ $value | humanizeDuration }}. See "A certificate authority ends".'
+          description: 'Add the next authority to the "caFile", and to every copy of it.'
       # Only nodes of a fleet with a transparency log report the next three. The newest date of any node counts.
       - alert: HoldfastCosignaturesEnd
         expr: max(holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 3 * 86400
@@ -171,9 +176,15 @@ groups:
         for: 1h
         annotations:
           summary: 'If most tokens die together, recent keys are gone. See "The last snapshot is old".'
-          description: 'Run "holdfast deploy snapshot". A timer should do that every day.'
+          description: 'Read the log of the snapshot job, or install the folder "snapshot-job". Meanwhile run "holdfast deploy snapshot".'
+      - alert: HoldfastSnapshotOverdue
+        expr: max(holdfast_snapshots_overdue) > 0
+        annotations:
+          summary: '{{ $value }} old snapshots keep keys that people have deleted. See "A snapshot has outlived its retention".'
+          description: '"holdfast snapshots list" says why each is kept. Once you no longer need it, run "holdfast snapshots delete NAME".'
       - alert: HoldfastDrillDue
-        expr: time() - max by (node) (holdfast_drill_timestamp_seconds) > 180 * 86400
+        # With the day of waiting, it fires 30 days before the drill is due.
+        expr: time() - max by (node) (holdfast_drill_timestamp_seconds) > (180 - 31) * 86400
         for: 1d
         annotations:
           summary: 'The spare of {{ $labels.node }} may be dead, or have missed an upgrade. See "A drill is due".'

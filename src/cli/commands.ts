@@ -1,7 +1,7 @@
 /** The commands of all packages, under the headings of `holdfast --help`. */
-import { everydayCommands, keyCommands } from '#backup/commands';
+import { everydayCommands, keyCommands, openStorage } from '#backup/commands';
 import { nodeCommands } from '#node/commands';
-import { developmentCommands, operatorCommands } from '#operator/commands';
+import { developmentCommands, operatorCommands, snapshotCommands } from '#operator/commands';
 import type { Commands } from '#platform/output';
 import { auditCommands, witnessCommands } from '#transparency/commands';
 
@@ -20,7 +20,12 @@ export const commands: Readonly<Record<string, Commands>> = {
   'For auditors': withOpenSsl(
     auditCommands(async () => (await import('#operator/transcripts')).verifyTranscript),
   ),
-  'For operators': withOpenSsl({ ...operatorCommands, ...nodeCommands, ...witnessCommands }),
+  'For operators': withOpenSsl({
+    ...operatorCommands,
+    ...snapshotCommands(openStorage),
+    ...nodeCommands,
+    ...witnessCommands,
+  }),
   ...(developmentCommands && { 'For developers': developmentCommands }),
   More: {
     completion: {

@@ -30,6 +30,8 @@ const HEADINGS: Partial<Record<Problem, string>> = {
   'spare-missing': 'A spare is missing',
   'spare-behind': 'A spare is behind',
   'snapshot-old': 'The last snapshot is old',
+  'snapshot-overdue': 'A snapshot has outlived its retention',
+  'authority-ends': 'A certificate authority ends',
   'drill-old': 'A drill is due',
 };
 const PROBLEMS = Object.keys(REMEDIES) as Problem[];

@@ -8,6 +8,10 @@ export async function readArguments(): Promise<string[]> {
   return isDamaged ? (await import('../cli/raw-arguments.ts')).withRawNames(words) : words;
 }
 
+/** Opens a folder or a bucket. An operator's snapshots are stored in the same way as backups. */
+export const openStorage = async (folderOrUrl: string) =>
+  (await import('../storage/open-target.ts')).openTarget(folderOrUrl);
+
 export const everydayCommands: Commands = {
   setup: {
     about: 'connect this device to an existing fleet, and sign in',

@@ -139,6 +139,10 @@ export class Core implements CorePort {
     };
   }
 
+  get readmitted(): number {
+    return this.#parts.token.counters.readmitted;
+  }
+
   async restoreState(): Promise<SnapshotReply<'restoreState'>> {
     const { restore, membership } = this.#driver;
     await restore.load();

@@ -1,6 +1,8 @@
 /** The requests by which an operator takes and restores snapshots. */
 
 export {
+  jobReport,
+  OPERATOR_PATH,
   type SnapshotOperation,
   type SnapshotReply,
   type SnapshotRequest,

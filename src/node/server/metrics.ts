@@ -9,14 +9,14 @@
  *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
  *   POST /snapshot/...  for whoever has the operator's secret (snapshot-routes.ts)
  *   GET /snapshots the times of the last snapshot and drills (JSON)
+ *   GET /snapshot-job  what the snapshot job last reported (JSON)
  *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)
  *   GET /behind    how many changes of each other node are still to be learnt (JSON)
  *   GET /shares    how many slots have all shares, and how many have fewer (JSON); asks all nodes and takes a while
  */
 
 import { Counter, Gauge, type Registry } from 'prom-client';
-import type { Address, Listener } from '#platform/http';
-import { type Answer, HEALTH_PAGE, metricsPage, servePages } from '#platform/server';
+import { type Answer, HEALTH_PAGE, metricsPage, type Page } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { withStanding } from '#protocol/registration';
@@ -28,7 +28,7 @@ import type { Health } from './http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from './http/readiness.ts';
 import { addOldNodeMetrics } from './old-metrics.ts';
 import type { RequestMetrics } from './request-metrics.ts';
-import { meterSnapshots } from './snapshot-ages.ts';
+import { meterSnapshotJob, meterSnapshots } from './snapshot-ages.ts';
 import { type SnapshotRouteParts, snapshotRoutes } from './snapshot-routes.ts';
 
 const MEMBERSHIPS = ['voting', 'starting', 'quarantined', 'replaced'] as const;
@@ -188,19 +188,19 @@ function meterTenants(registry: Registry, { accountServices, notices }: TenantsH
  * @param support answers the tenants' support
  * @param dataDir where an export leaves its secret
  */
-export function startMetricsListener(
+export function operatorPages(
   { registry }: RequestMetrics,
   node: NodeHealth,
-  address: Address,
   support?: (received: SignedHttpMessage) => Promise<Answer>,
   dataDir?: string,
   snapshots?: SnapshotRouteParts,
-): Promise<Listener> {
+): Record<string, Page> {
   const { vault } = node;
   const type = 'application/json';
   const nameOf = (id: Id): string => node.names.get(id) ?? id;
   const durability = meterDurability(registry, vault, nameOf);
   meterSnapshots(registry, () => snapshots?.ages.sites ?? []);
+  meterSnapshotJob(registry, () => snapshots?.ages.job);
   const readHealth = meterHealth(registry, node);
   const readExpiries = meterExpiries(registry, node);
   const refresh = async () => {
@@ -221,20 +221,17 @@ export function startMetricsListener(
       return { status: state.ready ? 200 : 503, text: JSON.stringify(withStanding(state)) };
     },
   };
-  return servePages(
-    {
-      '/metrics': metricsPage(registry, refresh),
-      '/health': HEALTH_PAGE,
-      '/ready': ready,
-      '/shares': shares,
-      ...(snapshots && snapshotRoutes(snapshots)),
-      '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
-      '/behind': { type, text: behind },
-      ...(support && { '/account': { type, method: 'POST', text: support } }),
-      ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),
-    },
-    address,
-  );
+  return {
+    '/metrics': metricsPage(registry, refresh),
+    '/health': HEALTH_PAGE,
+    '/ready': ready,
+    '/shares': shares,
+    ...(snapshots && snapshotRoutes(snapshots)),
+    '/repairs': { type, text: async () => JSON.stringify((await vault.health()).repairs ?? []) },
+    '/behind': { type, text: behind },
+    ...(support && { '/account': { type, method: 'POST', text: support } }),
+    ...(dataDir && { '/copies': { type, method: 'POST', text: serveCopies(vault, node.names, dataDir) } }),
+  };
 }
 
 // The dates at which something that people must renew ends, as metrics. `holdfast doctor` lists the same.

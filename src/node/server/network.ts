@@ -3,7 +3,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Address, Listener } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
-import type { LogOutput } from '#platform/server';
+import { type LogOutput, servePages } from '#platform/server';
 import type { Closers, SignedHttpMessage } from '#platform/system';
 import { fileCredentials, tokenKey } from '#platform/tls';
 import { systemClock as clock, fail, type Id } from '#protocol/base';
@@ -26,7 +26,7 @@ import { tooFewDescriptors, watchHost } from './host-health.ts';
 import type { TokenHealth } from './http/ports.ts';
 import { startPublicListener } from './http/public-listener.ts';
 import { logReadiness } from './http/readiness.ts';
-import { startMetricsListener } from './metrics.ts';
+import { operatorPages } from './metrics.ts';
 import { startDelivery } from './notices.ts';
 import { connectPeers } from './peers/client.ts';
 import { comparePeerClocks } from './peers/clock-skew.ts';
@@ -189,15 +189,6 @@ export async function startNetwork(server: OpenServer) {
     ),
   };
   parts.add(logReadiness(node, logger), (stop) => stop());
-  const forClients = {
-    ...config.public,
-    address: config.public,
-    credentials: toClients,
-    trace: logger,
-    meter,
-  };
-  const clients = parts.add(await startPublicListener(node, forClients), closeListener);
-  selfCheck = parts.add(startSelfCheck(clients.address, logEvent), (it) => it.stop());
   const support = ({ headers, body }: SignedHttpMessage) =>
     call('support', {
       headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
@@ -208,13 +199,19 @@ export async function startNetwork(server: OpenServer) {
   const image = isAppliance ? measurement : undefined;
   const ages = new SnapshotAges({ image, fleet, verify, spares, names, dataDir: config.dataDir });
   const forSnapshots = { call, spares, ages, secretDigest: config.snapshotSecretDigest };
+  const pages = operatorPages(meter, node, support, config.dataDir, forSnapshots);
+  const forClients = {
+    ...config.public,
+    address: config.public,
+    credentials: toClients,
+    trace: logger,
+    meter,
+    ...(config.public.operatorRoutes && { operator: { pages, secretDigest: config.snapshotSecretDigest } }),
+  };
+  const clients = parts.add(await startPublicListener(node, forClients), closeListener);
+  selfCheck = parts.add(startSelfCheck(clients.address, logEvent), (it) => it.stop());
   await server.starting.close();
-  const metrics =
-    config.metrics &&
-    parts.add(
-      await startMetricsListener(meter, node, config.metrics, support, config.dataDir, forSnapshots),
-      closeListener,
-    );
+  const metrics = config.metrics && parts.add(await servePages(pages, config.metrics), closeListener);
   // Last, because the core takes it as the sign that this server could start.
   await vault.start();
   const addresses = { public: clients.address, peer: peer.address };

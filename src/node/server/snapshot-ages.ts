@@ -13,12 +13,22 @@ import * as v from '#protocol/schema';
 import { type SnapshotPart, verifySnapshot } from '#protocol/snapshot';
 import { keyId, type Signed, tryVerify, type Verify, verifySigned } from '#protocol/statements';
 import type { NodeNames } from '../core/log.ts';
-import type { SiteAges } from '../core/snapshot/api.ts';
+import { type JobReport, jobReport, type SiteAges } from '../core/snapshot/api.ts';
 import type { KnownSpares } from './spares.ts';
 
 /** By the id of a spare's sealing key. */
 const times = v.record(v.string(), v.int(0));
-const saved = v.object({ snapshotMs: times, drilledMs: times, image: v.optional(v.string()) });
+const saved = v.object({
+  snapshotMs: times,
+  drilledMs: times,
+  image: v.optional(v.string()),
+  job: v.optional(jobReport),
+});
+
+const CLOCK_SKEW_MAX_MS = 86_400_000;
+
+/** A time from when the clocks were ahead would silence the alerts until it has passed. */
+const unlessFuture = (atMs = 0): number => (atMs > Date.now() + CLOCK_SKEW_MAX_MS ? 0 : atMs);
 
 interface AgesParts {
   readonly fleet: Fleet;
@@ -44,17 +54,28 @@ export class SnapshotAges {
       snapshotMs = {},
       drilledMs = {},
       image,
+      job,
     } = tryVerify(() => decodeText(saved, text, this.#file)) ?? {};
-    this.#times = { snapshotMs, drilledMs: image === parts.image ? drilledMs : {}, image: parts.image };
+    this.#times = { snapshotMs, drilledMs: image === parts.image ? drilledMs : {}, image: parts.image, job };
   }
 
   get sites(): SiteAges {
     const { spares, names } = this.#parts;
     return [...spares.all].map(([node, { spareSealingKey }]) => ({
       name: names.get(node) ?? node,
-      snapshotMs: this.#times.snapshotMs[keyId(spareSealingKey)] ?? 0,
-      drilledMs: this.#times.drilledMs[keyId(spareSealingKey)] ?? 0,
+      snapshotMs: unlessFuture(this.#times.snapshotMs[keyId(spareSealingKey)]),
+      drilledMs: unlessFuture(this.#times.drilledMs[keyId(spareSealingKey)]),
     }));
+  }
+
+  /** Undefined until a snapshot job has reported. */
+  get job(): JobReport | undefined {
+    return this.#times.job;
+  }
+
+  noteJob(job: JobReport): void {
+    this.#times.job = job;
+    this.#save();
   }
 
   /** @throws as `verifySnapshot` */
@@ -84,7 +105,11 @@ export class SnapshotAges {
 
   #note(what: 'snapshotMs' | 'drilledMs', keys: readonly Uint8Array[], atMs: number): void {
     const known = this.#times[what];
-    for (const key of keys.map(keyId)) known[key] = Math.max(known[key] ?? 0, atMs);
+    for (const key of keys.map(keyId)) known[key] = Math.max(unlessFuture(known[key]), atMs);
+    this.#save();
+  }
+
+  #save(): void {
     writeAtomically(this.#file, JSON.stringify(this.#times));
   }
 }
@@ -109,5 +134,30 @@ export function meterSnapshots(registry: Registry, sites: () => SiteAges): void 
     'drilledMs',
     'drill',
     "Time of the newest snapshot that this site's spare opened in a drill; 0 if there is none",
+  );
+}
+
+export function meterSnapshotJob(registry: Registry, job: () => JobReport | undefined): void {
+  const gauge = (name: string, help: string, read: (report: JobReport) => number | undefined): Gauge =>
+    new Gauge({
+      name: `holdfast_${name}`,
+      help,
+      registers: [registry],
+      collect() {
+        const report = job();
+        const value = report && read(report);
+        if (value === undefined) this.remove();
+        else this.set(value);
+      },
+    });
+  gauge(
+    'snapshots_overdue',
+    'Stored snapshots that have outlived the retention, as the snapshot job last reported',
+    ({ overdue }) => overdue,
+  );
+  gauge(
+    'authority_ends_timestamp_seconds',
+    "When the first of the deployment's own certificate authorities ends, as the snapshot job last reported",
+    ({ authorityEndsMs }) => authorityEndsMs && authorityEndsMs / 1000,
   );
 }

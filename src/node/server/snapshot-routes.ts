@@ -3,7 +3,7 @@
  * erase later, so being able to read metrics is not enough: each request shows the operator's secret.
  */
 import type { Page } from '#platform/server';
-import { toErrorData } from '#platform/system';
+import { type SignedHttpMessage, toErrorData } from '#platform/system';
 import { decodeText, encodeText } from '#protocol/api';
 import { codes, fail, HoldfastError, utf8 } from '#protocol/base';
 import type * as v from '#protocol/schema';
@@ -40,8 +40,27 @@ export function snapshotRoutes({
   routes['/snapshot/certificateRequest'] = guarded(secretDigest, snapshotApi.certificateRequest, (body) =>
     call('certificateRequest', body),
   );
+  routes['/snapshot/reportJob'] = guarded(secretDigest, snapshotApi.reportJob, (report) => {
+    ages.noteJob(report);
+    return {};
+  });
+  routes['/snapshot-job'] = { type: 'application/json', text: async () => JSON.stringify(ages.job ?? null) };
   routes['/snapshots'] = { type: 'application/json', text: async () => JSON.stringify(ages.sites) };
   return routes;
+}
+
+/** @throws `not-allowed` */
+export function requireSecret(headers: SignedHttpMessage['headers'], secretDigest: string | undefined): void {
+  // Otherwise the next refusal would advise a digest that lets everybody in.
+  const secret =
+    /^Bearer ([!-~]{32,})$/.exec(String(headers['authorization']))?.[1] ??
+    fail('not-allowed', 'expected a bearer token of at least 32 characters');
+  const shown = hash(utf8(secret));
+  if (shown !== secretDigest)
+    fail(
+      'not-allowed',
+      `this node does not accept the secret: its configuration needs "snapshotSecretDigest": "${shown}"`,
+    );
 }
 
 function guarded<T>(
@@ -51,16 +70,7 @@ function guarded<T>(
 ): Page {
   const text: Page['text'] = async ({ headers, body }) => {
     try {
-      // Otherwise the next refusal would advise a digest that lets everybody in.
-      const secret =
-        /^Bearer ([!-~]{32,})$/.exec(String(headers['authorization']))?.[1] ??
-        fail('not-allowed', 'expected a bearer token of at least 32 characters');
-      const shown = hash(utf8(secret));
-      if (shown !== secretDigest)
-        fail(
-          'not-allowed',
-          `this node does not accept the secret: its configuration needs "snapshotSecretDigest": "${shown}"`,
-        );
+      requireSecret(headers, secretDigest);
       return encodeText(reply, await handle(decodeText(request, body, 'the body')));
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

@@ -1,7 +1,8 @@
 /** Has a node count the shares and spares of its fleet (server/share-counts.ts). */
-import { HttpClient } from '#platform/http';
+
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { type Endpoint, pageUrl, readPage } from './node-pages.ts';
 
 /** Maximum time to count: a million slots take a few minutes. */
 const COUNT_MS = 15 * 60_000;
@@ -31,12 +32,13 @@ const counts = v.object({
 export type Counts = v.Output<typeof counts>;
 
 /** Asks one node after the other, until one answers: each counts for the whole fleet. */
-export async function fetchCounts(urls: readonly string[]): Promise<Counts> {
+export async function fetchCounts(endpoints: readonly Endpoint[]): Promise<Counts> {
   const causes: string[] = [];
-  for (const url of urls) {
+  for (const endpoint of endpoints) {
+    const url = pageUrl(endpoint, '/shares');
     try {
-      const { status, body } = await new HttpClient({ timeoutMs: COUNT_MS }).read(url);
-      if (status === 200) return v.parse(counts, JSON.parse(body.toString()));
+      const { status, text } = await readPage(endpoint, '/shares', COUNT_MS);
+      if (status === 200) return v.parse(counts, JSON.parse(text));
       causes.push(`${url}: status ${status}`);
     } catch (error) {
       causes.push(`${url}: ${error instanceof Error ? error.message : 'unreachable'}`);

@@ -28,6 +28,7 @@ import {
   RELEASE_KEYS,
   readAuthority,
   SHEETS,
+  SNAPSHOT_JOB,
   within,
 } from './layout.ts';
 import { clientEntry, newestInService } from './lineage/entries.ts';
@@ -38,6 +39,7 @@ import { proposedRoots, signedRoots } from './logged/roots.ts';
 import { pinStoreWarnings, requireReleaseForPinStore } from './pin-store.ts';
 import { noteOf, type Release, releaseKeyOf } from './release.ts';
 import { sheets } from './sheets.ts';
+import { snapshotJobFiles } from './snapshot-job.ts';
 import { DELIVERED_FILES } from './token-files.ts';
 
 /** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
@@ -69,6 +71,7 @@ export function generate(deployment: Deployment, history: History, release: Rele
     { [RELEASE_KEYS]: `${releaseKeyOf(history)}\n`, [`${release.file}.note`]: note },
     loggedFiles(deployment, history, release),
     own.state === 'planned' ? {} : sharedFiles(lineage),
+    own.state === 'retired' ? {} : within(SNAPSHOT_JOB, snapshotJobFiles(deployment, history, release)),
     within(SHEETS, sheets(deployment, custody)),
     ...sites.map((site) =>
       within(`${HOSTS}/${site.name}`, hostFiles(deployment, history, site, { ...release, note })),

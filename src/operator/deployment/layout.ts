@@ -22,6 +22,8 @@ export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;
 export const PROPOSALS_FILE = 'proposals.json';
 export const EXTRA_STARTS_FILE = 'extra-starts.json';
 export const SNAPSHOT_SECRET = 'snapshot.secret';
+export const SNAPSHOT_JOB = 'snapshot-job';
+export const SNAPSHOT_JOB_CONFIG = `${SNAPSHOT_JOB}/etc/snapshots.json`;
 /** The restore that the witness is to approve. */
 export const RESTORE_FILE = 'restore.json';
 export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;

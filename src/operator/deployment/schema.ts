@@ -140,6 +140,23 @@ const logged = v.strictObject({
   ),
 });
 
+const snapshots = v.strictObject({
+  to: described(
+    v.optional(
+      matching(
+        /^(s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]|\/[\w.+-]+)(\/[\w.+-]+)*\/?$/,
+        'expected an absolute path or s3://BUCKET/PREFIX, of letters, digits and ._+-',
+      ),
+      '/var/lib/holdfast-snapshots',
+    ),
+    "Where the daily snapshots go: a folder on the job's machine, or s3://BUCKET/PREFIX.",
+  ),
+  keepDays: described(
+    v.optional(v.int(1), 30),
+    'How long a snapshot is kept, and with it the keys that people have deleted since.',
+  ),
+});
+
 export const deploymentSchema = v.strictObject({
   name: described(
     matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'expected a name such as vault.example.org'),
@@ -263,6 +280,7 @@ export const deploymentSchema = v.strictObject({
     }),
     {},
   ),
+  snapshots: v.optional(snapshots, {}),
   logged: v.optional(logged),
   node: extraKeys('every node.json'),
   profile: extraKeys("the clients' profile"),

@@ -18,6 +18,9 @@ import type { Release } from './release.ts';
 /** Earlier nodes refuse a configuration with the digest. */
 export const hasSnapshots = ({ version }: Release): boolean => !/^0\.[1-4]\./.test(version);
 
+/** Earlier nodes refuse `public.operatorRoutes`, and their release lacks the job's command. */
+export const hasSnapshotJob = ({ version }: Release): boolean => !/^0\.[1-5]\./.test(version);
+
 /** @returns whether it is new */
 export function makeSnapshotSecret({ at }: Deployment, release: Release): boolean {
   const isNew = hasSnapshots(release) && !existsSync(at(SNAPSHOT_SECRET));
@@ -30,7 +33,9 @@ export function withSnapshotSecret(deployment: Deployment, release: Release): De
   const file = deployment.at(SNAPSHOT_SECRET);
   if (!hasSnapshots(release) || !existsSync(file)) return deployment;
   const snapshotSecretDigest = hash(utf8(readSecret(file, SNAPSHOT_SECRET)));
-  return { ...deployment, node: { snapshotSecretDigest, ...deployment.node } };
+  const node: Deployment['node'] = { snapshotSecretDigest, ...deployment.node };
+  if (hasSnapshotJob(release)) node['public'] = { operatorRoutes: true, ...Object(node['public']) };
+  return { ...deployment, node };
 }
 
 /** The sealing keys of the spares that open the latest snapshot. */

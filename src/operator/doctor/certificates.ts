@@ -1,6 +1,7 @@
 /** Compares certificates with the names that people use, and lists when they end. */
 import { isIP } from 'node:net';
 import { type Certificates, readCertificates } from '#platform/system';
+import { EXPIRIES } from '#protocol/base';
 import { hostOf } from '../clients/https.ts';
 import { DAY_MS, type Report } from '../report.ts';
 
@@ -40,10 +41,14 @@ export function checkChain(report: Report, node: string, chain: Certificates, ur
 export async function checkAuthorities(report: Report, subject: string, file: string): Promise<boolean> {
   const all = await report.check(subject, () => readCertificates(file, 'caFile'));
   if (all === undefined) return false;
-  report.dueAt(Math.max(...all.map(({ validToDate }) => validToDate.getTime())), 180 * DAY_MS, {
-    what: `authority of the ${subject}`,
-    otherwise: 'its certificates are refused',
-    command: `add the next authority to ${file}, and to every copy of it`,
-  });
+  report.dueAt(
+    Math.max(...all.map(({ validToDate }) => validToDate.getTime())),
+    EXPIRIES.authority.warnDays * DAY_MS,
+    {
+      what: `authority of the ${subject}`,
+      otherwise: 'its certificates are refused',
+      command: `add the next authority to ${file}, and to every copy of it`,
+    },
+  );
   return true;
 }

@@ -4,12 +4,14 @@ import { moduleEnvironment, SOFTHSM_MODULE } from '#hsm/config';
 import { lookForToken } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
 import { hostOf, isExample } from '../clients/https.ts';
+import type { Endpoint } from '../clients/node-pages.ts';
 import { reachableListeners } from '../clients/readiness.ts';
 import { vendorsOf } from '../deployment/appliance.ts';
 import { ownAuthority } from '../deployment/certificates.ts';
 import { clientProfile } from '../deployment/configs.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployment.ts';
 import { ANY_CEREMONY } from '../deployment/layout.ts';
+import { reachSites } from '../deployment/node-access.ts';
 import { describe, type Report } from '../report.ts';
 import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
@@ -48,21 +50,29 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
   if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
 }
 
-/** @returns the metrics listeners that the file names and that answer, by the names of their nodes */
-export async function listenersOf(report: Report, { sites }: Deployment): Promise<Map<string, string>> {
-  // An address that sites share, as they do by default, names no node from here.
-  const named = sites
-    .filter(
-      (site) =>
-        !isExample(hostOf(site.url)) &&
-        !sites.some((other) => other !== site && other.metrics === site.metrics),
-    )
-    .map(({ name, metrics }) => [name, `http://${metrics}/metrics`] as const);
-  const reachable = await reachableListeners(named.map(([, url]) => url));
-  for (const [name, url] of named)
-    if (!reachable.includes(url))
-      report.add('warning', `metrics of ${name}`, `${url} does not answer from here`);
-  return new Map(named.filter(([, url]) => reachable.includes(url)));
+/**
+ * @param given takes the place of what the file says of these nodes
+ * @returns where each node answers its operator, by its name
+ */
+export async function listenersOf(
+  report: Report,
+  deployment: Deployment,
+  given: ReadonlyMap<string, Endpoint>,
+): Promise<Map<string, Endpoint>> {
+  const sites = (await reachSites(deployment)).filter(
+    ({ site }) => !isExample(hostOf(site.url)) && !given.has(site.name),
+  );
+  const reachable = await reachableListeners(sites.flatMap(({ metrics }) => metrics ?? []));
+  const found = new Map(given);
+  for (const { site, endpoint, metrics, whyNoTls } of sites) {
+    const subject = `metrics of ${site.name}`;
+    const isSilent = metrics !== undefined && !reachable.includes(metrics);
+    if (isSilent) report.add('warning', subject, `${metrics} does not answer from here`);
+    if (endpoint === undefined || (isSilent && endpoint === metrics))
+      report.add('warning', subject, `not asked: ${whyNoTls}`);
+    else found.set(site.name, endpoint);
+  }
+  return found;
 }
 
 export function checkVendors(report: Report, deployment: Deployment): void {

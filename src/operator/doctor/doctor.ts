@@ -6,6 +6,7 @@ import { readCertificates, readJson, readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
 import { tryVerify } from '#protocol/statements';
+import type { Endpoint } from '../clients/node-pages.ts';
 import { readOperatorConfig } from '../config.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { History } from '../deployment/history.ts';
@@ -26,7 +27,7 @@ import { checkStandby } from './standby.ts';
 
 export interface DoctorOptions extends HostOptions {
   /** The addresses of the nodes' metrics, by name. */
-  readonly metrics: ReadonlyMap<string, string>;
+  readonly metrics: ReadonlyMap<string, Endpoint>;
 }
 
 type Kind = 'deployment' | 'manifest' | 'host' | 'operator' | 'profile';
@@ -95,7 +96,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   const entry = tryVerify(() => history?.entry);
-  const metrics = options.metrics.size > 0 ? options.metrics : await listenersOf(report, deployment);
+  const metrics = await listenersOf(report, deployment, options.metrics);
   const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);
   if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);

@@ -11,6 +11,7 @@ import { parse } from '#protocol/schema';
 import { isAbsent } from '#protocol/spares';
 import { describeSpread } from '#protocol/trust';
 import { hostOf, isExample } from '../clients/https.ts';
+import type { Endpoint } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCounts } from '../clients/shares.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
@@ -44,7 +45,7 @@ export interface FleetState {
 export async function checkFleet(
   report: Report,
   pinned: Pinned,
-  metrics: ReadonlyMap<string, string>,
+  metrics: ReadonlyMap<string, Endpoint>,
   measurement?: string,
   made?: FleetEntry,
 ): Promise<FleetState[]> {
@@ -174,18 +175,20 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
     });
 }
 
-async function checkSpares(report: Report, metrics: readonly string[], runsSinceMs?: number): Promise<void> {
+async function checkSpares(
+  report: Report,
+  metrics: readonly Endpoint[],
+  runsSinceMs?: number,
+): Promise<void> {
   if (metrics.length === 0)
     return void report.duties.push({
       level: 'warning',
       what: 'spares and snapshots: not asked',
-      otherwise: 'only the metrics listeners know them',
-      command: 'holdfast doctor FILE --metrics NODE=URL',
+      otherwise: 'a missed snapshot goes unnoticed',
+      command: 'Run "holdfast doctor" beside the deployment file, or give "--metrics NODE=URL".',
     });
   report.duties.push(...(await snapshotDuties(metrics, runsSinceMs)));
-  const counts = await report.check('spares', () =>
-    fetchCounts(metrics.map((url) => new URL('/shares', url).href)),
-  );
+  const counts = await report.check('spares', () => fetchCounts(metrics));
   if (counts === undefined) return;
   // Such a count leaves out the spares that it cannot vouch for.
   if (2 * counts.silent.length >= counts.nodes)

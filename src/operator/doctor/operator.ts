@@ -1,4 +1,5 @@
 /** Checks what `holdfast operator publish` needs besides its tokens, and then the published fleet. */
+
 import { join } from 'node:path';
 import { readAuthorities, readCertificates, readConfiguredFile } from '#platform/system';
 import { fail, fromUtf8 } from '#protocol/base';
@@ -9,6 +10,7 @@ import { parseBundle } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { hostOf, isExample, Web } from '../clients/https.ts';
+import type { Endpoint } from '../clients/node-pages.ts';
 import { type OperatorConfig, readOperatorConfig } from '../config.ts';
 import { OperatorState } from '../publish/state.ts';
 import { describe, type Level, type Report } from '../report.ts';
@@ -16,7 +18,7 @@ import { checkFleet } from './fleet.ts';
 import { checkSpread } from './spread.ts';
 
 /** @throws `configuration` if the file or the roots are invalid */
-export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, string>) {
+export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, Endpoint>) {
   const config = readOperatorConfig(file);
   const { rootsDir, thirdParties, nodesAuthorityFile: caFile } = config;
   const roots = readRoots(rootsDir, 'rootsDir');

@@ -148,7 +148,7 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
         'warning',
         'snapshot',
         'this folder knows of none for the new spares',
-        REMEDIES['snapshot-old'],
+        'Run "holdfast deploy snapshot".',
       );
   }
 }

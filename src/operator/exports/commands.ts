@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { Commands } from '#platform/output';
+import type { OpenStorage } from '../snapshot/job/store.ts';
 
 export const operatorCommands: Commands = {
   init: {
@@ -41,6 +42,14 @@ export const operatorCommands: Commands = {
     load: async () => (await import('../cli/tenant.ts')).tenantCommands(),
   },
 };
+
+/** @param openStorage the backup command's access to folders and S3 */
+export const snapshotCommands = (openStorage: OpenStorage): Commands => ({
+  snapshots: {
+    about: "take a fleet's daily snapshot, and get the stored ones",
+    load: async () => (await import('../cli/snapshots.ts')).snapshotsCommands(openStorage),
+  },
+});
 
 /** Undefined in a release, which has no services for development (scripts/release/stage.ts). */
 export const developmentCommands: Commands | undefined = existsSync(new URL('../dev', import.meta.url))

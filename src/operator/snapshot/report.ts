@@ -3,10 +3,11 @@ import type { SnapshotRequest } from '#node/snapshot';
 import type { SnapshotNode } from './client.ts';
 
 /** @returns the cause at each node that did not take it */
-export async function reportToNodes(
+export async function reportToNodes<Op extends 'report' | 'reportJob'>(
   nodes: readonly SnapshotNode[],
-  report: SnapshotRequest<'report'>,
+  op: Op,
+  report: SnapshotRequest<Op>,
 ): Promise<string[]> {
-  const results = await Promise.allSettled(nodes.map((node) => node.call('report', report)));
+  const results = await Promise.allSettled(nodes.map((node) => node.call(op, report)));
   return results.flatMap((one) => (one.status === 'rejected' ? (one.reason as Error).message : []));
 }

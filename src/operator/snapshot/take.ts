@@ -30,18 +30,28 @@ export interface Taken extends Snapshot {
   readonly warnings: readonly string[];
 }
 
-/** @throws `configuration` if the file exists; `no-quorum` with the cause at each node */
+/**
+ * @param afterPart if it fails, that node's part is left out
+ * @throws `configuration` if the file exists; `no-quorum` with the cause at each node
+ */
 export async function takeSnapshot(
   { line }: Pick<FleetEntry, 'line'>,
   entryFleet: EntryFleet,
   nodes: readonly SnapshotNode[],
   out: string,
+  afterPart?: (node: SnapshotNode) => Promise<void>,
 ): Promise<Taken> {
   const { fleet } = entryFleet;
   if (existsSync(out)) fail('configuration', `${out} exists: give each snapshot a new name`);
   const folder = await mkdtemp(`${out}.unfinished-`);
   try {
-    const results = await Promise.allSettled(nodes.map((node, i) => fetchPart(node, join(folder, `${i}`))));
+    const results = await Promise.allSettled(
+      nodes.map(async (node, i) => {
+        const part = await fetchPart(node, join(folder, `${i}`));
+        await afterPart?.(node);
+        return part;
+      }),
+    );
     const fetched = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
     const failures = results.flatMap((one) =>
       one.status === 'rejected' ? (one.reason as Error).message : [],

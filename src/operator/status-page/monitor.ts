@@ -12,6 +12,7 @@ import { withStanding } from '#protocol/registration';
 import { parse } from '#protocol/schema';
 import { verifyP256 } from '#protocol/statements';
 import { verifyBundle } from '#protocol/trust';
+import { type Endpoint, pageUrl, readPage } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
 import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';
@@ -20,7 +21,7 @@ import type { Expiry, NodeOverview, Overview } from './overview.ts';
 export interface MonitorOptions {
   readonly fleet: EntryFleet;
   /** The address of each node's metrics, by its name. */
-  readonly metrics: ReadonlyMap<string, string>;
+  readonly metrics: ReadonlyMap<string, Endpoint>;
   /** The text of the root.json that clients pin. Absent if clients pin the fleet's keys themselves. */
   readonly root?: string | undefined;
   /** Returns the answer, whatever its status. @throws if the node does not answer */
@@ -113,30 +114,33 @@ export class FleetMonitor {
    * Asks the listener of the metrics. It says more than the public one, and needs neither TLS nor the token.
    */
   async #fetchTroubles(name: string): Promise<readonly string[] | undefined> {
-    const metricsUrl = this.#options.metrics.get(name);
-    if (metricsUrl === undefined) return undefined;
+    const endpoint = this.#options.metrics.get(name);
+    if (endpoint === undefined) return undefined;
     // These are only details, so a proxy's error page must not hide the node's state.
-    return this.#read(new URL('/ready', metricsUrl).href, 503)
+    return this.#readPage(endpoint, '/ready', 503)
       .then((text) => parse(readiness, parseReadyJson(text)).troubles)
       .catch(() => undefined);
   }
 
   async #measure(name: string): Promise<NodeMetrics> {
-    const metricsUrl = this.#options.metrics.get(name);
-    if (metricsUrl === undefined) return { about: {} };
+    const endpoint = this.#options.metrics.get(name);
+    if (endpoint === undefined) return { about: {} };
     try {
-      const numbers = parseMetrics(await this.#read(metricsUrl));
+      const numbers = parseMetrics(await this.#readPage(endpoint, '/metrics'));
       return { about: counts(numbers), numbers };
     } catch (error) {
       return { about: { metricsFault: reasonOf(error) } };
     }
   }
 
-  /** @param other another status that is accepted besides 200 @throws for every other status */
-  async #read(url: string, other = 200): Promise<string> {
-    const { status, text } = await this.#options.read(url);
-    if (status !== 200 && status !== other) throw new Error(`${url} answers with status ${status}`);
-    return text;
+  async #readPage(endpoint: Endpoint, path: '/ready' | '/metrics', other?: number): Promise<string> {
+    if (typeof endpoint !== 'string')
+      return textOf(pageUrl(endpoint, path), await readPage(endpoint, path), other);
+    return this.#read(path === '/metrics' ? endpoint : new URL(path, endpoint).href, other);
+  }
+
+  async #read(url: string, other?: number): Promise<string> {
+    return textOf(url, await this.#options.read(url), other);
   }
 
   /** Returns the bundle of the first node that serves one. */
@@ -149,6 +153,12 @@ export class FleetMonitor {
     }
     return { endings: [], keysFault: 'no node serves the bundle of the keys' };
   }
+}
+
+/** @param other another status that is accepted besides 200 @throws for every other status */
+function textOf(url: string, { status, text }: Answer, other = 200): string {
+  if (status !== 200 && status !== other) throw new Error(`${url} answers with status ${status}`);
+  return text;
 }
 
 const reasonOf = (error: unknown): string => (error instanceof Error ? error.message : 'unknown');

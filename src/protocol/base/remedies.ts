@@ -59,6 +59,7 @@ export const REMEDIES = {
   'pin-refused': codes['pin-refused'].next,
   'release-refused': codes['release-refused'].next,
   'database-certificate-ends': 'Renew it, and reload the database: "SELECT pg_reload_conf()".',
+  'authority-ends': 'Add the next authority to the "caFile", and to every copy of it.',
   'entry-ends': 'Run "holdfast operator publish --renew" with the custodians of the entry-signing keys.',
   'root-ends': 'Sign the next root: "holdfast deploy root --renew", or the ceremony "next-root".',
   'shares-missing': 'Run "holdfast operator shares". Bring back or replace the nodes that it names.',
@@ -68,7 +69,10 @@ export const REMEDIES = {
     'Let the app invite fewer people at once. If the processors are idle, raise "tokenSessions" to what "holdfast token check" advises.',
   'spare-missing': 'Run "holdfast deploy spare SITE", or hold the ceremony "prepare-spare".',
   'spare-behind': 'Run "holdfast operator shares". If the number does not fall, read the log of that core.',
-  'snapshot-old': 'Run "holdfast deploy snapshot". A timer should do that every day.',
+  'snapshot-old':
+    'Read the log of the snapshot job, or install the folder "snapshot-job". Meanwhile run "holdfast deploy snapshot".',
+  'snapshot-overdue':
+    '"holdfast snapshots list" says why each is kept. Once you no longer need it, run "holdfast snapshots delete NAME".',
   'drill-old':
     'Drill the spare with the newest snapshot, and give its receipt to "holdfast operator report-drill". If it is dead, run "holdfast deploy spare SITE --replace SPARE".',
 } as const;
@@ -87,8 +91,10 @@ export const remedyFor = (name: string): string | undefined =>
 /** What expires, and how many days earlier the status page, doctor and alerts begin to warn. */
 export const EXPIRIES = {
   // A weekly renewal by ACME never lets a certificate come this close to its end.
-  tls: { problem: 'certificate-ends', warnDays: 21 },
-  database: { problem: 'database-certificate-ends', warnDays: 21 },
+  tls: { problem: 'certificate-ends', warnDays: 30 },
+  database: { problem: 'database-certificate-ends', warnDays: 30 },
+  // Every client needs the next one.
+  authority: { problem: 'authority-ends', warnDays: 180 },
   // They last 14 days, so a weekly renewal has failed by then.
   cosignatures: { problem: 'bundle-old', warnDays: 3 },
   // Time to call the custodians, and for a root also the witness.

@@ -94,7 +94,8 @@ async function metrics(): Promise<string[]> {
   const ofServer = await importFile('src/{node/server,server,host/http,web}/metrics.ts');
   const ofRequests = await importFile('src/{node/server/request-,server/,host/http/,web/}metrics.ts');
   const { createMetrics = ofRequests.makeMeter } = ofRequests;
-  await ofServer.startMetricsListener(createMetrics(unused, unused), unused, address);
+  if (ofServer.operatorPages) ofServer.operatorPages(createMetrics(unused, unused), unused);
+  else await ofServer.startMetricsListener(createMetrics(unused, unused), unused, address);
   const ofNode = namesOf('node');
   await (await importFile('src/{**/witness/http/metrics,**/witness-metrics}.ts')).startWitnessMetrics(
     unused,

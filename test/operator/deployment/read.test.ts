@@ -24,7 +24,7 @@ test('the template is short, and every value to fill in is named with its line',
   const text = template({ sites: 3, organisation: 'Acme: "A" #1' });
   expect(text.split('\n').length).toBeLessThanOrEqual(40);
   expect(() => read(text)).toThrow(
-    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 8, .*, 35$/,
+    /holdfast.yaml:2: name: not filled in yet. Lines with FILL IN: 2, 5, 9, .*, 37$/,
   );
 });
 

@@ -72,6 +72,11 @@ const publicListener = v.strictObject({
     'Requests that one address may make in a minute.',
     'deny service, or allow a flood',
   ),
+  operatorRoutes: documented(
+    v.optional(v.boolean(), false),
+    'Whether whoever has the secret of `snapshotSecretDigest` may take snapshots and read metrics here, under /operator.',
+    'let the holder of that secret do so from anywhere',
+  ),
   latencyTargetMs: documented(
     v.optional(ms, 1000),
     'The node refuses new people as `overloaded` rather than take longer than this for a status.',
@@ -265,7 +270,7 @@ const config = v.strictObject({
   ),
   snapshotSecretDigest: documented(
     v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'))),
-    'SHA-256 of the secret that the commands for snapshots show at the metrics listener. Without it the node refuses them.',
+    'SHA-256 of the secret that the commands for snapshots show. Without it the node refuses them.',
     'take snapshots, which only the spares open, and slow this node down',
   ),
   public: publicListener,

@@ -5,6 +5,9 @@ import { sealedSnapshotKey, snapshotParts } from '#protocol/snapshot';
 
 export const SNAPSHOT_PAGE_LENGTH_MAX = 3 << 20;
 
+/** Where the public listener has the operator's routes. */
+export const OPERATOR_PATH = '/operator';
+
 const page = v.pipe(v.string(), v.maxLength(SNAPSHOT_PAGE_LENGTH_MAX), v.regex(/^[\w-]+$/));
 
 const empty = v.strictObject({});
@@ -21,6 +24,8 @@ export const snapshotOperations = {
     request: v.strictObject({ digest: id }),
     reply: v.strictObject({ page: v.exactOptional(page), signed: v.exactOptional(signedStatement) }),
   },
+  /** The number of the latest readmission that the token has recorded; 0 for none. */
+  readmission: { request: empty, reply: v.object({ entry: v.int(0) }) },
   restoreState: {
     request: empty,
     reply: v.strictObject({
@@ -48,10 +53,21 @@ export const certificateRequest = {
   reply: v.strictObject({ pem: v.text(16_384) }),
 } as const;
 
+/** What only the snapshot job knows. Nodes keep it for the alerts, and serve it at GET /snapshot-job. */
+export const jobReport = v.object({
+  /** How many stored snapshots have outlived the retention. */
+  overdue: v.int(0),
+  /** When the first of the deployment's own certificate authorities ends. */
+  authorityEndsMs: v.optional(v.int(0)),
+});
+
+export type JobReport = v.Output<typeof jobReport>;
+
 /** All routes. The server itself takes reports of a saved snapshot, and of a drill (`node/drilled`). */
 export const snapshotApi = {
   ...snapshotOperations,
   certificateRequest,
+  reportJob: { request: jobReport, reply: empty },
   report: {
     request: v.strictObject({ parts: v.optional(snapshotParts), receipt: v.optional(signedStatement) }),
     reply: empty,

@@ -157,6 +157,7 @@ export function snapshotHandlers(core: () => Core): Handlers<typeof snapshotOper
   return {
     beginSnapshot: ({ spares }) => core().snapshots.begin(spares),
     snapshotPage: ({ digest }) => core().snapshots.next(digest),
+    readmission: async () => ({ entry: core().readmitted }),
     restoreState: () => core().restoreState(),
     beginRestore: ({ parts }) => core().importer.begin(parts).then(empty),
     restorePage: (page) => core().importer.add(page).then(empty),

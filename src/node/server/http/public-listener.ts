@@ -3,7 +3,7 @@
  * do not rely on its TLS certificate, which may come from any authority.
  *
  * Whoever controls this listener, or the network in front of it, can deny service and see who asks when. They
- * see no secret.
+ * see no user's secret.
  */
 import cors from 'cors';
 import type { Express, Request } from 'express';
@@ -19,6 +19,7 @@ import {
 } from '#platform/server';
 import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/api';
 import type { RequestMetrics } from '../request-metrics.ts';
+import { addOperatorRoutes, type OperatorRoutes } from './operator-routes.ts';
 import { addPublicRoutes, type PublicParts } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';
 
@@ -26,6 +27,7 @@ export interface PublicListenerOptions extends HttpsServerOptions {
   /** Web origins whose pages may send requests. Browsers hide the answers from other origins. */
   readonly origins: readonly string[];
   readonly meter: RequestMetrics;
+  readonly operator?: OperatorRoutes;
 }
 
 function isForEveryone({ method, path }: Request): boolean {
@@ -61,6 +63,7 @@ export function publicApp(
   );
   app.use('/v1', limitRate(requestsPerMinute));
   addPublicRoutes(app, parts, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
+  if (options.operator) addOperatorRoutes(app, options.operator, limitRate(requestsPerMinute));
   app.use(notFoundHandler);
   app.use(errorHandler(trace));
   return app;

@@ -17,6 +17,8 @@ import {
   OPERATOR,
   REQUEST_FILE,
   SHEETS,
+  SNAPSHOT_JOB,
+  SNAPSHOT_SECRET,
 } from '../../deployment/layout.ts';
 import { readLineage, takesUsers } from '../../deployment/lineage/lineage.ts';
 import { publisherOf, publishingCommands } from '../../deployment/lineage/links.ts';
@@ -24,6 +26,7 @@ import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
+import { hasSnapshotJob } from '../../deployment/snapshots.ts';
 
 export function showGenerated(deployment: Deployment, history: History, release: Release): void {
   const { at, sites, runtime, level } = deployment;
@@ -58,6 +61,7 @@ export function showGenerated(deployment: Deployment, history: History, release:
       : []),
     ...(level === 'logged' ? toLog : []),
     ...sites.flatMap((site) => custodySteps(site, history)),
+    ...snapshotSteps(deployment, release),
     `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
   ];
   const isUnattended = sites.every(({ custody }) => custody === 'tpm');
@@ -66,6 +70,7 @@ export function showGenerated(deployment: Deployment, history: History, release:
   const toSucceed = [
     ...steps.slice(0, 2 + uncertified.length),
     `Give each custodian their sheet from ${shown(SHEETS)}.`,
+    ...snapshotSteps(deployment, release),
     'When all nodes are ready, run: holdfast deploy succeed',
   ];
   if (!takesUsers(own)) return showNext('The files are written.', toSucceed);
@@ -89,6 +94,21 @@ export function publishStep(deployment: Deployment): string {
 
 export function showNext(done: string, steps: readonly string[]): void {
   print(`\n${done} Next:\n${steps.map((step) => `  * ${step}`).join('\n')}`);
+}
+
+function snapshotSteps(deployment: Deployment, release: Release): string[] {
+  if (!hasSnapshotJob(release)) return [];
+  if (!existsSync(deployment.at(SNAPSHOT_SECRET)))
+    return [
+      `Daily snapshots need ${SNAPSHOT_SECRET}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
+    ];
+  const install =
+    deployment.runtime === 'kubernetes'
+      ? `kubectl apply -k ${SNAPSHOT_JOB}`
+      : `sh ${SNAPSHOT_JOB}/install.sh`;
+  return [
+    `Bring ${shownPath(deployment, SNAPSHOT_JOB)} to a machine without a node, and once the nodes run: ${install}`,
+  ];
 }
 
 function signingSteps(file: string, afterJoin: string): string[] {

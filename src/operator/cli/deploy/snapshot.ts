@@ -8,6 +8,7 @@ import { generate } from '../../deployment/generate.ts';
 import { History } from '../../deployment/history.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { HOSTS, SNAPSHOT_SECRET } from '../../deployment/layout.ts';
+import { siteNodes } from '../../deployment/node-access.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { readRelease } from '../../deployment/release.ts';
 import { hasSnapshots, makeSnapshotSecret, recordSnapshot } from '../../deployment/snapshots.ts';
@@ -34,19 +35,23 @@ export function snapshotCommand(): Command {
     .description("save the fleet's records in a new file that only its spares open")
     .argument('<snapshot>', 'the file')
     .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
-    .option('--metrics <url...>', METRICS_HELP)
+    .option('--metrics <url...>', "metrics listeners to ask in place of the sites' own URLs")
     .addOption(new Option('--without <node...>', 'nodes that do not run').conflicts('metrics'))
     .action(snapshot);
 }
 
 async function snapshot(path: string, options: AccessOptions): Promise<void> {
   const context = await loadForSnapshots(options);
-  const nodes = reachNodes(context, options);
-  if (nodes === undefined) return;
+  if (waitsForSecret(context)) return;
+  const { deployment } = context;
+  const running = deployment.sites.filter(({ name }) => !options.without?.includes(name));
+  const nodes = options.metrics
+    ? listenersAt(deployment, options.metrics)
+    : await siteNodes(deployment, running);
   const { entry, fleetId } = context.history;
   const taken = await takeSnapshot(entry, selectFleet(entry, fleetId), nodes, path);
   try {
-    if (taken.isRestorable) recordSnapshot(context.deployment, taken);
+    if (taken.isRestorable) recordSnapshot(deployment, taken);
   } catch (error) {
     // A timer may have no right to write there.
     say(`warning: not recorded: ${describe(error)}`);
@@ -70,15 +75,16 @@ export function requireSites({ sites }: Deployment, option: string, given: reado
 }
 
 /** @returns undefined if the nodes must first get a new secret */
-export function reachNodes(
-  { deployment, history, release }: Context,
-  options: AccessOptions,
-): SnapshotNode[] | undefined {
-  const metrics = metricsOf(deployment, options) ?? fail('configuration', NEEDS_METRICS);
-  if (!makeSnapshotSecret(deployment, release)) return listenersAt(deployment, metrics);
+export function reachNodes(context: Context, options: AccessOptions): SnapshotNode[] | undefined {
+  const metrics = metricsOf(context.deployment, options) ?? fail('configuration', NEEDS_METRICS);
+  return waitsForSecret(context) ? undefined : listenersAt(context.deployment, metrics);
+}
+
+function waitsForSecret({ deployment, history, release }: Context): boolean {
+  if (!makeSnapshotSecret(deployment, release)) return false;
   generate(deployment, history, release);
   exitWaiting(`${SNAPSHOT_SECRET} is new, and the nodes must know it. ${INSTALL}.`);
-  return undefined;
+  return true;
 }
 
 /** @returns undefined if sites share an address, as they do by default */

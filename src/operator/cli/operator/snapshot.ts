@@ -1,11 +1,14 @@
 /** The commands of docs/operate/restore.md. */
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { readJsonLine, writeAtomically } from '#platform/system';
 import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import type { Snapshot } from '#protocol/snapshot';
+import { SNAPSHOT_SECRET } from '../../deployment/layout.ts';
+import { siteNodes } from '../../deployment/node-access.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../snapshot/client.ts';
 import { scanSnapshot } from '../../snapshot/file.ts';
 import { pinnedEntryFor, planRestore, proposalOf, type RestorePlan } from '../../snapshot/proposal.ts';
@@ -15,6 +18,7 @@ import { type Taken, takeSnapshot } from '../../snapshot/take.ts';
 import { selectFleet } from './select-fleet.ts';
 
 export const RESTORED = 'The fleet is restored. Take a new snapshot as soon as its new spares are current.';
+const SECRET_HELP = 'the secret whose SHA-256 the nodes have as "snapshotSecretDigest"';
 const ACCESS =
   '--secret-file snapshot.secret --metrics http://10.0.1.5:9464 http://10.0.2.5:9464 http://10.0.3.5:9464';
 
@@ -26,10 +30,7 @@ function atNodes(name: string, description: string, example: string): Command {
   return new Command(name)
     .description(description)
     .requiredOption('--metrics <url...>', 'the metrics listeners of all nodes that run')
-    .requiredOption(
-      '--secret-file <file>',
-      'the secret whose SHA-256 the nodes have as "snapshotSecretDigest"',
-    )
+    .requiredOption('--secret-file <file>', SECRET_HELP)
     .addHelpText('after', `\nExample:\n  holdfast operator ${name} ${example} ${ACCESS}`);
 }
 
@@ -50,17 +51,26 @@ function snapshot(): Command {
     });
 }
 
+interface ReportOptions {
+  readonly file: string;
+  readonly metrics?: readonly string[];
+  readonly secretFile: string;
+}
+
 function reportDrill(): Command {
-  return atNodes(
-    'report-drill',
-    'tell the nodes that a spare has passed a drill, for doctor and the alerts',
-    'receipt.json',
-  )
+  return new Command('report-drill')
+    .description('tell the nodes that a spare has passed a drill, for doctor and the alerts')
     .argument('<receipt>', 'from a drill with --receipt')
-    .action(async (file: string, access: NodeAccess) => {
-      const receipt = decodeText(signedStatement, readJsonLine(file, 'the receipt'), file);
-      const nodes = snapshotNodes(access);
-      const failures = await reportToNodes(nodes, { receipt });
+    .addOption(
+      new Option('--file <file>', 'the deployment file').default(DEPLOYMENT_FILE).conflicts('metrics'),
+    )
+    .option('--metrics <url...>', 'without a deployment file: the metrics listeners of all nodes that run')
+    .option('--secret-file <file>', `with --metrics: ${SECRET_HELP}`, SNAPSHOT_SECRET)
+    .addHelpText('after', '\nExample:\n  holdfast operator report-drill receipt.json')
+    .action(async (path: string, { file, metrics, secretFile }: ReportOptions) => {
+      const receipt = decodeText(signedStatement, readJsonLine(path, 'the receipt'), path);
+      const nodes = metrics ? snapshotNodes({ metrics, secretFile }) : await siteNodes(readDeployment(file));
+      const failures = await reportToNodes(nodes, 'report', { receipt });
       if (failures.length === nodes.length)
         fail('not-allowed', `no node takes the receipt: ${failures.join('; ')}`);
       for (const why of failures) say(`warning: not recorded: ${why}`);
@@ -115,7 +125,7 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
   print(`Saved ${taken.records} records from ${taken.parts.length} nodes: snapshot ${taken.digest}`);
   if (taken.sparesAreCurrent) {
     const parts = taken.parts.map(({ key, signed }) => ({ key, signed }));
-    for (const why of await reportToNodes(nodes, { parts })) say(`warning: not recorded: ${why}`);
+    for (const why of await reportToNodes(nodes, 'report', { parts })) say(`warning: not recorded: ${why}`);
   } else {
     say(
       'It would not restore every key, so keep the one before. Take another when "holdfast operator shares" calls the spares current.',

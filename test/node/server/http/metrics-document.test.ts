@@ -11,7 +11,7 @@ import { expect, it } from 'vitest';
 import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, ServicePort } from '../../../../src/node/server/http/ports.ts';
 import { readinessOf, troublesIn } from '../../../../src/node/server/http/readiness.ts';
-import { startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { operatorPages } from '../../../../src/node/server/metrics.ts';
 import { createMetrics } from '../../../../src/node/server/request-metrics.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import { EXPIRIES, REMEDIES, TROUBLES } from '../../../../src/protocol/base/remedies.ts';
@@ -44,8 +44,7 @@ async function metrics(): Promise<readonly { name: string; help: string; labels:
     vault: { fleet, health: async () => health } as unknown as ServicePort,
     token,
   };
-  const listener = await startMetricsListener(meter, node, { host: '127.0.0.1', port: 0 });
-  await listener.close(0);
+  operatorPages(meter, node);
   return meter.registry
     .getMetricsAsArray()
     .map((one) => one as unknown as { name: string; help: string; labelNames?: readonly string[] })

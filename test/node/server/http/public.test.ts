@@ -13,10 +13,11 @@ import type { CoordinatorPort } from '../../../../src/node/core/member/ports.ts'
 import { Admission } from '../../../../src/node/server/admission.ts';
 import type { Health, TokenHealth } from '../../../../src/node/server/http/ports.ts';
 import { publicApp, startPublicListener } from '../../../../src/node/server/http/public-listener.ts';
-import { startMetricsListener } from '../../../../src/node/server/metrics.ts';
+import { operatorPages } from '../../../../src/node/server/metrics.ts';
 import { createMetrics } from '../../../../src/node/server/request-metrics.ts';
 import { makeTlsCertificates } from '../../../../src/operator/local/certificates.ts';
 import type { Listener } from '../../../../src/platform/http/listen.ts';
+import { servePages } from '../../../../src/platform/http/metrics.ts';
 import { type Id, NO_ID, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import {
@@ -494,7 +495,7 @@ describe('anybody may read', () => {
   });
 
   test('the metrics, on a listener of their own', async () => {
-    const metrics = await startMetricsListener(createMetrics(token, new Admission(60_000)), parts, {
+    const metrics = await servePages(operatorPages(createMetrics(token, new Admission(60_000)), parts), {
       host: '127.0.0.1',
       port: 0,
     });

@@ -1,0 +1,60 @@
+#!/bin/sh
+# Installs or updates a fleet's daily snapshot under systemd, and takes one now. Run it as root, from the folder that
+# "holdfast deploy" wrote, on a machine that has no node and no spare. job.env may have variables for S3 or a proxy.
+set -eu
+umask 022
+cd "$(dirname "$0")"
+. ./install.env
+refuse() { echo "error: $*" >&2; exit 1; }
+user=holdfast-snapshot units=/etc/systemd/system programs=/opt/holdfast-snapshot
+etc=/etc/holdfast-snapshot/$fleet unit=holdfast-snapshot@$fleet
+
+[ $# = 0 ] || refuse 'this script has no options'
+[ "$(id -u)" = 0 ] || refuse 'run this as root'
+[ -f release.tar ] || refuse "$PWD/release.tar is missing: put the archive from \"npm run release\" there"
+digest=$(sha256sum <release.tar | cut -d' ' -f1)
+[ "${sha256:-$digest}" = "$digest" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
+if [ -n "$folder" ] && [ -f /etc/holdfast/node.json ]; then
+  echo "warning: this host runs a node. Unless $folder is on another machine, one accident can take both." >&2
+fi
+
+install -d /etc/sysusers.d /etc/holdfast-snapshot $programs /usr/local/bin "$units/$unit.service.d"
+echo "u $user - \"Holdfast snapshot job\"" >/etc/sysusers.d/$user.conf
+systemd-sysusers /etc/sysusers.d/$user.conf
+
+if [ ! -d "$programs/$digest" ]; then
+  rm -rf "$programs/$digest.new"
+  mkdir "$programs/$digest.new"
+  tar -xf release.tar -C "$programs/$digest.new"
+  sync -f $programs
+  mv "$programs/$digest.new" "$programs/$digest"
+fi
+ln -sfn "$digest" "$programs/$fleet"
+[ -e /usr/local/bin/holdfast ] || ln -sfn "$programs/$fleet/bin/holdfast" /usr/local/bin/holdfast
+
+install -d -m 0750 -g $user "$etc"
+install -m 0640 -g $user etc/* "$etc"
+[ ! -f job.env ] || install -m 0600 job.env "$etc"
+for kind in service timer; do install -m 0644 holdfast-snapshot.$kind "$units/holdfast-snapshot@.$kind"; done
+if [ -n "$folder" ]; then
+  install -d -m 0700 "$folder"
+  chown -R $user: "$folder"
+  # Without its disk the job fails, and does not write to the one below.
+  printf '[Unit]\nRequiresMountsFor=%s\n[Service]\nReadWritePaths=%s\n' "$folder" "$folder"
+fi >"$units/$unit.service.d/folder.conf"
+
+systemctl daemon-reload
+systemctl enable --quiet --now "$unit.timer"
+# A plain start would wait out the pause after an earlier failure. Later systemd also waits for all retries.
+systemctl stop "$unit.service"
+cursor=$(journalctl --lines=1 --show-cursor | sed -n 's/^-- cursor: //p')
+systemctl start --no-block "$unit.service"
+property() { systemctl show --value --property="$1" "$unit.service"; }
+while [ -n "$(property Job)" ] && [ "$(property SubState)" != auto-restart ]; do sleep 1; done
+journalctl --sync
+log=$(journalctl --quiet --output=cat --identifier=holdfast-snapshot ${cursor:+"--after-cursor=$cursor"})
+echo "$log"
+case $log in
+  *'Stored and verified'*) echo "$unit.timer takes a snapshot every day." ;;
+  *) refuse "the timer is installed, but there is no snapshot yet: see journalctl -u $unit" ;;
+esac

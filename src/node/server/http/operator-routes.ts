@@ -1,0 +1,63 @@
+/**
+ * Serves some pages of the metrics listener under /operator of the public one, so that the snapshot job and `doctor`
+ * reach them over TLS. Every request needs the snapshot secret.
+ */
+import type { Express, RequestHandler } from 'express';
+import { type Page, textBody } from '#platform/server';
+import { OPERATOR_PATH } from '../../core/snapshot/api.ts';
+import { requireSecret } from '../snapshot-routes.ts';
+
+/** None of them changes a record or names an account. Restores stay on the private network. */
+const SERVED = [
+  '/health',
+  '/ready',
+  '/metrics',
+  '/shares',
+  '/snapshots',
+  '/snapshot-job',
+  '/snapshot/beginSnapshot',
+  '/snapshot/snapshotPage',
+  '/snapshot/readmission',
+  '/snapshot/restoreState',
+  '/snapshot/certificateRequest',
+  '/snapshot/report',
+  '/snapshot/reportJob',
+];
+
+/** A count of a large store takes longer than this listener and load balancers let a connection be silent. */
+const PROGRESS_MS = 30_000;
+
+export interface OperatorRoutes {
+  readonly pages: Readonly<Record<string, Page>>;
+  readonly secretDigest: string | undefined;
+}
+
+/** @param limit the rate limit for strangers. A snapshot makes a request for every few records. */
+export function addOperatorRoutes(
+  app: Express,
+  { pages, secretDigest }: OperatorRoutes,
+  limit: RequestHandler,
+): void {
+  app.use(OPERATOR_PATH, (request, response, next) => {
+    try {
+      requireSecret(request.headers, secretDigest);
+    } catch (refusal) {
+      return limit(request, response, (limited?: unknown) => next(limited ?? refusal));
+    }
+    return next();
+  });
+  for (const [path, page] of Object.entries(pages)) {
+    if (!SERVED.includes(path)) continue;
+    if (page.method === 'POST') app.post(OPERATOR_PATH + path, textBody(page.bytesMax ?? 0), serve(page));
+    else app.get(OPERATOR_PATH + path, serve(page));
+  }
+}
+
+function serve(page: Page): RequestHandler {
+  return async ({ headers, body = '' }, response) => {
+    const progress = setInterval(() => response.writeProcessing(), PROGRESS_MS);
+    const answer = await page.text({ headers, body }).finally(() => clearInterval(progress));
+    const { status, text } = typeof answer === 'string' ? { status: 200, text: answer } : answer;
+    response.status(status).setHeader('content-type', page.type).end(text);
+  };
+}

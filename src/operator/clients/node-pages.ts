@@ -1,0 +1,68 @@
+/** Reads the pages that a node has for its operator, at its metrics listener or over TLS at its public one. */
+import { refusal } from '#hsm/config';
+import { OPERATOR_PATH } from '#node/snapshot';
+import { HttpClient } from '#platform/http';
+import { decodeText } from '#protocol/api';
+import type { Secret } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { tryVerify } from '#protocol/statements';
+import { describe } from '../report.ts';
+
+export interface TlsEndpoint {
+  /** Where clients reach the node. */
+  readonly url: string;
+  /** PEM. By default the system's authorities. */
+  readonly ca: string | undefined;
+  readonly secret: Secret<string>;
+}
+
+/** A string is any URL of a metrics listener. */
+export type Endpoint = string | TlsEndpoint;
+
+export const pageUrl = (endpoint: Endpoint, path: string): string =>
+  typeof endpoint === 'string'
+    ? new URL(endpoint).origin + path
+    : endpoint.url.replace(/\/$/, '') + OPERATOR_PATH + path;
+
+export const clientFor = (endpoint: Endpoint, timeoutMs: number): HttpClient =>
+  new HttpClient({
+    timeoutMs,
+    ...(typeof endpoint !== 'string' && { tls: { ca: endpoint.ca }, proxy: true }),
+  });
+
+export const bearer = (secret: Secret<string>) => ({ authorization: `Bearer ${secret.reveal()}` });
+
+/** The public listener adds advice for users to an error. */
+const errorBody = v.object({ error: v.object(refusal.entries.error.entries) });
+
+export const errorIn = (text: string) => tryVerify(() => decodeText(errorBody, text, 'the answer'))?.error;
+
+/** Returns the answer, whatever its status. @throws if the node does not answer */
+export async function readPage(
+  endpoint: Endpoint,
+  path: string,
+  timeoutMs = 10_000,
+): Promise<{ status: number; text: string }> {
+  const client = clientFor(endpoint, timeoutMs);
+  // The URL of a metrics listener may have a password for a proxy in front.
+  const answer =
+    typeof endpoint === 'string'
+      ? client.read(new URL(path, endpoint).href)
+      : client.read(pageUrl(endpoint, path), { headers: bearer(endpoint.secret) });
+  const { status, body } = await answer.finally(() => client.close());
+  return { status, text: body.toString() };
+}
+
+/** Snapshots and counts may take minutes, so their timeouts are too long for a host that is off. */
+export async function whyUnusable(endpoint: TlsEndpoint): Promise<string | undefined> {
+  const { url } = endpoint;
+  try {
+    const { status, text } = await readPage(endpoint, '/health');
+    if (status === 200) return undefined;
+    return status === 404
+      ? `${url} does not serve ${OPERATOR_PATH}: it needs release 0.6 and "public.operatorRoutes", so install its folder of hosts`
+      : `${url}: ${errorIn(text)?.message ?? `status ${status}`}`;
+  } catch (error) {
+    return `${url} does not answer: ${describe(error)}`;
+  }
+}

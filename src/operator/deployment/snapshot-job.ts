@@ -1,0 +1,68 @@
+/** The folder that is brought to the machine that takes the daily snapshot (docs/operate/restore.md). */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { readText } from '#platform/system';
+import { jsonText } from '#protocol/base';
+import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import { type JobConfig, shortFleetId } from '../snapshot/job/config.ts';
+import type { Deployment } from './deployment.ts';
+import type { History } from './history.ts';
+import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from './layout.ts';
+import type { Release } from './release.ts';
+import { hasSnapshotJob } from './snapshots.ts';
+
+const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
+
+/** Nothing in it changes with a spare, a replacement, a readmission or a node's certificate. */
+export function snapshotJobFiles(deployment: Deployment, history: History, release: Release): Files {
+  const { at, runtime, snapshots } = deployment;
+  if (!hasSnapshotJob(release) || !existsSync(at(SNAPSHOT_SECRET))) return {};
+  const etc = within('etc', configFiles(deployment, history));
+  const id = shortFleetId(history.fleetId);
+  if (runtime === 'kubernetes') return etc;
+  const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
+  return {
+    ...etc,
+    // The schema allows no quote in a folder.
+    'install.env': `fleet='${id}'\nfolder='${folder}'\nsha256='${release.sha256}'\n`,
+    ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : systemdFiles(deployment, release)),
+  };
+}
+
+function configFiles({ at, sites, snapshots, tls, login }: Deployment, { entry, fleetId }: History): Files {
+  const config: JobConfig = {
+    ...snapshots,
+    entryFile: ENTRY_FILE,
+    fleet: fleetId,
+    urls: sites.map(({ url }) => url),
+    secretFile: SNAPSHOT_SECRET,
+    caFile: tls.caFile && 'ca.pem',
+    loginCaFile: login.caFile && LOGIN_CA,
+  };
+  return {
+    'snapshots.json': jsonText(config),
+    [ENTRY_FILE]: `${entry.line}\n`,
+    [SNAPSHOT_SECRET]: { copyOf: at(SNAPSHOT_SECRET) },
+    ...(tls.caFile && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
+    ...(login.caFile && { [LOGIN_CA]: readAuthority(at(login.caFile), 'login.caFile') }),
+  };
+}
+
+function systemdFiles({ runtime }: Deployment, release: Release): Files {
+  const names = ['install.sh', 'holdfast-snapshot.service', 'holdfast-snapshot.timer'];
+  return {
+    ...Object.fromEntries(names.map((name) => [name, source(name)])),
+    // An appliance's release is an image. install.sh then asks for an archive.
+    ...(runtime === 'systemd' && { 'release.tar': { copyOf: release.file } }),
+  };
+}
+
+function composeFiles({ image }: Deployment, id: string, folder: string): Files {
+  const compose = parseDocument(source('compose.yaml'));
+  compose.set('name', `holdfast-snapshot-${id}`);
+  compose.setIn(['services', 'job', 'image'], image);
+  const mount = { type: 'bind', source: folder, target: folder, bind: { create_host_path: false } };
+  if (folder !== '') compose.addIn(['services', 'job', 'volumes'], mount);
+  return { 'compose.yaml': compose.toString(), 'install.sh': source('install-compose.sh') };
+}

@@ -1,0 +1,21 @@
+/** snapshots.json, which `holdfast deploy` writes for the snapshot job. */
+import * as v from '#protocol/schema';
+
+const path = v.nonEmptyText(4096);
+
+export const jobConfig = v.strictObject({
+  /** A folder, or s3://BUCKET/PREFIX. */
+  to: path,
+  keepDays: v.int(1),
+  entryFile: path,
+  fleet: v.nonEmptyText(64),
+  urls: v.list(v.httpsUrl(255), 1, 7),
+  secretFile: path,
+  caFile: v.optional(path),
+  /** Only for the alert before it ends. */
+  loginCaFile: v.optional(path),
+});
+export type JobConfig = v.Output<typeof jobConfig>;
+
+/** Names a fleet's folder in the store, and its job, because fleets may share a store and a machine. */
+export const shortFleetId = (fleet: string): string => fleet.slice(0, 16);

@@ -1,0 +1,76 @@
+/** Applies the retention to a store. */
+import { describe } from '../../report.ts';
+import type { SnapshotInfo } from './info.ts';
+import { exemptions, isExpired, isOverdue } from './retention.ts';
+import type { Listing, SnapshotStore } from './store.ts';
+
+export interface Pruned {
+  readonly deleted: string[];
+  /** A message for each snapshot that stays, and needs a person. */
+  readonly overdue: string[];
+  readonly warnings: string[];
+}
+
+/**
+ * Reads each exempt snapshot, and chooses again without those that fail. So a damaged one displaces no other.
+ * @param verified has just been read
+ */
+export async function verifiedExemptions(
+  store: SnapshotStore,
+  { all, unfinished }: Listing,
+  verified?: SnapshotInfo,
+) {
+  const read = new Set([verified]);
+  const unreadable = new Map<SnapshotInfo, string>();
+  for (;;) {
+    const exempt = exemptions(all.filter((info) => !unfinished.has(info) && !unreadable.has(info)));
+    const next = [...exempt.keys()].find((info) => !read.has(info));
+    if (next === undefined) return { exempt, unreadable };
+    read.add(next);
+    await store.verify(next).catch((error: unknown) => unreadable.set(next, describe(error)));
+  }
+}
+
+/**
+ * @param before the listing from before `newest` began. So this deletes nothing that a concurrent run has added.
+ * @param newest stored and verified
+ */
+export async function prune(
+  store: SnapshotStore,
+  before: Listing,
+  newest: SnapshotInfo,
+  keepDays: number,
+): Promise<Pruned> {
+  const { exempt, unreadable } = await verifiedExemptions(
+    store,
+    { ...before, all: [...before.all, newest] },
+    newest,
+  );
+  const pruned: Pruned = {
+    deleted: [],
+    overdue: before.unknown.map((name) => `${name} has no valid info.json, and never expires`),
+    warnings: [],
+  };
+  for (const info of before.all) {
+    const { name } = info;
+    // The store may fail only for the moment, so it stays.
+    if (unreadable.has(info)) pruned.overdue.push(`${name} cannot be read: ${unreadable.get(info)}`);
+    else if (!exempt.has(info) && isExpired(info, newest, keepDays)) {
+      // It was unfinished when listed. If its run has ended since, the next run judges it.
+      if (before.unfinished.has(info) && (await store.hasFile(name))) continue;
+      await remove(store, name, pruned);
+    } else if (isOverdue(info, newest, keepDays))
+      pruned.overdue.push(`${name} outlives the retention: ${exempt.get(info) ?? 'a clock is or was wrong'}`);
+  }
+  return pruned;
+}
+
+async function remove(store: SnapshotStore, name: string, pruned: Pruned): Promise<void> {
+  try {
+    const warning = await store.remove(name);
+    if (warning !== undefined) pruned.warnings.push(warning);
+    pruned.deleted.push(name);
+  } catch (error) {
+    pruned.overdue.push(`${name} cannot be deleted: ${describe(error)}`);
+  }
+}

@@ -1,0 +1,54 @@
+/** Decides which stored snapshots may be deleted (docs/spec/restore.md, "Retention"). It has no I/O. */
+import { DAY_MS } from '../../report.ts';
+import type { SnapshotInfo } from './info.ts';
+
+/** A snapshot never takes the place of one of a better grade. */
+const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
+  'whole one': ({ isWhole }) => isWhole,
+  'one with copies for all spares': ({ isWhole, hasAllCopies }) => isWhole && hasAllCopies,
+  'one with records': () => true,
+};
+
+/**
+ * @param stored oldest first
+ * @returns the snapshots that stay at any age, each with the reason
+ */
+export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, string> {
+  const reasons = new Map<SnapshotInfo, string>();
+  const keepLast = (reason: string, fits: (info: SnapshotInfo) => boolean): void => {
+    const last = stored.findLast((info) => info.records > 0 && fits(info));
+    if (last !== undefined && !reasons.has(last)) reasons.set(last, reason);
+  };
+  const incidents = new Set(stored.flatMap((info) => info.incidents));
+  for (const [grade, hasGrade] of Object.entries(GRADES)) {
+    keepLast(`the newest ${grade}`, hasGrade);
+    for (const incident of incidents)
+      keepLast(
+        `the last ${grade} before ${incident}`,
+        (info) => hasGrade(info) && !info.incidents.includes(incident),
+      );
+  }
+  // A site that later snapshots leave out may still have its spare.
+  const latestSpares = new Map(stored.flatMap(({ spares }) => Object.entries(spares)));
+  for (const [site, key] of latestSpares)
+    keepLast(
+      `the newest whole one for the spare of ${site}`,
+      (info) => info.isWhole && info.spares[site] === key,
+    );
+  return reasons;
+}
+
+const agesInDays = (info: SnapshotInfo, newest: SnapshotInfo): number[] =>
+  [newest.takenMs - info.takenMs, newest.storedMs - info.storedMs].map((ms) => ms / DAY_MS);
+
+/** The nodes' clocks and the job's must agree, so that one wrong clock deletes nothing. */
+export const isExpired = (info: SnapshotInfo, newest: SnapshotInfo, keepDays: number): boolean =>
+  agesInDays(info, newest).every((days) => days > keepDays);
+
+/**
+ * Whether a person should look at a snapshot that is still stored. One clock is enough for that. It gets a day
+ * more, because the two pass the limit at slightly different times.
+ */
+export const isOverdue = (info: SnapshotInfo, newest: SnapshotInfo, keepDays: number): boolean =>
+  isExpired(info, newest, keepDays) ||
+  agesInDays(info, newest).some((days) => days > keepDays + 1 || days < -1);
