@@ -14,6 +14,6 @@ internal val ioThreads: CoroutineDispatcher = Dispatchers.IO.limitedParallelism(
 internal val background: CoroutineScope = CoroutineScope(SupervisorJob() + ioThreads)
 
 /** The thread starts with its first task, and does not keep a JVM from ending. */
-internal fun singleThread(name: String, stackBytes: Long = 0) = Executors
+internal fun singleThread(name: String, stackBytes: Long) = Executors
     .newSingleThreadExecutor { Thread(null, it, name, stackBytes).apply { isDaemon = true } }
     .asCoroutineDispatcher()

@@ -1,0 +1,44 @@
+package holdfast
+
+import holdfast.internal.Argon2id
+import kotlinx.coroutines.runBlocking
+import kotlinx.serialization.json.buildJsonObject
+import kotlinx.serialization.json.put
+import org.bouncycastle.crypto.generators.Argon2BytesGenerator
+import org.bouncycastle.crypto.params.Argon2Parameters
+import java.util.Base64
+import kotlin.random.Random
+import kotlin.test.Test
+import kotlin.test.assertContentEquals
+
+class Argon2idTest {
+    private val base64 = Base64.getUrlEncoder().withoutPadding()
+
+    @Test
+    fun `equals Bouncy Castle's for generated costs and inputs`() = runBlocking {
+        val random = Random(1)
+        repeat(120) { case ->
+            val lanes = random.nextInt(1, 17)
+            val memoryKiB = 8 * lanes + random.nextInt(if (case % 2 == 0) 8 else 4000)
+            val passes = random.nextInt(1, 5)
+            val password = random.nextBytes(2 * case)
+            val salt = random.nextBytes(random.nextInt(8, 65))
+            val parameters = Argon2Parameters.Builder(Argon2Parameters.ARGON2_id)
+                .withSalt(salt)
+                .withMemoryAsKB(memoryKiB)
+                .withIterations(passes)
+                .withParallelism(lanes)
+                .build()
+            val expected = ByteArray(32)
+            Argon2BytesGenerator().apply { init(parameters) }.generateBytes(password, expected)
+            val request = buildJsonObject {
+                put("password", base64.encodeToString(password))
+                put("salt", base64.encodeToString(salt))
+                put("memoryKiB", memoryKiB)
+                put("passes", passes)
+                put("parallelism", lanes)
+            }
+            assertContentEquals(expected, Argon2id.hash(request), "$request")
+        }
+    }
+}
