@@ -29,8 +29,9 @@ elif [ -f $etc/node.json ]; then
 fi
 
 if [ "$store_pin" = tpm ]; then
-  echo trial | systemd-creds encrypt --name=trial --with-key=host+tpm2 --tpm2-pcrs= - - >/dev/null ||
-    refuse 'systemd cannot use a TPM on this host: install tpm2-tools, or choose "storePin: disk" for this site'
+  why=$(echo 'write tpm trial' | sh etc/pin-store.sh /run/holdfast-trial.cred 2>&1) ||
+    refuse "systemd cannot use a TPM on this host: install tpm2-tools, or choose \"storePin: disk\" for this site. It says: $why"
+  rm /run/holdfast-trial.cred
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin

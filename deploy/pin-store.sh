@@ -8,12 +8,17 @@ umask 077
 file=$1
 read -r command protection text
 
-# Without PCRs, so that an update of the firmware calls no custodian.
-encrypt() { printf %s "$text" | systemd-creds encrypt --name=holdfast-pin --with-key="$1" --tpm2-pcrs= - "$file.new"; }
+decrypt() { systemd-creds decrypt --name=holdfast-pin "$1" -; }
+
+# No firmware measures into PCR 16, so its updates call no custodian. systemd 252 cannot open a credential without any PCR.
+encrypt() {
+  printf %s "$text" | systemd-creds encrypt --name=holdfast-pin --with-key="$1" --tpm2-pcrs=16 - "$file.new" &&
+    [ "$(decrypt "$file.new")" = "$text" ]
+}
 
 case "$command $protection" in
   'read ')
-    [ ! -f "$file" ] || text=$(systemd-creds decrypt --name=holdfast-pin "$file" -)
+    [ ! -f "$file" ] || text=$(decrypt "$file")
     printf 'ok %s\n' "$text"
     exit
     ;;

@@ -1,6 +1,6 @@
 /** A host of the production guide: Debian 12, booted by systemd-nspawn. Its network is this machine's. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { expect, vi } from 'vitest';
 import { Machine } from './machines.ts';
@@ -13,6 +13,7 @@ const BOOTING = { timeout: 180_000, interval: 250 };
 export class Host extends Machine {
   readonly root: string;
   readonly #options: readonly string[];
+  readonly #environment: string[] = [];
   #running: Sandbox | undefined;
 
   /** @param options more for systemd-nspawn */
@@ -33,6 +34,7 @@ export class Host extends Machine {
       ...['systemd-nspawn', '--boot', `--directory=${this.root}`, `--machine=hf-${basename(this.root)}`],
       ...['--register=no', '--keep-unit', '--resolv-conf=off', '--timezone=off', '--link-journal=no'],
       ...['--console=read-only', ...this.#options],
+      ...this.#environment.map((pair) => `--setenv=${pair}`),
     ]);
     this.#running = host;
     const init = () => host.pids('payload/init.scope')[0];
@@ -46,6 +48,7 @@ export class Host extends Machine {
       'NO_COLOR=1',
       'SYSTEMD_PAGER=',
       'SHELL=/bin/bash',
+      ...this.#environment,
     ];
     const state = async () => (await this.try('systemctl is-system-running --wait')).screen;
     await vi.waitFor(async () => expect(await state()).toMatch(/running|degraded/), BOOTING);
@@ -59,6 +62,14 @@ export class Host extends Machine {
 
   async powerOff(): Promise<void> {
     await this.#running?.end();
+  }
+
+  /** For systemd, its services and root's shell, from the next boot on. */
+  setEnvironment(variables: Readonly<Record<string, string>>): void {
+    for (const [name, value] of Object.entries(variables)) {
+      appendFileSync(join(this.root, 'etc/systemd/system.conf'), `DefaultEnvironment=${name}=${value}\n`);
+      this.#environment.push(`${name}=${value}`);
+    }
   }
 
   /** Copies a folder into root's home. */

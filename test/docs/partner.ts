@@ -32,7 +32,7 @@ export class Partner extends Machine {
       );
     await this.type(`${init} --ca ${ca}`);
     await this.type(
-      `openssl x509 -req -in tls.csr -copy_extensions copy -CA ${ca} -CAkey ${key} -out tls.pem`,
+      `openssl x509 -req -in tls.csr -copy_extensions copy -days 825 -CA ${ca} -CAkey ${key} -out tls.pem`,
     );
     const file = join(this.home, 'witness.json');
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll('"port"', '"host": "127.0.0.1", "port"'));

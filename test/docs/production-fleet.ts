@@ -1,15 +1,16 @@
 /** The machines and people of docs/operate/production.md, and the steps that they repeat. Sites count from 0. */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect } from 'vitest';
+import { basename, join } from 'node:path';
+import { beforeEach, expect } from 'vitest';
+import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';
-import { commandsUnder, indentedCommand, inlineCommand, ROOT } from './pages.ts';
+import { codeBlocks, commandsUnder, indentedCommand, inlineCommand, ROOT } from './pages.ts';
 import { Partner } from './partner.ts';
-import { untilAllVote } from './trial-deployment.ts';
+import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
 
 export const GUIDE = 'docs/operate/production.md';
 export const NODES = ['node-1', 'node-2', 'node-3'];
@@ -19,6 +20,18 @@ export const PATIENT = { timeout: 300_000, interval: 500 };
 
 export const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
 export const inline = (start: string): string => inlineCommand(GUIDE, start);
+
+/** For tests that each continue the one before. @param obstacle why this machine cannot run them */
+export function runInOrder(obstacle: string | undefined): void {
+  let hasFailed = false;
+  beforeEach(({ skip, onTestFailed }) => {
+    skip(obstacle !== undefined, obstacle);
+    skip(hasFailed, 'an earlier step failed');
+    onTestFailed(() => {
+      hasFailed = true;
+    });
+  });
+}
 
 type Provider = Awaited<ReturnType<typeof startProvider>>;
 
@@ -94,6 +107,50 @@ export class ProductionFleet {
   async #heal(site: number): Promise<void> {
     for (const start of ['touch /var/lib/holdfast-server', 'systemctl restart holdfast-server'])
       await this.host(site).type(indentedCommand('docs/operate/disaster-recovery.md', start));
+  }
+
+  /** Steps 1 and 2. */
+  async describe(): Promise<void> {
+    const built = process.env['HOLDFAST_BUILT_RELEASE'];
+    // Tests run after scripts/setup.sh.
+    for (const line of commandsOf('1.').slice(1)) {
+      if (built !== undefined && line.startsWith('npm')) cpSync(built, this.vault(basename(built)));
+      else await this.operator.type(line);
+    }
+    const printed: string[] = [];
+    for (const line of commandsOf('2.')) printed.push((await this.operator.type(line)).trim());
+    const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
+    const written = parse(readFileSync(this.vault('holdfast.yaml'), 'utf8'));
+    expect(Object.keys(file)).toEqual(Object.keys(written));
+    expect(file.tls).toEqual(written.tls);
+    [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];
+    Object.assign(file, { release: written.release });
+    file.login.issuer = this.provider.issuer;
+    moveToLoopback(file.sites, this.ports);
+    writeFileSync(this.vault('holdfast.yaml'), stringify(file));
+  }
+
+  /** Changes the deployment file. */
+  edit(change: (file: ReturnType<typeof parse>) => unknown): void {
+    const file = parse(readFileSync(this.vault('holdfast.yaml'), 'utf8'));
+    change(file);
+    writeFileSync(this.vault('holdfast.yaml'), stringify(file));
+  }
+
+  /** Step 6. */
+  async makeFirstBackup(): Promise<void> {
+    mkdirSync(join(this.operator.home, 'Documents'));
+    writeFileSync(join(this.operator.home, 'Documents/letter.txt'), 'Dear Bob');
+    for (const line of commandsOf('6.')) await this.operator.type(line, user());
+  }
+
+  /** Step 7. */
+  async getOffers(): Promise<void> {
+    const [port = 0, operatorPort, cosignerPort = 0] = await freePorts(3);
+    await this.witness.offer('witness-offer.json', port, operatorPort);
+    await this.cosigner.offer('third-party-offer.json', cosignerPort);
+    const block = codeBlocks(GUIDE, 'yaml').find((text) => text.startsWith('level: logged'));
+    this.edit((file) => Object.assign(file, parse(block!)));
   }
 
   /** Step 5. @returns the screen */

@@ -4,17 +4,24 @@
  * addresses and people's keys differ from the guide's file.
  * @needs build
  */
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../src/operator/local/ports.ts';
 import { commandsAfterLosing } from './disaster-rows.ts';
-import { type Machine, type Room, user } from './machines.ts';
-import { codeBlocks, indentedCommand } from './pages.ts';
-import { commandsOf, GUIDE, inline, NODES, PATIENT, ProductionFleet, SITES } from './production-fleet.ts';
+import type { Machine, Room } from './machines.ts';
+import { indentedCommand } from './pages.ts';
+import {
+  commandsOf,
+  inline,
+  NODES,
+  PATIENT,
+  ProductionFleet,
+  runInOrder,
+  SITES,
+} from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
-import { moveToLoopback, untilSpareIsCurrent } from './trial-deployment.ts';
+import { untilSpareIsCurrent } from './trial-deployment.ts';
 
 const UNITS = 'holdfast-server holdfast-core';
 
@@ -35,16 +42,9 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   let fleet: ProductionFleet;
   let operator: Machine;
   let room: Room;
-  let hasFailed = false;
   const vault = (...parts: string[]) => fleet.vault(...parts);
 
-  beforeEach(({ skip, onTestFailed }) => {
-    skip(obstacle !== undefined, obstacle);
-    skip(hasFailed, 'an earlier step failed');
-    onTestFailed(() => {
-      hasFailed = true;
-    });
-  });
+  runInOrder(obstacle);
   beforeAll(async () => {
     if (obstacle !== undefined) return;
     fleet = await ProductionFleet.create();
@@ -54,23 +54,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   afterAll(() => fleet?.close());
 
   test('steps 1 to 4 make all files in one sitting, with one card for each role', async () => {
-    const built = process.env['HOLDFAST_BUILT_RELEASE'];
-    // Tests run after scripts/setup.sh.
-    for (const line of commandsOf('1.').slice(1)) {
-      if (built !== undefined && line.startsWith('npm')) cpSync(built, vault(basename(built)));
-      else await operator.type(line);
-    }
-    const printed: string[] = [];
-    for (const line of commandsOf('2.')) printed.push((await operator.type(line)).trim());
-    const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
-    const written = parse(readFileSync(vault('holdfast.yaml'), 'utf8'));
-    expect(Object.keys(file)).toEqual(Object.keys(written));
-    expect(file.tls).toEqual(written.tls);
-    [file.people.operator.key, file.people.observers[0].key] = [written.people.operator.key, printed[0]];
-    Object.assign(file, { release: written.release });
-    file.login.issuer = fleet.provider.issuer;
-    moveToLoopback(file.sites, fleet.ports);
-    writeFileSync(vault('holdfast.yaml'), stringify(file));
+    await fleet.describe();
     const [ceremony = ''] = commandsOf('3.');
     const wrongKey = await operator.try(`${ceremony} --key Ada=bea.key`, room.person);
     expect([wrongKey.screen, room.questions]).toEqual([expect.stringContaining('another key for Ada'), 0]);
@@ -89,9 +73,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       // The core, the process of its PKCS#11 module, and the server.
       expect(users.match(/\S+/g)?.sort()).toEqual(['holdfast', 'holdfast', 'holdfast-server']);
     }
-    mkdirSync(join(operator.home, 'Documents'));
-    writeFileSync(join(operator.home, 'Documents/letter.txt'), 'Dear Bob');
-    for (const line of commandsOf('6.')) await operator.type(line, user());
+    await fleet.makeFirstBackup();
     expect([operator, ...fleet.hosts].reduce((sum, { prompts }) => sum + prompts, 0)).toBe(55);
   });
 
@@ -233,15 +215,8 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   });
 
   test('steps 7 to 9 exchange one file each way, and give the nodes the root', async () => {
-    const [port = 0, operatorPort, cosignerPort = 0] = await freePorts(3);
     const { witness, cosigner } = fleet;
-    await witness.offer('witness-offer.json', port, operatorPort);
-    await cosigner.offer('third-party-offer.json', cosignerPort);
-    const file = {
-      ...parse(readFileSync(vault('holdfast.yaml'), 'utf8')),
-      ...parse(codeBlocks(GUIDE, 'yaml')[1]!),
-    };
-    writeFileSync(vault('holdfast.yaml'), stringify(file));
+    await fleet.getOffers();
     const before = room.cards.size;
     const screen = await fleet.type(commandsOf('8.')[0]!);
     expect(room.cards.size).toBe(before + 6);

@@ -1,0 +1,138 @@
+/**
+ * Types docs/operate/unattended-restart.md for a running fleet of the production guide. The first host has a software TPM.
+ * @needs build
+ * @needs appliance
+ */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { codeBlocks, commandsUnder } from './pages.ts';
+import { commandsOf, inline, PATIENT, ProductionFleet, runInOrder } from './production-fleet.ts';
+import { whyNoSandbox } from './sandbox.ts';
+
+const PAGE = 'docs/operate/unattended-restart.md';
+const [GENERATE = ''] = commandsUnder(PAGE, 'Switch it on');
+const [NOTICE = '', STORED = ''] = codeBlocks(PAGE, 'text').map((text) => text.trim());
+const obstacle = await whyNoSandbox();
+
+describe('hosts that store their PIN', { timeout: 900_000 }, () => {
+  let fleet: ProductionFleet;
+  let tpm: ChildProcess | undefined;
+
+  /** Takes the place of the TPM that the first host had. */
+  async function fitTpm(name: string) {
+    if (tpm?.kill()) await once(tpm, 'exit');
+    const [state, socket] = [join(fleet.operator.home, name), join(fleet.host(0).root, 'srv/tpm')];
+    mkdirSync(state, { recursive: true });
+    tpm = spawn('swtpm', [
+      ...['socket', '--tpm2', '--tpmstate', `dir=${state}`, '--flags', 'not-need-init,startup-clear'],
+      ...['--server', `type=unixio,path=${socket}`, '--ctrl', `type=unixio,path=${socket}.ctrl`],
+    ]);
+  }
+
+  runInOrder(obstacle);
+  beforeAll(async () => {
+    if (obstacle !== undefined) return;
+    fleet = await ProductionFleet.create();
+    for (const library of globSync('/usr/lib/*-linux-gnu/libtss2-*'))
+      cpSync(library, join(fleet.host(0).root, library), { verbatimSymlinks: true });
+    fleet.host(0).setEnvironment({ SYSTEMD_TPM2_DEVICE: 'swtpm:path=/srv/tpm' });
+    await fitTpm('own-tpm');
+    await Promise.all(fleet.hosts.map((host) => host.boot()));
+  });
+  afterAll(async () => {
+    tpm?.kill();
+    await fleet?.close();
+  });
+
+  test('by default none does', async () => {
+    await fleet.describe();
+    await fleet.type(commandsOf('3.')[0]!);
+    await fleet.installAll();
+    await fleet.makeFirstBackup();
+    expect(await fleet.host(0).type('ls /var/lib /var/lib/holdfast/core /run')).not.toContain('-pin');
+  });
+
+  test('custodians are told before they type, and a host without a TPM stays as it is', async () => {
+    fleet.edit((file) => Object.assign(file, parse(codeBlocks(PAGE, 'yaml')[0]!)));
+    await fleet.type(GENERATE);
+    expect(readFileSync(fleet.vault('sheets/eve.txt'), 'utf8')).toContain(
+      'The host of node-1 stores the PIN',
+    );
+    const screen = await fleet.install(0);
+    expect(screen.slice(0, screen.indexOf('Row 1>'))).toContain(NOTICE);
+    expect(screen).toContain(STORED);
+
+    const before = await fleet.host(1).invocations();
+    await expect(fleet.install(1)).rejects.toThrow('choose "storePin: disk"');
+    expect(await fleet.host(1).invocations()).toBe(before);
+  });
+
+  test('a store that fails is reported, also the second time, and needs no cards once it is repaired', async () => {
+    fleet.edit(({ sites }) => {
+      for (const site of sites.slice(1)) site.storePin = 'disk';
+    });
+    await fleet.type(GENERATE);
+    expect(await fleet.install(2)).toContain('No TPM protects it');
+    await fleet.host(1).type('touch /var/lib/holdfast-pin');
+    for (const _ of [1, 2]) await expect(fleet.install(1)).rejects.toThrow('could not store it');
+    await fleet.until(1, 'pin-not-stored');
+    await fleet.host(1).type('rm /var/lib/holdfast-pin');
+    await expect.poll(() => fleet.install(1, []), PATIENT).toContain('has its PIN already');
+  });
+
+  test('all lose power at once, and come back with the same count', async () => {
+    await fleet.allVote();
+    await fleet.useNewDevice();
+    await fleet.expectWrongGuessLeaves(9);
+    await Promise.all(fleet.hosts.map((host) => host.powerOff()));
+    await Promise.all(fleet.hosts.map((host) => host.boot()));
+    await fleet.allVote();
+    await fleet.expectWrongGuessLeaves(8);
+    await fleet.expectBackupOpens();
+  });
+
+  test("the server's user can reach neither store nor key", async () => {
+    const asServer = 'setpriv --reuid holdfast-server --regid holdfast-socket --clear-groups';
+    for (const path of [
+      '/run/holdfast-pin',
+      '/var/lib/holdfast-pin/pin.cred',
+      '/var/lib/holdfast/core/stored-pin.key',
+    ])
+      await fleet.host(1).type(`test -e ${path} && ${asServer} test ! -r ${path} -a ! -w ${path}`);
+  });
+
+  test('the disk gives no PIN beside another TPM, and the node starts when its own is back', async () => {
+    await fitTpm('other-tpm');
+    await fleet.host(0).reboot();
+    await fleet.until(0, 'waits-for-custodians');
+    await fitTpm('own-tpm');
+    await fleet.allVote();
+  });
+
+  test('a PIN that was changed is tried once, and the new cards replace it', async () => {
+    const host = fleet.host(0);
+    await host.type('systemctl stop holdfast-server holdfast-core');
+    await fleet.type(`${inline('holdfast deploy custody')} ${fleet.softHsmOption(0)}`);
+    await host.reboot();
+    await expect.poll(() => host.show('holdfast-core'), PATIENT).toMatchObject({ ExecMainStatus: '7' });
+    await host.reboot();
+    await fleet.until(0, 'waits-for-custodians');
+    expect(await fleet.install(0)).toContain(STORED);
+    await host.reboot();
+    await fleet.allVote();
+  });
+
+  test('switching it off deletes the PIN, and says that copies stay valid', async () => {
+    fleet.edit((file) => delete file.storePin);
+    expect(await fleet.type(GENERATE)).toMatch(/node-1 had "storePin: tpm".*copies of its disk stay valid/);
+    expect(await fleet.install(0)).toContain('copies of this disk stay valid');
+    for (const path of ['holdfast-pin', 'holdfast/core/stored-pin.key'])
+      expect(existsSync(join(fleet.host(0).root, 'var/lib', path))).toBe(false);
+    await fleet.host(0).reboot();
+    await fleet.until(0, 'waits-for-custodians');
+  });
+});
