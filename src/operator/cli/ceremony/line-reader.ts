@@ -14,8 +14,10 @@ export class LineReader {
 
   async ask(question: string, hidden = false): Promise<string> {
     const prompt = plain(question);
+    const answer = process.stdin.isTTY ? typed(prompt, hidden) : this.#nextLine();
+    // Only now is the terminal's echo off. It would show a card that is typed at once.
     process.stderr.write(prompt);
-    const line = process.stdin.isTTY ? await typed(prompt, hidden) : await this.#nextLine();
+    const line = await answer;
     return withoutInvisible(line ?? fail('not-confirmed', 'nobody answered: nothing more was done')).trim();
   }
 
