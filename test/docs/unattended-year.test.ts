@@ -57,7 +57,7 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
       if (step % 4 === 3) await Promise.all(machines().map((host) => host.reboot()));
       await fleet.allVote();
       await skipTo(calendar.day + 1);
-      console.log('DAY', calendar.day);
+      process.stderr.write(`DAY ${calendar.day}\n`);
       await untilAlertsAre(dueAlerts());
     }
   }
@@ -119,7 +119,7 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
   test("yesterday's snapshot passes a drill with each spare, and old ones are gone", async () => {
     await liveUntil(calendar.day + 1);
     await archive.type('holdfast snapshots get monday.snapshot');
-    console.log(await archive.type('holdfast snapshots list'));
+    process.stderr.write(await archive.type('holdfast snapshots list'));
     cpSync(join(archive.home, 'monday.snapshot'), fleet.vault('monday.snapshot'));
     await skipTo(calendar.day + 1);
     for (const node of NODES) {
