@@ -40,12 +40,14 @@ RUN bash build-in-image release
 FROM ${BASE}
 RUN apt-get update \
  && DEBIAN_FRONTEND=noninteractive apt-get upgrade -y \
- && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates softhsm2 opensc attr acl tini \
+ && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates softhsm2 opensc attr acl tini lego \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --uid 10001 --user-group --home-dir /var/lib/holdfast --create-home holdfast \
  && useradd --uid 10002 --user-group --home-dir /var/lib/holdfast-server --create-home holdfast-server \
- && chmod 0700 /var/lib/holdfast /var/lib/holdfast-server \
+ && useradd --uid 10003 --user-group --home-dir /var/lib/holdfast-acme --create-home holdfast-acme \
+ && chmod 0700 /var/lib/holdfast /var/lib/holdfast-server /var/lib/holdfast-acme \
  && install -d -o holdfast -g holdfast -m 0700 /var/lib/holdfast-pin \
+ && install -d -o holdfast-acme -g holdfast-acme /var/lib/holdfast-tls \
  && install -d -o holdfast -g holdfast-server -m 2750 /run/holdfast
 COPY --from=release /opt/holdfast /opt/holdfast
 RUN ln -s /opt/holdfast/release/bin/holdfast /opt/holdfast/release/node_modules/node-linux-*/bin/node /usr/local/bin/

@@ -1,27 +1,34 @@
 #!/bin/sh
 # Installs or updates one node with Docker Compose, from the folder that "holdfast deploy" wrote for this host.
-# The containers read that folder, so leave it where it is. After a change of node.json: docker compose restart
+# The containers read that folder, so leave it where it is. Only a container that must read a change is replaced.
+# With an image of release 0.5 or earlier, none is: run "docker compose restart" after a change of node.json.
 set -eu
 cd "$(dirname "$0")"
-[ -f tls.pem ] || { echo "error: $PWD/tls.pem is missing: have tls.csr certified, and put the chain there" >&2; exit 1; }
-cp tls.pem etc/
+refuse() { echo "error: $*" >&2; exit 1; }
+has_acme() { grep -q '^  certificate:' compose.yaml; }
+stores_pin() { grep -q '^  pin:' compose.yaml; }
+
+if ! has_acme; then
+  [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
+  cp tls.pem etc/
+fi
 chmod -R a+rX etc
 # The image does not know the groups of this host by their names.
 sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml | while read -r variable group; do
   number=$(getent group "$group" | cut -d: -f3)
   [ -z "$number" ] || grep -qsx "$variable=$number" .env || printf '\n%s\n' "$variable=$number" >>.env
 done
-if [ -d new-token ]; then
-  # Never over files that are there: that would roll the counters back.
-  tar -c new-token | docker compose run --rm -T --entrypoint sh core -ec \
-    'cd /var/lib/holdfast; rm -rf new-token; tar -x; sync -f .; mkdir -p token-files
-     for token in new-token/*; do [ -e "token-files/${token##*/}" ] || mv "$token" token-files; done; rm -r new-token'
+sh copy-token.sh docker compose run --rm -T --entrypoint sh core
+# First, so that a server that runs is not replaced by one without a certificate.
+if has_acme; then
+  docker compose up -d certificate
+  docker compose exec -T certificate sh /etc/holdfast/renew-certificate.sh </dev/null ||
+    refuse 'the ACME authority gave no certificate: it must reach this host at port 80'
 fi
-if [ -d softhsm ]; then
-  # Never over a token that is there: that would roll its counters back.
-  tar -c -C softhsm tokens | docker compose run --rm -T --entrypoint sh core -c \
-    'tar -x -C /tmp && cd /var/lib/holdfast && mkdir -p tokens && echo "directories.tokendir = $PWD/tokens" >softhsm2.conf &&
-     for token in /tmp/tokens/*; do [ -e "tokens/${token##*/}" ] || cp -r "$token" tokens; done'
-fi
+pin_volume=$(docker compose ps -aq core | xargs -r docker inspect | grep -om1 'holdfast-pin-[0-9a-f]\{16\}') || true
 docker compose up -d
-echo 'If the node was started just now, it waits for its custodians: docker compose exec core holdfast custodian give'
+if [ -n "$pin_volume" ] && ! stores_pin; then
+  echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody\" changes the PIN. You can remove the volume $pin_volume." >&2
+fi
+if stores_pin; then condition='Unless the node has stored its PIN'; else condition='If the core was started just now'; fi
+echo "$condition, it waits for its custodians: docker compose exec core holdfast custodian give"

@@ -70,16 +70,16 @@ fi
 core_settings() {
   /usr/local/bin/node -p '
     const settings = JSON.parse(fs.readFileSync(process.argv[1]));
-    for (const key of ["peer", "peers", "peerCalls", "metrics", "lostSharesAccepted", "snapshotSecretDigest"]) delete settings[key];
-    JSON.stringify({ ...settings, public: settings.public.tlsKeyFile })' "$1" 2>/dev/null || echo "unreadable: $1"
+    for (const key of process.argv[2].split(" ")) delete settings[key];
+    JSON.stringify({ ...settings, public: settings.public.tlsKeyFile })' "$1" "$server_keys" 2>/dev/null || echo "unreadable: $1"
 }
 
 for file in etc/* $(find units -type f); do
   case $file in etc/*) to=$etc/${file#etc/} ;; *) to=$units/${file#units/} ;; esac
   cmp -s "$file" "$to" && continue
-  case $file in
+  echo "$file" | grep -Eq "$reread_files" || case $file in
     */tls.csr) [ ! -f "$to" ] || touch $etc/certify ;;
-    *.succession.json | *.shares.json | */acme.env | *certificate* | */pin-store.sh | units/holdfast-pin*) ;;
+    */acme.env | *certificate* | */pin-store.sh | units/holdfast-pin*) ;;
     units/holdfast-server.*) touch $etc/restart-server ;;
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;

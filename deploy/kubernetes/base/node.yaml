@@ -63,7 +63,7 @@ spec:
           volumeMounts:
             - { name: run, mountPath: /run }
         # The only container with the PIN and the token. As a sidecar, it stops after the server. It has
-        # no probe, because after a restart the custodians must come again.
+        # no probe, because after a restart the custodians may have to come again.
         - name: core
           image: holdfast
           args: [node, core, --config, /etc/holdfast/node.json]
@@ -159,3 +159,27 @@ spec:
         - namespaceSelector: {}
           podSelector:
             matchLabels: { holdfast-metrics: "yes" }
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: holdfast-metrics
+  labels: { app: holdfast }
+  annotations: { prometheus.io/scrape: "true", prometheus.io/port: "9464" }
+spec:
+  clusterIP: None
+  selector: { app: holdfast }
+  # The metrics say why a node is not ready.
+  publishNotReadyAddresses: true
+  ports:
+    - { name: metrics, port: 9464, targetPort: metrics }
+---
+# An evicted pod loses its PIN. So a drain waits until somebody who has called the custodians deletes the pod.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: holdfast
+spec:
+  maxUnavailable: 0
+  selector:
+    matchLabels: { app: holdfast }

@@ -17,6 +17,7 @@ export interface NodeOptions {
   readonly heal?: boolean | undefined;
   readonly resync?: boolean | undefined;
   readonly standby?: boolean | undefined;
+  readonly exitOnChange?: boolean | undefined;
 }
 
 /** Runs the core until it is stopped. With `start` it also starts the server. Prints its errors. */

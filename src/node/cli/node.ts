@@ -34,6 +34,7 @@ export function nodeCommands(): Command {
     .action((options: NodeOptions) => runCore('core', options));
   running('server', 'run only the server, as another user than the core')
     .option('--standby', STANDBY)
+    .option('--exit-on-change', 'stop when the configuration changes, for a supervisor that starts it again')
     .action(runServer);
   group
     .command('move')

@@ -8,11 +8,21 @@ function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[])
     // An import would also load all lazy parts of this module.
     const { values } = process.getBuiltinModule('node:util').parseArgs({
       args: [...args],
-      options: { config: { type: 'string', multiple: true }, heal: flag, resync: flag, standby: flag },
+      options: {
+        config: { type: 'string', multiple: true },
+        heal: flag,
+        resync: flag,
+        standby: flag,
+        'exit-on-change': flag,
+      },
     });
     const [config, other] = new Set(values.config);
-    const isMisplaced = (verb === 'core' && values.standby) || (verb === 'server' && values.resync);
-    return config === undefined || other !== undefined || isMisplaced ? undefined : { ...values, config };
+    const exitOnChange = values['exit-on-change'];
+    const isMisplaced =
+      (verb === 'core' && values.standby) || (verb === 'server' ? values.resync : exitOnChange);
+    return config === undefined || other !== undefined || isMisplaced
+      ? undefined
+      : { ...values, config, exitOnChange };
   } catch {
     return undefined;
   }

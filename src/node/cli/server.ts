@@ -7,11 +7,12 @@ import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError, watchOutput } from '#platform/output';
 import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
+import { whenConfigChanges } from '../server/config-change.ts';
 import { startServer } from '../server/main.ts';
 import type { NodeOptions } from './core.ts';
 
 /** Runs the server until it is stopped. Prints its errors. */
-export async function runServer({ config: file, heal, standby }: NodeOptions): Promise<void> {
+export async function runServer({ config: file, heal, standby, exitOnChange }: NodeOptions): Promise<void> {
   watchOutput();
   useNativeBase64url();
   hashWithOpenSsl();
@@ -25,7 +26,8 @@ export async function runServer({ config: file, heal, standby }: NodeOptions): P
       async (stop) => {
         const server = await startServer(config, stop, { standby, heal: heal || isAsked });
         if (isAsked && server !== undefined) rmSync(request);
-        return server;
+        if (server === undefined || !exitOnChange) return server;
+        return { ...server, spent: Promise.race([server.spent, whenConfigChanges(file, config)]) };
       },
       config.public.drainMs + config.shutdownMs,
       (node) =>

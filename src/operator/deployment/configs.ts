@@ -5,6 +5,7 @@ import { fail } from '#protocol/base';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
+import { ACME_SETTINGS } from './acme.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { CUSTODIANS_SOCKET, LOGIN_CA } from './layout.ts';
 import { pinStoreOf } from './pin-store.ts';
@@ -58,7 +59,7 @@ export function tokenConfig({ name, token }: NamedToken, ceremony: string, socke
 }
 
 export function nodeConfig(
-  { runtime, login, node, sites }: Fleet,
+  { runtime, login, tls, node, sites }: Fleet,
   self: string,
   token: Json,
   isLogged = false,
@@ -96,7 +97,7 @@ export function nodeConfig(
     ],
     metrics: { host: site.metrics.replace(/^\[|\]?:\d+$/g, ''), port: ports.metrics },
   };
-  return [IN_RUNTIME[runtime], node, site.node].reduce(merged, generated);
+  return [IN_RUNTIME[runtime], tls.acme && ACME_SETTINGS[runtime], node, site.node].reduce(merged, generated);
 }
 
 const IN_RUNTIME: Readonly<Record<Fleet['runtime'], Json>> = {

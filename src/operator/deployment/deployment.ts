@@ -39,6 +39,7 @@ export interface Site extends HostKeys {
   readonly metrics: string;
   /** Undefined if its host does not store the PIN. */
   readonly storePin?: PinProtection | undefined;
+  readonly kubernetes: NonNullable<DeploymentFile['kubernetes']> & { readonly namespace: string };
   /** Only appliances use these four. */
   readonly agent: string;
   readonly sealPin: boolean;
@@ -114,6 +115,9 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       groups = [],
       timeoutSeconds,
     } = parsed.modules[site.token.module] ?? {};
+    const kubernetes = { ...parsed.kubernetes, ...site.kubernetes };
+    // A successor's node may share a cluster with a node of the old fleet.
+    const namespace = parsed.succeeds === undefined ? 'holdfast' : `holdfast-${name}`;
     const storePin = site.storePin ?? parsed.storePin;
     return {
       name,
@@ -125,6 +129,7 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       metrics: site.metrics ?? '127.0.0.1:9464',
       agent: site.agent?.replace(/\/$/, '') ?? `https://${new URL(url).hostname}:8445`,
       ...(storePin !== 'never' && { storePin }),
+      kubernetes: { ...kubernetes, namespace: kubernetes.namespace ?? namespace },
       sealPin: site.sealPin,
       custody: site.custody,
       endorsement: site.endorsement,

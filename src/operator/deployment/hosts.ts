@@ -12,18 +12,22 @@ import { shareFileName } from '../ceremony/cards/share-files.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
+import { shortFleetId } from '../snapshot/job/config.ts';
+import { legoFiles } from './acme.ts';
 import { applianceFiles } from './appliance.ts';
 import { requestOf } from './certificate-requests.ts';
+import { composeFiles } from './compose.ts';
 import { nodeConfig, tokenConfig } from './configs.ts';
-import { composeFiles, kubernetesFiles } from './containers.ts';
 import type { Deployment, Site } from './deployment.ts';
 import type { History } from './history.ts';
+import { kubernetesFiles } from './kubernetes/node.ts';
 import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
 import { nodeEntryOf } from './lineage/entries.ts';
 import { readLineage, stageOf } from './lineage/lineage.ts';
 import { signedRoots } from './logged/roots.ts';
 import { pinStoreFiles } from './pin-store.ts';
 import { type Release, releaseKeyOf } from './release.ts';
+import { RESTART_RULE } from './restarts.ts';
 import { withSnapshotSecret } from './snapshots.ts';
 import { DELIVERED_FILES, filesOf, INSTALLED_FILES, withFilesIn } from './token-files.ts';
 
@@ -100,9 +104,10 @@ export function hostFiles(
         spare !== undefined,
       ),
     };
-  if (deployment.runtime === 'compose') return { ...common, ...composeFiles(deployment, site, environment) };
-  if (deployment.runtime === 'kubernetes')
-    return { ...common, ...kubernetesFiles(deployment, site, environment, Object.keys(etc)) };
+  const node = { site, fleet: shortFleetId(history.fleetId), release, environment, etc };
+  if (deployment.runtime === 'compose')
+    return { ...common, ...legoFiles(deployment, request), ...composeFiles(deployment, node) };
+  if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
   const settings = {
     node: `${site.name} of the fleet ${history.entry.fleets[0]?.fleet.id}`,
     replaced,
@@ -110,6 +115,7 @@ export function hostFiles(
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
     store_pin: site.storePin ?? 'never',
+    ...RESTART_RULE,
   };
   return {
     ...common,
@@ -124,7 +130,7 @@ export function hostFiles(
     'etc/tls.csr': request,
     ...launcherFiles(),
     ...pinStoreFiles(site),
-    ...acmeFiles(deployment),
+    ...legoFiles(deployment, request),
     ...unitFiles(
       site,
       'softhsm' in made ? { SOFTHSM2_CONF: '/var/lib/holdfast/softhsm2.conf' } : environment,
@@ -148,22 +154,6 @@ function launcherFiles(): Files {
       if (!files.has(join(dirname(path), name))) files.set(join(dirname(path), name), '');
   }
   return within('launcher', { ...Object.fromEntries(files), 'package.json': '{"type":"module"}\n' });
-}
-
-function acmeFiles({ tls: { acme, caFile }, at }: Deployment): Files {
-  if (acme === undefined) return {};
-  const authority = acme.server && caFile && at(caFile);
-  const settings = [
-    `ACME_EMAIL=${acme.email}\n`,
-    acme.server ? `ACME_SERVER=${acme.server}\n` : '',
-    authority ? 'LEGO_CA_CERTIFICATES=/etc/holdfast/acme-certificates.pem\n' : '',
-  ];
-  const units = ['holdfast-certificate.service', 'holdfast-certificate.timer'];
-  return {
-    'etc/acme.env': settings.join(''),
-    ...(authority && { 'etc/acme-certificates.pem': readAuthority(authority, 'tls.caFile') }),
-    ...Object.fromEntries(units.map((unit) => [`units/${unit}`, readText(join(PROJECT, 'deploy', unit))])),
-  };
 }
 
 function unitFiles(

@@ -1,7 +1,7 @@
 /** Where things are: beside the deployment file, and on a node's host. */
 import { join } from 'node:path';
 import { withLockFile } from '#platform/deployment';
-import { readConfiguredFile } from '#platform/system';
+import { readConfiguredFile, readText } from '#platform/system';
 import { fail } from '#protocol/base';
 
 export const CEREMONIES = 'ceremonies';
@@ -36,6 +36,8 @@ export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';
 
 /** The checkout, package or release of this program, which has deploy/ and the launcher. */
 export const PROJECT = join(import.meta.dirname, '../../..');
+
+export const deployFile = (name: string): string => readText(join(PROJECT, 'deploy', name));
 
 /** Generated files by their relative paths: a text, or a file or folder to copy. */
 export type Files = Readonly<Record<string, string | { readonly copyOf: string }>>;

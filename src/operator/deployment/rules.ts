@@ -5,6 +5,7 @@ import { publishedSchema } from '#platform/deployment';
 import * as v from '#protocol/schema';
 import { providerViolation, spreadViolation } from '#protocol/trust';
 import { clientProfile, innerPorts, nodeConfig, tokenConfig } from './configs.ts';
+import { isGroupNumber } from './containers.ts';
 import {
   type Deployment,
   LOGGED_ROLES,
@@ -27,6 +28,7 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
   return [
     ...siteProblems(file, deployment),
     ...tokenProblems(file),
+    ...kubernetesProblems(deployment),
     ...custodyProblems(deployment),
     ...pinStoreProblems(file),
     ...peopleProblems(file, deployment),
@@ -88,7 +90,11 @@ function siteProblems(
       ['runtime'],
       'appliance needs "appliance.makers", and "network": the ceremony must reach the hosts',
     ),
-    ...when(runtime !== 'systemd' && tls.acme !== undefined, ['tls', 'acme'], 'only for the runtime systemd'),
+    ...when(
+      runtime === 'appliance' && tls.acme !== undefined,
+      ['tls', 'acme'],
+      'an appliance has no ACME client',
+    ),
     ...when(
       tls.caKeyFile !== undefined && (tls.caFile === undefined || tls.acme !== undefined),
       ['tls', 'caKeyFile'],
@@ -172,6 +178,29 @@ function loggedProblems(
       when(names.includes(name), ['sites', i, 'name'], "this name is kept for the operator's keys"),
     ),
   ];
+}
+
+function kubernetesProblems({ runtime, tls, sites }: Deployment): Problem[] {
+  if (runtime !== 'kubernetes') return [];
+  return sites.flatMap(({ kubernetes: { acmeSolver, mountHsmClient = false }, groups, devices }, i) => [
+    ...when(
+      tls.acme !== undefined && acmeSolver === undefined,
+      ['sites', i],
+      'tls.acme needs "kubernetes.acmeSolver", for cert-manager',
+    ),
+    ...groups.flatMap((group) =>
+      when(
+        mountHsmClient && !isGroupNumber(group),
+        ['sites', i, 'token'],
+        `a pod knows no group ${group}: put its number, in quotes, into the module's "groups"`,
+      ),
+    ),
+    ...when(
+      mountHsmClient && devices.length > 0,
+      ['sites', i, 'token'],
+      `a pod gets devices only from a device plugin: remove the module's "devices", and request them in an overlay`,
+    ),
+  ]);
 }
 
 function custodyProblems({ sites, runtime, level, logged, appliance, accounts }: Deployment): Problem[] {

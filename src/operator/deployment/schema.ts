@@ -69,6 +69,36 @@ const hostKeys = {
 
 const storePin = v.picklist(['never', 'tpm', 'disk']);
 
+const kubernetes = v.optional(
+  v.strictObject({
+    namespace: described(
+      v.optional(
+        matching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected up to 63 small letters, digits and -'),
+      ),
+      'Default: `holdfast`, or with `succeeds` `holdfast-NODE`. A node cannot move to another.',
+    ),
+    mountHsmClient: described(
+      v.optional(v.boolean()),
+      "Gives the core the files and groups that its module names, from the pod's machine.",
+    ),
+    prometheusOperator: described(
+      v.optional(
+        v.strictObject({
+          labels: described(
+            v.optional(v.record(v.string(), v.string())),
+            'Those by which your Prometheus selects them.',
+          ),
+        }),
+      ),
+      'Adds a ServiceMonitor and a PrometheusRule.',
+    ),
+    acmeSolver: described(
+      v.optional(v.looseObject({})),
+      "With `tls.acme`: the solver for cert-manager's Issuer.",
+    ),
+  }),
+);
+
 const site = v.strictObject({
   name: described(
     // A token's label has 32 bytes, and a spare's ends in "-spare-14".
@@ -96,6 +126,10 @@ const site = v.strictObject({
   spare: described(
     v.optional(v.strictObject({ ...token.entries, ...hostKeys })),
     'A second token, kept offline. Without one, a site cannot be repaired.',
+  ),
+  kubernetes: described(
+    kubernetes,
+    "For this site's cluster. These keys replace those at the top of the file.",
   ),
   node: extraKeys("this site's node.json"),
 });
@@ -187,6 +221,7 @@ export const deploymentSchema = v.strictObject({
     v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
     'The image of the release, for compose and kubernetes.',
   ),
+  kubernetes: described(kubernetes, 'For all clusters. docs/operate/kubernetes.md explains these keys.'),
   appliance: v.optional(
     v.strictObject({
       makers: described(

@@ -8,7 +8,7 @@ const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
   appliance: 'holdfast custodian give --node NODE',
   systemd: 'sudo holdfast custodian give',
   compose: 'docker compose exec core holdfast custodian give',
-  kubernetes: 'kubectl -n holdfast exec -it holdfast-0 -c core -- holdfast custodian give',
+  kubernetes: 'kubectl -n NAMESPACE exec -it holdfast-0 -c core -- holdfast custodian give',
 };
 
 const USES = new Map([
@@ -49,6 +49,11 @@ function occasion(runtime: Deployment['runtime'], sites: readonly Site[]): strin
   return `${notices.join('')}${need} On the node's host, run`;
 }
 
+function giveCommands(runtime: Deployment['runtime'], sites: readonly Site[]): string {
+  const commands = sites.map(({ kubernetes }) => GIVE[runtime].replace('NAMESPACE', kubernetes.namespace));
+  return [...new Set(commands)].join('\n   or ');
+}
+
 function sheet(
   { name: fleet, people, runtime, sites }: Deployment,
   name: string,
@@ -64,7 +69,7 @@ function sheet(
     const use =
       USES.get(role) ??
       `  ${occasion(runtime, opened)}
-      ${GIVE[runtime]}
+      ${giveCommands(runtime, opened)}
   and type the two rows of the code. Bring it to the ceremony that replaces a token, too.`;
     return `Your card for the role "${role}"
   It opens: ${files.map(({ token }) => token).join(', ')}

@@ -8,6 +8,7 @@ import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { type JobConfig, shortFleetId } from '../snapshot/job/config.ts';
 import type { Deployment } from './deployment.ts';
 import type { History } from './history.ts';
+import { cronJobFiles } from './kubernetes/snapshot-job.ts';
 import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from './layout.ts';
 import type { Release } from './release.ts';
 import { hasSnapshotJob } from './snapshots.ts';
@@ -20,7 +21,7 @@ export function snapshotJobFiles(deployment: Deployment, history: History, relea
   if (!hasSnapshotJob(release) || !existsSync(at(SNAPSHOT_SECRET))) return {};
   const etc = within('etc', configFiles(deployment, history));
   const id = shortFleetId(history.fleetId);
-  if (runtime === 'kubernetes') return etc;
+  if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
   return {
     ...etc,

@@ -7,10 +7,10 @@ const LIBRARIES = ['', '/usr', '/usr/local'].flatMap((prefix) =>
 );
 
 test.each(['', '/opt', '/usr', ...LIBRARIES])("the host's %s/ never hides the image's own", (folder) => {
-  expect(mountOf(`${folder}/p11.so`)).toBe(`${folder}/p11.so:${folder}/p11.so:ro`);
+  expect(mountOf(`${folder}/p11.so`)).toBe(`${folder}/p11.so`);
 });
 
 test.each(['/usr/safenet/lunaclient/lib', '/opt/nfast/toolkits/pkcs11', '/usr/lib/vendor'])(
   'a module comes with its folder %s',
-  (folder) => expect(mountOf(`${folder}/p11.so`)).toBe(`${folder}:${folder}:ro`),
+  (folder) => expect(mountOf(`${folder}/p11.so`)).toBe(folder),
 );

@@ -33,7 +33,9 @@ export function showGenerated(deployment: Deployment, history: History, release:
   const shown = (path: string): string => shownPath(deployment, path);
   const { own } = readLineage({ deployment, history });
   const running = own.state === 'retired' ? [] : sites;
-  const uncertified = running.filter(({ name }) => !existsSync(at(`${HOSTS}/${name}/tls.pem`)));
+  const uncertified = running.filter(
+    ({ name }) => !deployment.tls.acme && !existsSync(at(`${HOSTS}/${name}/tls.pem`)),
+  );
   const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
   const isPublished = existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
   const toPublish = [

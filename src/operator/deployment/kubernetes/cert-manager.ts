@@ -1,0 +1,46 @@
+/** Has cert-manager get and renew a node's certificate (docs/operate/certificates.md). */
+import { isIP } from 'node:net';
+import { hostOf } from '../../clients/https.ts';
+import { acmeAuthority } from '../acme.ts';
+import { yamlText } from '../containers.ts';
+import type { Deployment, Site } from '../deployment.ts';
+import { type Addition, podPatch } from './kustomize.ts';
+
+const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
+/** Not `holdfast-tls`, which may still have a certificate for the key in the token. */
+const SECRET = 'holdfast-acme-tls';
+
+export function certManager(deployment: Deployment, site: Site): Addition {
+  if (deployment.tls.acme === undefined) return {};
+  const { email, server = LETS_ENCRYPT } = deployment.tls.acme;
+  const authority = acmeAuthority(deployment);
+  const host = hostOf(site.url);
+  const object = (kind: string, spec: object) => ({
+    apiVersion: 'cert-manager.io/v1',
+    kind,
+    metadata: { name: 'holdfast' },
+    spec,
+  });
+  const issuer = object('Issuer', {
+    acme: {
+      email,
+      server,
+      ...(authority && { caBundle: Buffer.from(authority).toString('base64') }),
+      privateKeySecretRef: { name: 'holdfast-acme-account' },
+      solvers: [site.kubernetes.acmeSolver],
+    },
+  });
+  const certificate = object('Certificate', {
+    issuerRef: { name: 'holdfast' },
+    secretName: SECRET,
+    [isIP(host) ? 'ipAddresses' : 'dnsNames']: [host],
+    privateKey: { algorithm: 'ECDSA', size: 256, rotationPolicy: 'Always' },
+    // Even a certificate of 45 days is then renewed before the alert, which fires with 30 days left.
+    renewBeforePercentage: 80,
+  });
+  const volumes = [{ name: 'tls', secret: { secretName: SECRET } }];
+  return {
+    resources: { 'cert-manager.yaml': yamlText('Generated for "tls.acme".', issuer, certificate) },
+    patches: [podPatch('The certificate and key from cert-manager.', { spec: { volumes } })],
+  };
+}

@@ -1,0 +1,58 @@
+/** The pieces of which kustomizations are made. */
+import { yamlText } from '../containers.ts';
+import type { Files } from '../layout.ts';
+
+export interface Patch {
+  readonly target: { readonly kind: string; readonly name?: string };
+  readonly patch: string;
+}
+
+/** What one setting adds to the manifests in deploy/kubernetes. */
+export interface Addition {
+  readonly resources?: Files;
+  readonly patches?: readonly Patch[];
+}
+
+/** Sets one field. @param path a JSON pointer */
+export function fieldPatch(why: string, target: Patch['target'], path: string, value: unknown): Patch {
+  return { target, patch: yamlText(why, [{ op: 'add', path, value }]) };
+}
+
+/** Merges a template into that of the node's pod. */
+export function podPatch(why: string, template: object): Patch {
+  const target = { kind: 'StatefulSet', name: 'holdfast' };
+  const patch = {
+    apiVersion: 'apps/v1',
+    kind: target.kind,
+    metadata: { name: target.name },
+    spec: { template },
+  };
+  return { target, patch: yamlText(why, patch) };
+}
+
+/** Merges keys into the core's container, and others into its pod. */
+export function corePatch(why: string, core: object, pod: object = {}): Patch {
+  // kustomize moves the containers that a patch names to the front, and `sockets` must stay first.
+  return podPatch(why, {
+    spec: { ...pod, initContainers: [{ name: 'sockets' }, { name: 'core', ...core }] },
+  });
+}
+
+/** @param keys more for kustomization.yaml @returns that file and its resources */
+export function kustomization(image: string, keys: object, additions: readonly Addition[]): Files {
+  const [, newName, newTag, digest] = /^(.*?)(?::([\w.-]+))?(?:@(.+))?$/.exec(image) ?? [];
+  const resources: Files = Object.assign({}, ...additions.map((addition) => addition.resources));
+  return {
+    ...resources,
+    'kustomization.yaml': yamlText('Generated. Apply it with "kubectl apply -k", or from an overlay.', {
+      apiVersion: 'kustomize.config.k8s.io/v1beta1',
+      kind: 'Kustomization',
+      resources: Object.keys(resources),
+      // New names would restart the pod at every change, and leave old secrets behind.
+      generatorOptions: { disableNameSuffixHash: true },
+      ...keys,
+      images: [{ name: 'holdfast', newName, newTag, digest }],
+      patches: additions.flatMap(({ patches = [] }) => patches),
+    }),
+  };
+}

@@ -1,0 +1,69 @@
+/** The kustomization that runs one node (docs/operate/kubernetes.md). */
+import { outerPorts } from '../configs.ts';
+import { type ContainerNode, hasOldImage } from '../containers.ts';
+import type { Deployment } from '../deployment.ts';
+import { deployFile, type Files } from '../layout.ts';
+import { settingsDigests } from '../restarts.ts';
+import { certManager } from './cert-manager.ts';
+import { hsmClient } from './hsm-client.ts';
+import { type Addition, corePatch, fieldPatch, kustomization, podPatch } from './kustomize.ts';
+import { pinSecret } from './pin-secret.ts';
+import { prometheusOperator } from './prometheus-operator.ts';
+
+export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Files {
+  const { site, fleet, etc } = node;
+  const keys = {
+    namespace: site.kubernetes.namespace,
+    // For site-guard.yaml.
+    labels: [{ pairs: { 'holdfast/node': `${site.name}.${fleet}` } }],
+    configMapGenerator: [{ name: 'holdfast', files: Object.keys(etc).map((name) => `etc/${name}`) }],
+    ...(!deployment.tls.acme && { secretGenerator: [{ name: 'holdfast-tls', files: ['tls.crt=tls.pem'] }] }),
+  };
+  const additions = [
+    base(node),
+    restarts(node),
+    hsmClient(site),
+    pinSecret(node),
+    certManager(deployment, site),
+    prometheusOperator(site),
+  ];
+  return {
+    ...kustomization(deployment.image ?? '', keys, additions),
+    'copy-token.sh': deployFile('copy-token.sh'),
+  };
+}
+
+function base({ site, environment }: ContainerNode): Addition {
+  const ports = outerPorts(site);
+  const env = Object.entries(environment).map(([name, value]) => ({ name, value }));
+  const portPatch = (key: string, name: string, port: number) =>
+    fieldPatch(`The port of "${key}".`, { kind: 'Service', name }, '/spec/ports/0/port', port);
+  return {
+    resources: {
+      'namespace.yaml': deployFile('kubernetes/example/namespace.yaml'),
+      'site-guard.yaml': deployFile('kubernetes/site-guard.yaml'),
+      'node.yaml': deployFile('kubernetes/base/node.yaml'),
+    },
+    patches: [
+      portPatch('url', 'holdfast', ports.public),
+      portPatch('peer', 'holdfast-peer', ports.peer),
+      ...(env.length > 0 ? [corePatch("For the HSM's module.", { env })] : []),
+    ],
+  };
+}
+
+function restarts(node: ContainerNode): Addition {
+  if (hasOldImage(node)) return {};
+  const annotations = { 'holdfast/core-settings': settingsDigests(node.etc).core };
+  return {
+    patches: [
+      podPatch("A change to the core's settings replaces the pod.", { metadata: { annotations } }),
+      fieldPatch(
+        'Another change restarts only the server.',
+        { kind: 'StatefulSet' },
+        '/spec/template/spec/containers/0/args/-',
+        '--exit-on-change',
+      ),
+    ],
+  };
+}

@@ -1,0 +1,60 @@
+/** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/unattended-restart.md). */
+import { type ContainerNode, yamlText } from '../containers.ts';
+import { pinSecretOf } from '../pin-store.ts';
+import { type Addition, corePatch, fieldPatch } from './kustomize.ts';
+
+const RBAC = 'rbac.authorization.k8s.io';
+const ACCOUNT = 'holdfast-core';
+
+/** What Kubernetes would otherwise give to every container, the server's too. */
+const CREDENTIALS = [
+  { serviceAccountToken: { path: 'token' } },
+  { configMap: { name: 'kube-root-ca.crt', items: [{ key: 'ca.crt', path: 'ca.crt' }] } },
+  { downwardAPI: { items: [{ path: 'namespace', fieldRef: { fieldPath: 'metadata.namespace' } }] } },
+];
+
+function objectsOf({ site, fleet }: ContainerNode): object[] {
+  const name = pinSecretOf(site.name);
+  const role = `${name}-${fleet}`;
+  return [
+    // Without `data`, so that applying it again keeps what the core has written.
+    { apiVersion: 'v1', kind: 'Secret', metadata: { name } },
+    { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: ACCOUNT } },
+    {
+      apiVersion: `${RBAC}/v1`,
+      kind: 'ClusterRole',
+      metadata: { name: role },
+      rules: [{ apiGroups: [''], resources: ['secrets'], resourceNames: [name], verbs: ['get', 'patch'] }],
+    },
+    // A cluster has one binding for the fleet, and its roleRef is immutable. So a second site gets no right.
+    {
+      apiVersion: `${RBAC}/v1`,
+      kind: 'ClusterRoleBinding',
+      metadata: { name: `holdfast-one-pin-per-cluster-${fleet}` },
+      roleRef: { apiGroup: RBAC, kind: 'ClusterRole', name: role },
+      subjects: [{ kind: 'ServiceAccount', name: ACCOUNT }],
+    },
+  ];
+}
+
+export function pinSecret(node: ContainerNode): Addition {
+  if (node.site.storePin === undefined) return {};
+  const name = 'service-account';
+  const budget = { kind: 'PodDisruptionBudget' };
+  return {
+    resources: { 'pin-secret.yaml': yamlText('Generated for "storePin".', ...objectsOf(node)) },
+    patches: [
+      corePatch(
+        'Only the core can reach the Secret with the PIN.',
+        { volumeMounts: [{ name, mountPath: '/var/lib/holdfast-service-account', readOnly: true }] },
+        { serviceAccountName: ACCOUNT, volumes: [{ name, projected: { sources: CREDENTIALS } }] },
+      ),
+      fieldPatch(
+        'A new pod needs no custodians, so a ready one may be evicted.',
+        budget,
+        '/spec/maxUnavailable',
+        1,
+      ),
+    ],
+  };
+}

@@ -1,0 +1,40 @@
+/** Has the Prometheus operator scrape a node, and load the alerts of deploy/alerts.yml. */
+import { parse } from 'yaml';
+import { yamlText } from '../containers.ts';
+import type { Site } from '../deployment.ts';
+import { deployFile } from '../layout.ts';
+import type { Addition } from './kustomize.ts';
+
+interface RuleGroup {
+  readonly rules: readonly { readonly expr: string }[];
+}
+
+/** A cluster sees one node, and would page for a dead fleet whenever that node restarts. */
+const COUNTS_NODES = /^(sum|count)\(/;
+
+export function prometheusOperator({ kubernetes }: Site): Addition {
+  if (kubernetes.prometheusOperator === undefined) return {};
+  const metadata = { name: 'holdfast', labels: kubernetes.prometheusOperator.labels };
+  const object = (kind: string, spec: object) => ({
+    apiVersion: 'monitoring.coreos.com/v1',
+    kind,
+    metadata,
+    spec,
+  });
+  const monitor = object('ServiceMonitor', {
+    selector: { matchLabels: { app: 'holdfast' } },
+    // The alerts expect the job "holdfast".
+    jobLabel: 'app',
+    endpoints: [{ port: 'metrics' }],
+  });
+  const groups = parse(deployFile('alerts.yml')).groups.map((group: RuleGroup) => ({
+    ...group,
+    rules: group.rules.filter(({ expr }) => !COUNTS_NODES.test(expr)),
+  }));
+  const text = yamlText(
+    'Generated for "kubernetes.prometheusOperator".',
+    monitor,
+    object('PrometheusRule', { groups }),
+  );
+  return { resources: { 'prometheus-operator.yaml': text } };
+}
