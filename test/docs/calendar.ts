@@ -1,4 +1,5 @@
 /** One clock for all machines of a test, which can skip days. The steady clocks stay as they are. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, linkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -35,7 +36,15 @@ export class Calendar {
   installOn(host: Host): void {
     const { LD_PRELOAD: library = '', FAKETIME_TIMESTAMP_FILE: _, ...settings } = this.#clock.environment;
     cpSync(library, join(host.root, library));
-    writeFileSync(join(host.root, 'etc/ld.so.preload'), `${library}\n`);
+    const timers = '/usr/lib/real-timerfd.so';
+    execFileSync('cc', [
+      '-shared',
+      '-fPIC',
+      join(import.meta.dirname, 'real-timerfd.c'),
+      '-o',
+      join(host.root, timers),
+    ]);
+    writeFileSync(join(host.root, 'etc/ld.so.preload'), `${timers} ${library}\n`);
     linkSync(this.#file, join(host.root, 'etc/faketimerc'));
     host.setEnvironment({ ...settings, ...SETTINGS });
   }

@@ -5,10 +5,11 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, globSync, mkdirSync, readFileSync } from 'node:fs';
+import { cpSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
+import type { Host } from './host.ts';
 import { codeBlocks, commandsUnder } from './pages.ts';
 import { commandsOf, inline, PATIENT, ProductionFleet, runInOrder } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
@@ -17,6 +18,19 @@ const PAGE = 'docs/operate/unattended-restart.md';
 const [GENERATE = ''] = commandsUnder(PAGE, 'Switch it on');
 const [NOTICE = '', STORED = ''] = codeBlocks(PAGE, 'text').map((text) => text.trim());
 const obstacle = await whyNoSandbox();
+
+function installTpmTools(host: Host) {
+  for (const file of globSync(['/usr/lib/*-linux-gnu/{libtss2-,libcurl-gnutls}*', '/usr/bin/tpm2']))
+    cpSync(file, join(host.root, file), { verbatimSymlinks: true });
+  host.setEnvironment({ SYSTEMD_TPM2_DEVICE: 'swtpm:path=/srv/tpm' });
+  // On a real host, the kernel's resource manager frees what a program has left in the TPM.
+  const flush = 'for kind in -l -t; do tpm2 flushcontext -T "$SYSTEMD_TPM2_DEVICE" $kind; done';
+  writeFileSync(
+    join(host.root, 'usr/local/bin/systemd-creds'),
+    `#!/bin/sh\n${flush}\nexec /usr/bin/systemd-creds "$@"\n`,
+    { mode: 0o755 },
+  );
+}
 
 describe('hosts that store their PIN', { timeout: 900_000 }, () => {
   let fleet: ProductionFleet;
@@ -27,19 +41,21 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     if (tpm?.kill()) await once(tpm, 'exit');
     const [state, socket] = [join(fleet.operator.home, name), join(fleet.host(0).root, 'srv/tpm')];
     mkdirSync(state, { recursive: true });
-    tpm = spawn('swtpm', [
-      ...['socket', '--tpm2', '--tpmstate', `dir=${state}`, '--flags', 'not-need-init,startup-clear'],
-      ...['--server', `type=unixio,path=${socket}`, '--ctrl', `type=unixio,path=${socket}.ctrl`],
-    ]);
+    tpm = spawn(
+      'swtpm',
+      [
+        ...['socket', '--tpm2', '--tpmstate', `dir=${state}`, '--flags', 'not-need-init,startup-clear'],
+        ...['--server', `type=unixio,path=${socket}`, '--ctrl', `type=unixio,path=${socket}.ctrl`],
+      ],
+      { stdio: 'ignore' },
+    );
   }
 
   runInOrder(obstacle);
   beforeAll(async () => {
     if (obstacle !== undefined) return;
     fleet = await ProductionFleet.create();
-    for (const library of globSync('/usr/lib/*-linux-gnu/libtss2-*'))
-      cpSync(library, join(fleet.host(0).root, library), { verbatimSymlinks: true });
-    fleet.host(0).setEnvironment({ SYSTEMD_TPM2_DEVICE: 'swtpm:path=/srv/tpm' });
+    installTpmTools(fleet.host(0));
     await fitTpm('own-tpm');
     await Promise.all(fleet.hosts.map((host) => host.boot()));
   });
