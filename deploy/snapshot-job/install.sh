@@ -46,13 +46,13 @@ fi >"$units/$unit.service.d/folder.conf"
 systemctl daemon-reload
 systemctl enable --quiet --now "$unit.timer"
 # A plain start would wait out the pause after an earlier failure. Later systemd also waits for all retries.
-systemctl stop "$unit.service"
+systemctl stop --quiet "$unit.service"
 cursor=$(journalctl --lines=1 --show-cursor | sed -n 's/^-- cursor: //p')
 systemctl start --no-block "$unit.service"
 property() { systemctl show --value --property="$1" "$unit.service"; }
 while [ -n "$(property Job)" ] && [ "$(property SubState)" != auto-restart ]; do sleep 1; done
 journalctl --sync
-log=$(journalctl --quiet --output=cat --identifier=holdfast-snapshot ${cursor:+"--after-cursor=$cursor"})
+log=$(journalctl --quiet --output=cat --identifier=holdfast-snapshot ${cursor:+"--cursor=$cursor"})
 echo "$log"
 case $log in
   *'Stored and verified'*) echo "$unit.timer takes a snapshot every day." ;;

@@ -70,8 +70,9 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
   if (!isBucket && !existsSync(to))
     fail('path', `${to} is missing: run this on the machine of the snapshot job, with its disk mounted`);
   const { id } = entryFleet.fleet;
-  const store = new SnapshotStore(await openStorage(to), id);
-  return { ...config, at, entry, entryFleet, store, location: `${to}/${shortFleetId(id)}` };
+  const location = `${to}/${shortFleetId(id)}`;
+  const store = new SnapshotStore(await openStorage(location), id);
+  return { ...config, at, entry, entryFleet, store, location };
 }
 
 function connect({ at, urls, caFile, secretFile }: OpenJob): Promise<SnapshotNode[]> {

@@ -31,13 +31,15 @@ export interface SnapshotFacts extends Omit<SnapshotInfo, 'name' | 'incidents'> 
 const SEQUENCE_DIGITS = 6;
 export const SNAPSHOT_NAME = /^\d{6}-\d{4}-\d\d-\d\d-[0-9a-f]{8}$/;
 
+export const sequenceOf = (info: SnapshotInfo | undefined): number => Number.parseInt(info?.name ?? '0', 10);
+
 /** @param earlier what was stored before this snapshot began, oldest first */
 export function infoOf(
   { readmissions, ...facts }: SnapshotFacts,
   earlier: readonly SnapshotInfo[],
 ): SnapshotInfo {
   const previous = earlier.at(-1);
-  const sequence = Number.parseInt(previous?.name ?? '0', 10) + 1;
+  const sequence = sequenceOf(previous) + 1;
   const name = [
     String(sequence).padStart(SEQUENCE_DIGITS, '0'),
     isoSeconds(facts.takenMs).slice(0, 10),

@@ -1,6 +1,6 @@
 /** Decides which stored snapshots may be deleted (docs/spec/restore.md, "Retention"). It has no I/O. */
 import { DAY_MS } from '../../report.ts';
-import type { SnapshotInfo } from './info.ts';
+import { type SnapshotInfo, sequenceOf } from './info.ts';
 
 /** A snapshot never takes the place of one of a better grade. */
 const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
@@ -9,6 +9,10 @@ const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
   'one with records': () => true,
 };
 
+/** Concurrent runs get the same number, and nothing says which of them saw the later state. */
+const lastOf = (infos: readonly SnapshotInfo[]): SnapshotInfo[] =>
+  infos.filter((info) => sequenceOf(info) === sequenceOf(infos.at(-1)));
+
 /**
  * @param stored oldest first
  * @returns the snapshots that stay at any age, each with the reason
@@ -16,8 +20,8 @@ const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
 export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, string> {
   const reasons = new Map<SnapshotInfo, string>();
   const keepLast = (reason: string, fits: (info: SnapshotInfo) => boolean): void => {
-    const last = stored.findLast((info) => info.records > 0 && fits(info));
-    if (last !== undefined && !reasons.has(last)) reasons.set(last, reason);
+    for (const last of lastOf(stored.filter((info) => info.records > 0 && fits(info))))
+      if (!reasons.has(last)) reasons.set(last, reason);
   };
   const incidents = new Set(stored.flatMap((info) => info.incidents));
   for (const [grade, hasGrade] of Object.entries(GRADES)) {
@@ -29,12 +33,12 @@ export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, s
       );
   }
   // A site that later snapshots leave out may still have its spare.
-  const latestSpares = new Map(stored.flatMap(({ spares }) => Object.entries(spares)));
-  for (const [site, key] of latestSpares)
-    keepLast(
-      `the newest whole one for the spare of ${site}`,
-      (info) => info.isWhole && info.spares[site] === key,
-    );
+  for (const site of new Set(stored.flatMap(({ spares }) => Object.keys(spares))))
+    for (const latest of lastOf(stored.filter(({ spares }) => Object.hasOwn(spares, site))))
+      keepLast(
+        `the newest whole one for the spare of ${site}`,
+        (info) => info.isWhole && info.spares[site] === latest.spares[site],
+      );
   return reasons;
 }
 

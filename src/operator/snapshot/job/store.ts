@@ -9,7 +9,6 @@ import { decodeText } from '#protocol/api';
 import { fail, jsonText, utf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { scanSnapshot } from '../file.ts';
-import { shortFleetId } from './config.ts';
 import { SNAPSHOT_NAME, type SnapshotInfo, snapshotInfo } from './info.ts';
 
 /** What this needs of backup/storage/target.ts, which has the contract. src/cli connects the two packages. */
@@ -48,8 +47,9 @@ export class SnapshotStore {
   readonly #fleet: string;
   readonly #scan: Scan;
 
+  /** @param storage the fleet's own folder or prefix */
   constructor(storage: Storage, fleet: string, scan: Scan = scanSnapshot) {
-    this.#storage = storage.subfolder(shortFleetId(fleet));
+    this.#storage = storage;
     this.#fleet = fleet;
     this.#scan = scan;
   }
