@@ -2,7 +2,7 @@
  * A clock of its own for one program, by libfaketime. It can be set while the program runs.
  * @needs clock
  */
-import { constants, writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 
 const LIBRARY = `/usr/lib/${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu/faketime/libfaketimeMT.so.1`;
 
@@ -16,10 +16,10 @@ export interface OwnClock {
 /** @param file where the clock's difference is kept */
 export function ownClock(file: string, aheadSeconds: number): OwnClock {
   // In place, because a program that found the file empty would jump to the right time.
-  const set = (seconds: number): void =>
-    writeFileSync(file, `${seconds < 0 ? '-' : '+'}${String(Math.abs(seconds)).padStart(12, '0')}s\n`, {
-      flag: constants.O_WRONLY | constants.O_CREAT,
-    });
+  const set = (seconds: number): void => {
+    const text = `${seconds < 0 ? '-' : '+'}${String(Math.abs(seconds)).padStart(12, '0')}s\n`;
+    writeFileSync(file, text, { flag: existsSync(file) ? 'r+' : 'w' });
+  };
   set(aheadSeconds);
   // The steady clock stays as it is: nobody can set it.
   const environment = {
