@@ -167,7 +167,7 @@ export class Node {
       self: this.id,
       chain: this.chain,
       token,
-      allowUnverified: this.#anchored?.allowUnverified,
+      allowUnverified: this.#anchored?.allowUnverified.bind(this.#anchored),
       store: hostileServers?.store(this, store) ?? store,
       peers: peersPort(this.#simulation, this),
       tokenClass: plan.tokenClass,

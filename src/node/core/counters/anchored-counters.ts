@@ -3,22 +3,22 @@
  * a power cut nobody can tell whether the files are current, so the member is in quarantine. But the TPM knows a
  * recent sequence, the anchor, and no slot has counted more than three guesses since.
  */
-import { request } from 'node:http';
-import { json } from 'node:stream/consumers';
 import type { TokenCounters } from '#hsm/token';
-import { type Code, fail, type Id } from '#protocol/base';
+import { fail, type Id } from '#protocol/base';
 import { epochOf } from '#protocol/member';
-import { GUESSES_LEFT } from '#protocol/votes';
-import type { TakeoverPort } from '../tasks/takeover.ts';
+import { type Counters, GUESSES_LEFT } from '#protocol/votes';
 import {
   type AllowancePort,
+  type FallibleCounters,
   isVote,
   LOSS,
   type Loss,
-  limitForgetting,
+  LossRecordingCounters,
   refuseGuess,
 } from './forgotten-votes.ts';
+import { ForwardingCounters } from './forwarding-counters.ts';
 import { RESTORE_SLOTS } from './token-limits.ts';
+import { TpmWriteLimit } from './tpm-write-limit.ts';
 
 /** What the agent keeps under the TPM's counter (appliance/anchor.ts). Sequences are decimal. */
 export interface AnchorPort extends AllowancePort {
@@ -28,16 +28,15 @@ export interface AnchorPort extends AllowancePort {
   stop(sequence: string): Promise<unknown>;
 }
 
-export interface AnchoredCounters extends TokenCounters {
-  /** Lets the quarantine end without a resynchronisation, if the files are no older than the anchor. */
-  allowUnverified(): Promise<boolean>;
-  /** Spares the next start the quarantine. No commit follows. */
-  stop(): Promise<void>;
-}
-
-/** A TPM wears out, and anybody with an account can cause writes. So 72 are free, and then one in 20 minutes. */
-const [WRITE_MS, WRITES_MAX] = [20 * 60_000, 72];
+/** Bounds the memory for the slots that have counted since the anchor. */
 const SLOTS_MAX = 100_000;
+
+interface Dependencies {
+  readonly port: AnchorPort;
+  /** Returns when the token's files are on the disk. */
+  readonly syncToken: () => void;
+  readonly writeLimit: TpmWriteLimit;
+}
 
 export async function anchorCounters(
   counters: TokenCounters,
@@ -46,136 +45,147 @@ export async function anchorCounters(
   monotonicMs: () => number,
 ): Promise<AnchoredCounters> {
   const started = await port.start();
-  let anchor = BigInt(started.anchor);
-  // Otherwise two copies could both be above the anchor.
+  const anchor = BigInt(started.anchor);
+  // Otherwise two copies of the files could both be above the anchor, and each would look current.
   if (epochOf(counters.sequence) <= epochOf(anchor)) await counters.restart(anchor);
-  const isAtAnchor = counters.vouchedSequence >= anchor;
-  // The token's own mark means that it lost counts in another way, so this quarantine is only kept in memory.
-  const isRecent = anchor > 0n && isAtAnchor && !counters.quarantined;
-  // A start that failed before it came here has given no vote.
-  const isAtStop = [counters.foundSequence, counters.vouchedSequence].some(
-    (one) => `${one}` === started.stopped,
-  );
-  // Attack on the sequence alone: start an old copy until it happens to have the one at which the host will stop.
-  let isUnverified = anchor > 0n && !(isAtAnchor && isAtStop);
-  let phase: 'starting' | 'voting' | 'stopped' = 'starting';
+  const dependencies = { port, syncToken, writeLimit: new TpmWriteLimit(monotonicMs) };
+  return new AnchoredCounters(new FileCounters(counters, anchor, started.stopped, dependencies), port);
+}
+
+export class AnchoredCounters extends LossRecordingCounters {
+  readonly #files: FileCounters;
+
+  constructor(files: FileCounters, port: AllowancePort) {
+    super(files, port);
+    this.#files = files;
+  }
+
+  /** Lets the quarantine end without a resynchronisation, if the files are no older than the anchor. */
+  allowUnverified(): Promise<boolean> {
+    return this.#files.allowUnverified();
+  }
+
+  /** Records a clean stop, so that the next start needs no quarantine. No commit follows. */
+  stop(): Promise<void> {
+    return this.#files.stop();
+  }
+}
+
+/** Compares the files with the anchor at the start, and raises the anchor before a slot gets too far ahead of it. */
+class FileCounters extends ForwardingCounters implements FallibleCounters {
+  readonly hasVoted: boolean;
+  readonly #dependencies: Dependencies;
+  /** Whether the files were no older than the anchor at the start. */
+  readonly #wasAtAnchor: boolean;
+  readonly #mayGoOnUnverified: boolean;
   /** By slot: the sequences of its last counts. */
-  const counted = new Map<Id, readonly bigint[]>();
-  let paidUntilMs = Number.NEGATIVE_INFINITY;
-  let raising: Promise<void> | undefined;
+  readonly #counted = new Map<Id, readonly bigint[]>();
+  #anchor: bigint;
+  /** This quarantine is only in memory, because the token's own mark means that it may have lost all counts. */
+  #isUnverified: boolean;
+  #phase: 'starting' | 'voting' | 'stopped' = 'starting';
+  #raising: Promise<void> | undefined;
 
-  const raise = async (): Promise<void> => {
-    const { sequence } = counters;
-    syncToken();
-    await port.raise(`${sequence}`);
-    anchor = sequence;
-    for (const [slot, all] of counted) if (all.every((one) => one <= anchor)) counted.delete(slot);
-  };
-  const raiseSparingly = (): Promise<void> => {
-    const leftMs = paidUntilMs - (WRITES_MAX - 1) * WRITE_MS - monotonicMs();
-    if (leftMs > 0)
-      fail('rate-limited', 'the TPM must record the last guesses first', {
-        secondsLeft: Math.ceil(leftMs / 1000),
-      });
-    paidUntilMs = Math.max(paidUntilMs, monotonicMs()) + WRITE_MS;
-    return raise().finally(() => {
-      raising = undefined;
-    });
-  };
-  const isDue = (slot: Id): boolean =>
-    counted.size >= SLOTS_MAX || (counted.get(slot)?.at(-GUESSES_LEFT) ?? 0n) > anchor;
+  /** @param stopped the sequence at which the last process stopped, if it stopped cleanly */
+  constructor(
+    counters: TokenCounters,
+    anchor: bigint,
+    stopped: string | undefined,
+    dependencies: Dependencies,
+  ) {
+    super(counters);
+    this.#dependencies = dependencies;
+    this.#anchor = anchor;
+    this.hasVoted = anchor > 0n;
+    this.#wasAtAnchor = counters.vouchedSequence >= anchor;
+    this.#mayGoOnUnverified = this.hasVoted && this.#wasAtAnchor && !counters.quarantined;
+    // The two differ after a start that failed before it came here, and so gave no vote.
+    const isAtStop = `${counters.foundSequence}` === stopped || `${counters.vouchedSequence}` === stopped;
+    // The sequence alone proves nothing. An operator could start an old copy again and again, until it happens to have
+    // the sequence at which the host will stop, and so roll back unnoticed. But nobody has vouched for those starts.
+    this.#isUnverified = this.hasVoted && !(this.#wasAtAnchor && isAtStop);
+  }
 
-  const own: Partial<AnchoredCounters> = {
-    get quarantined() {
-      return isUnverified || counters.quarantined;
-    },
-    async commit(slot, next) {
-      const before = await counters.read(slot);
-      const votes = isVote(before, next);
-      // Votes on new generations would be in no anchor.
-      if (phase === 'stopped' || (phase === 'starting' && votes)) refuseGuess();
-      const counts =
-        votes || (phase === 'voting' && next.tried > (next.active === before.active ? before.tried : 0));
-      // The clock of a restore counts seconds, and losing some only makes owner keys wait longer.
-      if (!counts || slot === RESTORE_SLOTS.clock) return counters.commit(slot, next);
-      // Before the commit, because a vote that is asked for again commits nothing.
-      while (isDue(slot)) {
-        raising ??= raiseSparingly();
-        await raising;
-      }
-      return counters.commit(slot, next).finally(() => {
-        counted.set(slot, [...(counted.get(slot) ?? []), counters.sequence].slice(-GUESSES_LEFT));
-      });
-    },
-    async restart(above) {
-      // Attack: keep that copy. It is vouched for, and above the anchors of the next starts.
-      if (phase !== 'starting')
-        fail('not-allowed', 'the others know a later start of this token: restart the node');
-      return counters.restart(above);
-    },
-    async vouch() {
-      // First, so that a copy which was vouched for is below the anchor as soon as another copy is.
-      await raise();
-      await counters.vouch();
-      [phase, isUnverified] = ['voting', false];
-    },
-    allowUnverified: async () => isRecent && port.allowUnverified().then(() => true),
-    async stop() {
-      phase = 'stopped';
-      syncToken();
-      if (!isUnverified) await port.stop(`${counters.sequence}`);
-    },
-  };
-  const loss = (): Loss => {
-    if (counters.quarantined) return LOSS.all;
-    if (!isUnverified) return LOSS.none;
-    return isAtAnchor ? LOSS.sinceAnchor : LOSS.all;
-  };
-  return limitForgetting<AnchoredCounters>(Object.setPrototypeOf(own, counters), port, loss, anchor > 0n);
-}
+  override get quarantined(): boolean {
+    return this.#isUnverified || super.quarantined;
+  }
 
-/**
- * A token of class `device` cannot be rolled back. But the operator can delete its counter tree, and so quarantine it.
- * Its anchor only says that it has voted.
- */
-export async function limitDevice(counters: TokenCounters, port: AnchorPort): Promise<TokenCounters> {
-  let hasVoted = BigInt((await port.start()).anchor) > 0n;
-  const commit: TokenCounters['commit'] = async (slot, next) => {
-    if (!hasVoted && isVote(await counters.read(slot), next)) {
-      await port.raise(`${counters.sequence}`);
-      hasVoted = true;
+  get loss(): Loss {
+    if (super.quarantined) return LOSS.all;
+    if (!this.#isUnverified) return LOSS.none;
+    return this.#wasAtAnchor ? LOSS.sinceAnchor : LOSS.all;
+  }
+
+  override async commit(slot: Id, next: Counters): Promise<bigint> {
+    const before = await this.read(slot);
+    const votes = isVote(before, next);
+    // No anchor covers this start yet, so a rollback could hide its votes, even those on new generations.
+    if (this.#phase === 'stopped' || (this.#phase === 'starting' && votes)) refuseGuess();
+    const attemptsBefore = next.active === before.active ? before.tried : 0;
+    const countsGuess = votes || (this.#phase === 'voting' && next.tried > attemptsBefore);
+    // The clock of a restore counts seconds, and losing some only makes owner keys wait longer.
+    if (!countsGuess || slot === RESTORE_SLOTS.clock) return super.commit(slot, next);
+
+    // Before the commit. If this failed afterwards, a client could ask again and get the vote, which needs no second commit.
+    while (this.#needsRaise(slot)) await this.#raiseWithinLimit();
+    try {
+      return await super.commit(slot, next);
+    } finally {
+      const earlier = this.#counted.get(slot) ?? [];
+      this.#counted.set(slot, [...earlier, this.sequence].slice(-GUESSES_LEFT));
     }
-    return counters.commit(slot, next);
-  };
-  const loss = (): Loss => (counters.quarantined ? LOSS.all : LOSS.none);
-  return limitForgetting(Object.setPrototypeOf({ commit }, counters), port, loss, hasVoted);
-}
+  }
 
-/** Its calls throw what the agent refuses, and errors of its socket. */
-export function agentAt(socketPath: string): AnchorPort & TakeoverPort {
-  const ask = (name: keyof AnchorPort | keyof TakeoverPort) => async (sequence?: string) => {
-    const answer = await new Promise<unknown>((resolve, reject) =>
-      request({ socketPath, method: 'POST', path: `/${name}?${sequence}`, agent: false }, (it) =>
-        resolve(json(it)),
-      )
-        .on('error', reject)
-        .end(),
-    );
-    const { error, ...value } = answer as {
-      anchor: string;
-      lacking?: number;
-      error?: { code: Code; message: string };
-    };
-    return error === undefined ? value : fail(error.code, error.message);
-  };
-  return {
-    start: ask('start'),
-    raise: ask('raise'),
-    stop: ask('stop'),
-    allowUnverified: ask('allowUnverified'),
-    allowUnclean: ask('allowUnclean'),
-    allowReset: ask('allowReset'),
-    lastTakeover: ask('lastTakeover'),
-    tookOver: ask('tookOver'),
-  };
+  override async restart(above: bigint): Promise<bigint> {
+    // These files are vouched for, and would jump above the anchors of the next starts. An operator could keep a copy,
+    // and later roll back to it: it would pass as recent, however many guesses it lacks.
+    if (this.#phase !== 'starting')
+      fail('not-allowed', 'the others know a later start of this token: restart the node');
+    return super.restart(above);
+  }
+
+  override async vouch(): Promise<void> {
+    // First, so that all copies which were vouched for earlier are below the anchor before this one votes.
+    await this.#raise();
+    await super.vouch();
+    this.#phase = 'voting';
+    this.#isUnverified = false;
+  }
+
+  async allowUnverified(): Promise<boolean> {
+    if (!this.#mayGoOnUnverified) return false;
+    await this.#dependencies.port.allowUnverified();
+    return true;
+  }
+
+  async stop(): Promise<void> {
+    this.#phase = 'stopped';
+    this.#dependencies.syncToken();
+    if (!this.#isUnverified) await this.#dependencies.port.stop(`${this.sequence}`);
+  }
+
+  #needsRaise(slot: Id): boolean {
+    const oldestCount = this.#counted.get(slot)?.at(-GUESSES_LEFT) ?? 0n;
+    return this.#counted.size >= SLOTS_MAX || oldestCount > this.#anchor;
+  }
+
+  /** Concurrent commits share one write to the TPM. */
+  #raiseWithinLimit(): Promise<void> {
+    if (this.#raising === undefined) {
+      this.#dependencies.writeLimit.take();
+      this.#raising = this.#raise().finally(() => {
+        this.#raising = undefined;
+      });
+    }
+    return this.#raising;
+  }
+
+  async #raise(): Promise<void> {
+    const { sequence } = this;
+    this.#dependencies.syncToken();
+    await this.#dependencies.port.raise(`${sequence}`);
+    this.#anchor = sequence;
+    for (const [slot, counts] of this.#counted)
+      if (counts.every((count) => count <= sequence)) this.#counted.delete(slot);
+  }
 }

@@ -4,10 +4,11 @@
  * guesses follows from each token alone (docs/spec/custody.md, "The bound on guesses").
  */
 import type { TokenCounters } from '#hsm/token';
-import { fail } from '#protocol/base';
+import { fail, type Id } from '#protocol/base';
 import { type Counters, UNPROVEN } from '#protocol/votes';
+import { ForwardingCounters } from './forwarding-counters.ts';
 
-/** Each records a start. @throws `rate-limited` if the host has had its share */
+/** Each records a start. @throws `rate-limited` if the host has used up its allowance of such starts */
 export interface AllowancePort {
   /** The token may lack three votes for each slot. */
   allowUnclean(): Promise<unknown>;
@@ -27,38 +28,59 @@ export const isVote = (before: Counters, next: Counters): boolean =>
 export const refuseGuess = (): never =>
   fail('quarantined', 'this node counts no guess until its counters are known to be current');
 
-/** @param hasVoted false for a new token, such as a spare that takes over, which has nothing to forget */
-export function limitForgetting<T extends TokenCounters>(
-  counters: T,
-  port: AllowancePort,
-  loss: () => Loss,
-  hasVoted: boolean,
-): T {
-  let recorded: Loss = hasVoted ? LOSS.none : LOSS.all;
-  const record = async (): Promise<void> => {
-    const lost = loss();
-    if (lost <= recorded) return;
-    await (lost === LOSS.all ? port.allowReset() : port.allowUnclean());
-    recorded = lost;
-  };
-  const own: Partial<TokenCounters> = {
-    async commit(slot, next) {
-      if (isVote(await counters.read(slot), next)) {
-        // Attack: replaced hosts tell a member in quarantine that every generation is new.
-        if (counters.quarantined) refuseGuess();
-        recorded = LOSS.none;
-      }
-      return counters.commit(slot, next);
-    },
-    vouch: () => record().then(() => counters.vouch()),
-    endQuarantine: () => record().then(() => counters.endQuarantine()),
-    async readmit(entry, lifts) {
-      if (lifts && counters.quarantined && entry > counters.readmitted) {
-        await record();
-        await port.allowUnverified();
-      }
-      await counters.readmit(entry, lifts);
-    },
-  };
-  return Object.setPrototypeOf(own, counters);
+/** Counters that know how much they may have forgotten. */
+export interface FallibleCounters extends TokenCounters {
+  readonly loss: Loss;
+  /** False for a new token, such as a spare that takes over, which has nothing to forget. */
+  readonly hasVoted: boolean;
+}
+
+/** Has the host record a possible loss of votes before the token votes again. */
+export class LossRecordingCounters extends ForwardingCounters {
+  readonly #counters: FallibleCounters;
+  readonly #port: AllowancePort;
+  /** The greatest loss that the host has recorded since the last vote. */
+  #recorded: Loss;
+
+  constructor(counters: FallibleCounters, port: AllowancePort) {
+    super(counters);
+    this.#counters = counters;
+    this.#port = port;
+    this.#recorded = counters.hasVoted ? LOSS.none : LOSS.all;
+  }
+
+  override async commit(slot: Id, next: Counters): Promise<bigint> {
+    if (isVote(await this.read(slot), next)) {
+      // Elsewhere a member in quarantine may vote on new generations. But an operator could let replaced hosts
+      // tell it that every generation is new, and would get guesses that no allowance limits.
+      if (this.quarantined) refuseGuess();
+      this.#recorded = LOSS.none;
+    }
+    return super.commit(slot, next);
+  }
+
+  override async vouch(): Promise<void> {
+    await this.#recordLoss();
+    await super.vouch();
+  }
+
+  override async endQuarantine(): Promise<void> {
+    await this.#recordLoss();
+    await super.endQuarantine();
+  }
+
+  override async readmit(entry: number, lifts: boolean): Promise<void> {
+    if (lifts && this.quarantined && entry > this.readmitted) {
+      await this.#recordLoss();
+      await this.#port.allowUnverified();
+    }
+    await super.readmit(entry, lifts);
+  }
+
+  async #recordLoss(): Promise<void> {
+    const { loss } = this.#counters;
+    if (loss <= this.#recorded) return;
+    await (loss === LOSS.all ? this.#port.allowReset() : this.#port.allowUnclean());
+    this.#recorded = loss;
+  }
 }

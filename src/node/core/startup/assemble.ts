@@ -15,7 +15,8 @@ import { supportLookup } from '../accounts/support.ts';
 import type { Config } from '../config/config.ts';
 import { rulesOf } from '../config/tenants.ts';
 import { Core } from '../core.ts';
-import { agentAt, anchorCounters, limitDevice } from '../counters/anchored-counters.ts';
+import { anchorCounters } from '../counters/anchored-counters.ts';
+import { limitDevice } from '../counters/device-counters.ts';
 import { isAbsentIn, pinnedReadmissionIn, readmissionIn } from '../counters/readmission.ts';
 import { SlotIndex } from '../counters/slot-index.ts';
 import { syncTokens } from '../counters/token-sync.ts';
@@ -32,6 +33,7 @@ import type { OpenCore } from '../socket/serve.ts';
 import type { ServerLink } from '../socket/server-link.ts';
 import { openRecords, type StoreWithOutbox } from '../store/records.ts';
 import { issueLeaf, requireHandshake } from '../tls.ts';
+import { agentAt } from './agent-client.ts';
 import { activeEntry, ownCode } from './measurement.ts';
 import { memberToken } from './member-token.ts';
 
@@ -263,7 +265,7 @@ function makeCore(
     lockDelayMs,
     timing,
     resync: resync || successor !== undefined || anchored !== undefined,
-    allowUnverified: anchored?.allowUnverified,
+    allowUnverified: anchored && (() => anchored.allowUnverified()),
     takeover: successor && agent,
     rulesOf: rulesOf(config.tenants),
     getsNotices: (tenant) =>
