@@ -89,7 +89,6 @@ export async function stage(
 
   say('pkcs11js, and the OpenSSL provider');
   const headers = join(root, runtime, 'include');
-  run(root, 'node-gyp', 'rebuild', '--directory=node_modules/pkcs11js', `--nodedir=${join(root, runtime)}`);
   execFileSync(join(PROJECT, 'scripts/build-provider'), [root], { stdio: 'pipe' });
   const facts: ReleaseFacts = {
     version: String(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version),
@@ -273,11 +272,6 @@ function prune(root: string, runtime: string): void {
   ]) {
     rmSync(join(root, name), { recursive: true, force: true });
   }
-  const build = join(root, 'node_modules/pkcs11js/build');
-  cpSync(join(root, ADDON), join(root, 'addon'));
-  rmSync(build, { recursive: true });
-  cpSync(join(root, 'addon'), join(root, ADDON), { recursive: true });
-  rmSync(join(root, 'addon'));
 }
 
 /**

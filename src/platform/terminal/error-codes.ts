@@ -48,6 +48,14 @@ export function coded(thrown: unknown): HoldfastError {
       {},
       thrown,
     );
+  // Our addons use the OpenSSL inside Node, so not every build of Node is fit for them.
+  if (code === 'ERR_DLOPEN_FAILED')
+    return new HoldfastError(
+      'configuration',
+      `Node ${process.version} with OpenSSL ${process.versions.openssl} cannot load an addon (${message}): use the Node of the release, or an official build for glibc`,
+      { node: process.execPath },
+      thrown,
+    );
   if (code === 'ERR_MODULE_NOT_FOUND' && MISSING_BINDING.test(message))
     return new HoldfastError('configuration', `this command needs ${NO_PKCS11JS}`, {}, thrown);
   return new HoldfastError(

@@ -20,6 +20,7 @@
 #include <openssl/core_dispatch.h>
 #include <openssl/core_names.h>
 #include <openssl/core_object.h>
+#include <openssl/crypto.h>
 #include <openssl/ec.h>
 #include <openssl/params.h>
 #include <openssl/provider.h>
@@ -153,13 +154,20 @@ static const OSSL_DISPATCH signatures[] = {
 static void *decoder_new(void *provider) { return provider; }
 static void decoder_free(void *context) { (void)context; }
 
+/* Reads a line with the key's number, a space, and its point in hex. Returns NULL for any other line. */
 static struct key *parse(OSSL_CORE_BIO *in) {
   char line[256];
-  int at = 0;
-  struct key *key = calloc(1, sizeof *key);
-  if (!key || read_line(in, line, sizeof line) <= 0 || sscanf(line, "%d %n", &key->id, &at) != 1) return free(key), (void *)0;
-  for (int i = 0; i < POINT_BYTES; i++)
-    if (sscanf(line + at + 2 * i, "%2hhx", &key->point[i]) != 1) return free(key), (void *)0;
+  int point_at = 0;
+  size_t point_bytes = 0;
+  struct key parsed;
+  if (read_line(in, line, sizeof line) <= 0) return NULL;
+  line[strcspn(line, "\n")] = '\0';
+  if (sscanf(line, "%9d %n", &parsed.id, &point_at) != 1) return NULL;
+  if (!OPENSSL_hexstr2buf_ex(parsed.point, sizeof parsed.point, &point_bytes, line + point_at, '\0')) return NULL;
+  if (point_bytes != POINT_BYTES) return NULL;
+
+  struct key *key = malloc(sizeof *key);
+  if (key) *key = parsed;
   return key;
 }
 
@@ -246,7 +254,7 @@ NAPI_MODULE_INIT() {
   /* Every thread loads this file, and all share one OpenSSL. */
   if (!OSSL_PROVIDER_available(0, "holdfast") &&
       (!OSSL_PROVIDER_add_builtin(0, "holdfast", begin) || !OSSL_PROVIDER_try_load(0, "holdfast", 1)))
-    return napi_throw_error(env, 0, "OpenSSL does not take the provider"), (napi_value)0;
+    return napi_throw_error(env, "ERR_DLOPEN_FAILED", "OpenSSL does not take the provider"), (napi_value)0;
   napi_define_properties(env, exports, sizeof functions / sizeof *functions, functions);
   return exports;
 }

@@ -239,7 +239,7 @@ napi_value construct(napi_env env, napi_callback_info info) {
 
 NAPI_MODULE_INIT() {
   static const bool can_pause = ASYNC_is_capable() && ASYNC_set_mem_functions(new_stack, free_stack);
-  if (!can_pause) return refuse(env, 0, "the OpenSSL of this Node.js cannot pause a handshake");
+  if (!can_pause) return refuse(env, "ERR_DLOPEN_FAILED", "the OpenSSL of this Node.js cannot pause a handshake");
 #define METHOD(name, run) {name, 0, method<run>, 0, 0, 0, napi_default, 0}
   const napi_property_descriptor methods[] = {
       METHOD("receive", receive),

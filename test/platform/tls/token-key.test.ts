@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect as connectTcp, createServer as createRelay } from 'node:net';
 import { pipeline } from 'node:stream';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import * as x509 from '@peculiar/x509';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { fetchWith } from '../../../src/client/node/fetch.ts';
@@ -170,4 +170,14 @@ describe('a TLS key in a token', () => {
     expect(await Promise.race([waiting, 'waits'])).toBe('waits');
     expect(await waiting).toBe('TLSv1.3');
   });
+});
+
+it('refuses a key whose point is cut short, too long, or pushed past the end of its line', () => {
+  const [begin, line = '', end] = key.key.split('\n');
+  const load = (text: string) => () => createSecureContext({ key: `${begin}\n${text}\n${end}\n` });
+  expect(load(line)).not.toThrow();
+  for (let length = 0; length < line.length; length += 1) expect(load(line.slice(0, length))).toThrow();
+  for (let spaces = 130; spaces < 260; spaces += 1)
+    expect(load(line.replace(' ', ' '.repeat(spaces)))).toThrow();
+  expect(load(`${line}00`)).toThrow();
 });
