@@ -7,7 +7,16 @@
  */
 
 import { newRequestId } from '#protocol/api';
-import { fail, fromUtf8, idToBytes, readAtMost, toBase64url, utf8, whyFetchFailed } from '#protocol/base';
+import {
+  fail,
+  fromUtf8,
+  idToBytes,
+  propertiesOf,
+  readAtMost,
+  toBase64url,
+  utf8,
+  whyFetchFailed,
+} from '#protocol/base';
 import { clientKeyId, clientKeyJwk, nonceNamesKey } from '#protocol/registration';
 import * as v from '#protocol/schema';
 import type { ClientKey } from './client-key.ts';
@@ -43,7 +52,7 @@ export async function passFor(token: string, { clientKey, fetch, exchange }: Pas
     fail('pass-refused', 'the login token is not a JWT: expected the ID token of a signed-in user');
   if (exchange !== undefined) return exchangeToken(token, exchange, clientKey, fetch);
   const thumbprint = nonceFor(clientKey.publicKey);
-  if (Object(cnf).jkt === thumbprint || nonceNamesKey(nonce, thumbprint)) return token;
+  if (propertiesOf(cnf)['jkt'] === thumbprint || nonceNamesKey(nonce, thumbprint)) return token;
   return fail(
     'pass-refused',
     'the login token is not bound to this device: ask the provider for it with the given nonce, or name an exchange in the profile',

@@ -2,7 +2,7 @@
  * Adapts the libraries of native apps, which take and give WebAuthn's JSON forms (Level 3, sections 5.1.8 and
  * 5.1.9, and `toJSON`): all bytes are base64url text there.
  */
-import { concatBytes, fail, fromBase64url, toBase64url, toHex } from '#protocol/base';
+import { concatBytes, fail, fromBase64url, propertiesOf, toBase64url, toHex } from '#protocol/base';
 import type { Authenticators } from './webauthn.ts';
 
 /** A passkey library that speaks JSON, such as react-native-passkeys. */
@@ -50,11 +50,13 @@ function keyIn(attestationObject: Uint8Array): Uint8Array {
 }
 
 function credentialOf(json: unknown): Credential | null {
-  const { id, rawId = id, response, clientExtensionResults } = Object(json);
+  const { id, rawId = id, response, clientExtensionResults } = propertiesOf(json);
   if (!rawId) return null;
-  const { clientDataJSON, authenticatorData, signature, publicKey, attestationObject } = Object(response);
-  const { enabled, results } = Object(clientExtensionResults?.prf);
-  const prf = { enabled, ...(results?.first && { results: { first: bytesOf(results.first) } }) };
+  const { clientDataJSON, authenticatorData, signature, publicKey, attestationObject } =
+    propertiesOf(response);
+  const { enabled, results } = propertiesOf(propertiesOf(clientExtensionResults)['prf']);
+  const { first } = propertiesOf(results);
+  const prf = { enabled, ...(first ? { results: { first: bytesOf(first) } } : {}) };
   return {
     id,
     type: 'public-key',

@@ -1,5 +1,13 @@
 /** The access token of a session: reads whose it is, and renews it. */
-import { type Clock, fail, fromBase64url, fromUtf8, HoldfastError, type Secret } from '#protocol/base';
+import {
+  type Clock,
+  fail,
+  fromBase64url,
+  fromUtf8,
+  HoldfastError,
+  propertiesOf,
+  type Secret,
+} from '#protocol/base';
 import { canonicalIssuer } from '#protocol/registration';
 import type { SessionOptions } from './options.ts';
 
@@ -9,7 +17,7 @@ const MARGIN_MS = 10_000;
 /** The claims of a JWT, not verified. None if the text is no JWT. */
 export function payloadOf(token: string): Readonly<Record<string, unknown>> {
   try {
-    return Object(JSON.parse(fromUtf8(fromBase64url(token.split('.')[1] ?? ''))));
+    return propertiesOf(JSON.parse(fromUtf8(fromBase64url(token.split('.')[1] ?? ''))));
   } catch {
     // The error of JSON.parse would quote the token.
     return {};

@@ -4,7 +4,7 @@
  * `PendingCalls` and the errors as data.
  */
 import type { MessagePort, Worker } from 'node:worker_threads';
-import { type Code, type Evidence, HoldfastError } from '#protocol/base';
+import { type Code, type Evidence, HoldfastError, propertiesOf } from '#protocol/base';
 import type { StreamPort } from './stream-port.ts';
 
 /** An error loses its class and its members on the way to another thread or process. */
@@ -121,8 +121,8 @@ export function serve<Event = never>(
       return { id, result: await around(() => api[op]?.(...args)) };
     } catch (error) {
       if (error instanceof HoldfastError) return { id, refused: toErrorData(error) };
-      const { message = String(error), name, code = name } = Object(error);
-      return { id, failed: { message, code } };
+      const { message = String(error), name, code = name } = propertiesOf(error);
+      return { id, failed: { message: String(message), code: String(code) } };
     }
   };
   port.on('message', async (request: Request) => port.postMessage(await answer(request)));

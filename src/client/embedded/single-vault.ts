@@ -1,5 +1,5 @@
 /** Version 1 of the interface: arguments by position, and the one vault of the last `connect`. */
-import { fail, fromBase64url, toBase64url, utf8 } from '#protocol/base';
+import { fail, fromBase64url, propertiesOf, toBase64url, utf8 } from '#protocol/base';
 import { abortable } from '../abort.ts';
 import type { Fetch } from '../fleet-http.ts';
 import { type ConnectOptions, connect } from '../front/connect.ts';
@@ -76,12 +76,14 @@ async function connectSingle(options: unknown, signal: AbortSignal): Promise<Vau
   // If it fails, no call may reach the vault of whoever was logged in before.
   connected = undefined;
   // A host of an earlier release may not survive a request that it does not know.
-  const { onUnreached: isWanted, ...given } = Object(options);
+  const { onUnreached: isWanted, ...given } = propertiesOf(options);
   const requests = new OpenRequests();
   signal.addEventListener('abort', () => requests.close());
   let awaited = connect({
+    // `connect` checks it, as it does for apps in plain JavaScript.
+    profile: given['profile'] as string,
     ...given,
-    ...(isWanted && { onUnreached }),
+    ...(isWanted && onUnreached ? { onUnreached } : {}),
     ...ofHost,
     primitives: host().primitives,
     fetch: fetchThrough(requests),
@@ -125,7 +127,7 @@ export async function callSingleVault(
   const count = ARGUMENTS[method as Method];
   const given = Array.from({ length: count }, (_, i) => params[i]);
   if (method === 'setSecret' && typeof given[2] === 'string') given[2] = fromBase64url(given[2]);
-  const all = [...given, { ...Object(params[count]), ...callbacks, signal }];
+  const all = [...given, { ...propertiesOf(params[count]), ...callbacks, signal }];
   return asJson(await Reflect.apply(vault[method as Method], vault, all));
 }
 
@@ -135,6 +137,6 @@ function asJson(result: unknown): unknown {
   if (Array.isArray(result)) return result.map((item) => (item.way ? { way: item.way.kind } : item));
   if (typeof result !== 'object') return result ?? null;
   // These are for the low-level client, which a host cannot reach.
-  const { opened: _, registration: __, refusals: ___, ...rest } = Object(result);
+  const { opened: _, registration: __, refusals: ___, ...rest } = propertiesOf(result);
   return rest;
 }

@@ -1,6 +1,6 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
 
-import { fail, type Id, jsonLineOf, parseJsonFile } from '#protocol/base';
+import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { type LearnedFleet, type LearnOptions, learnFleet } from '../fleet-keys/learn.ts';
@@ -50,7 +50,7 @@ const schema = v.object({
 /** @throws `configuration` unless the text is JSON */
 export function membersOf(profile: string | object): Readonly<Record<string, unknown>> {
   // Members that are undefined count as missing, as they would in a file.
-  return Object(
+  return propertiesOf(
     parseJsonFile(typeof profile === 'string' ? profile : JSON.stringify(profile ?? {}), 'profile'),
   );
 }
@@ -58,7 +58,7 @@ export function membersOf(profile: string | object): Readonly<Record<string, unk
 /** @throws `configuration` */
 export function parseProfile(profile: string | object): Profile {
   const members = membersOf(profile);
-  const { exchange, subjectClaim } = Object(members['accounts']);
+  const { exchange, subjectClaim } = propertiesOf(members['accounts']);
   const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
 }

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { asConfiguration, decodeText, refuseUnreadable } from '#protocol/base';
+import { asConfiguration, decodeText, propertiesOf, refuseUnreadable } from '#protocol/base';
 import { type ConnectOptions, connectOn } from '../front/connect.ts';
 import { membersOf } from '../front/profile.ts';
 import { storesIn } from '../front/stores.ts';
@@ -27,7 +27,7 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
   const members = membersOf(path === undefined ? given : await readText(path));
   const { entryFile, rootFile, caFile, accounts } = members;
   const [entry, root, ...own] = await Promise.all(
-    [entryFile, rootFile, caFile, Object(accounts).caFile].map((name) =>
+    [entryFile, rootFile, caFile, propertiesOf(accounts)['caFile']].map((name) =>
       typeof name === 'string' ? readText(resolve(dirname(path ?? '.'), name)) : undefined,
     ),
   );

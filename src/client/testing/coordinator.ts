@@ -4,7 +4,7 @@
  */
 
 import type { PublicOperation, RequestOf } from '#protocol/api';
-import { HoldfastError, type Id } from '#protocol/base';
+import { HoldfastError, type Id, propertiesOf } from '#protocol/base';
 import {
   coordinateAttempt,
   coordinateConfirm,
@@ -124,7 +124,7 @@ export class Coordinator {
     const refused: Replies['refused'][number][] = [];
     for (const one of this.#up) {
       const got = refusing(() => one.run(start(one.member)));
-      if (isRefusal(Object(got))) refused.push({ node: one.id, refusal: got as Refusal });
+      if (isRefusal(propertiesOf(got))) refused.push({ node: one.id, refusal: got as Refusal });
       else done.push({ node: one.id, got: got as T });
     }
     return { done, refused };

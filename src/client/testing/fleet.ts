@@ -8,7 +8,17 @@ import {
   type PublicOperation,
   requests,
 } from '#protocol/api';
-import { fail, HoldfastError, isoSeconds, NO_ID, Secret, toBase64url, toHex, utf8 } from '#protocol/base';
+import {
+  fail,
+  HoldfastError,
+  isoSeconds,
+  NO_ID,
+  propertiesOf,
+  Secret,
+  toBase64url,
+  toHex,
+  utf8,
+} from '#protocol/base';
 import { portableArgon2id } from '#protocol/client';
 import { type Fleet, makeEntry, makeFleet } from '#protocol/fleet';
 import type { Caller } from '#protocol/member';
@@ -239,7 +249,7 @@ export class MemoryFleet {
   #caller({ headers }: RequestInit, { way, clientKey }: PublicRequest): Caller {
     const pass = new Headers(headers).get('authorization')?.replace('Bearer ', '') ?? '';
     const { sub, exp, cnf } = payloadOf(pass);
-    if (!(Number(exp) * 1000 > this.nowMs) || Object(cnf).jkt !== nonceFor(clientKey))
+    if (!(Number(exp) * 1000 > this.nowMs) || propertiesOf(cnf)['jkt'] !== nonceFor(clientKey))
       fail('pass-refused', 'the access token has expired, or is for another device');
     const place = { tenant: NAME, account: accountId(NAME, NAME, String(sub)), way };
     return { place, clientKey, clientKeyId: clientKeyId(clientKey), pass: new Secret(pass) };

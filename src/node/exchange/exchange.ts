@@ -9,8 +9,10 @@
  * Whoever controls the exchange can log in as anyone, as whoever controls the provider can. A login alone
  * opens no backup.
  */
+
 import { errors, type JWTPayload } from 'jose';
 import { verifyDpopProof } from '#platform/http';
+import { propertiesOf } from '#protocol/base';
 import { nonceNamesKey } from '#protocol/registration';
 import * as v from '#protocol/schema';
 import { existingAccountAudience } from '../core/login/guests.ts';
@@ -87,7 +89,7 @@ async function exchangeIdToken(parts: Parts, form: URLSearchParams, jkt: string)
   if (boundByNonce && !nonceNamesKey(claims['nonce'], jkt))
     return refusal('invalid_request', 'its nonce does not name the key of this device');
   // (Attack: a thief has a token that is bound to its owner's key, and gets it bound to another.)
-  if (claims['cnf'] !== undefined && Object(claims['cnf']).jkt !== jkt)
+  if (claims['cnf'] !== undefined && propertiesOf(claims['cnf'])['jkt'] !== jkt)
     return refusal('invalid_request', 'it is bound to another key');
   const client = config.clientId ?? [claims.aud].flat().find((one) => audiences.includes(one ?? ''));
   const unfit = whyUnfit(config, claims);
@@ -143,22 +145,22 @@ async function relay(
 ): Promise<Answer> {
   if (clientId === undefined || form.get('client_id') !== clientId) return OTHER_CLIENT;
   const response = await provider.relay(to, clientId, form);
-  const body = Object(await response?.json().catch(() => undefined));
+  const body = propertiesOf(await response?.json().catch(() => undefined));
   // A redirect is not followed, and is no answer.
   if (response === undefined || response.status >= 500 || (!response.ok && response.status < 400))
     return PROVIDER_AWAY;
   // These errors are about the exchange, not the device. (Attack: somebody sends invented codes until the
   // provider blocks the exchange for a while. Other people's devices must not conclude that their logins
   // have ended.) Auth0 also uses status 429 to tell one device to poll less often.
-  if (response.status === 429 && !(form.has('device_code') && body.error === 'slow_down'))
+  if (response.status === 429 && !(form.has('device_code') && body['error'] === 'slow_down'))
     return unavailable('the provider refuses this exchange');
-  if (['invalid_client', 'unauthorized_client'].includes(body.error))
+  if (body['error'] === 'invalid_client' || body['error'] === 'unauthorized_client')
     return unavailable('the provider refuses this exchange: check its clientId, its secret and its grants');
   return { status: response.status, body };
 }
 
 const isAnonymous = (claims: JWTPayload): boolean =>
-  claims['is_anonymous'] === true || Object(claims['firebase']).sign_in_provider === 'anonymous';
+  claims['is_anonymous'] === true || propertiesOf(claims['firebase'])['sign_in_provider'] === 'anonymous';
 
 /** @returns why a true ID token gets no access token */
 function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload): string | undefined {

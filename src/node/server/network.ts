@@ -147,6 +147,7 @@ export async function startNetwork(server: OpenServer) {
     trace: logger,
   };
   const peer = parts.add(await startPeerListener(vault, forPeers), closeListener);
+  // Each report of the core replaces `latest`, and the listeners must read the newest.
   const token = new Proxy(core.latest.token, {
     get: (_, name: keyof TokenHealth) => core.latest.token[name],
   });

@@ -4,7 +4,15 @@ import { refusal } from '#hsm/config';
 import { firmwareEvents } from '#node/appliance';
 import { HttpClient } from '#platform/http';
 import { heldToken, parseQuote, type Quote } from '#protocol/attestation';
-import { fail, HoldfastError, type Id, idFromBytes, parseJsonText, systemRandom } from '#protocol/base';
+import {
+  fail,
+  HoldfastError,
+  type Id,
+  idFromBytes,
+  parseJsonText,
+  propertiesOf,
+  systemRandom,
+} from '#protocol/base';
 import * as v from '#protocol/schema';
 
 export const agentStatus = v.object({
@@ -75,7 +83,7 @@ const OFF = ['ECONNREFUSED', 'EHOSTDOWN', 'EHOSTUNREACH', 'ETIMEDOUT'];
 
 /** Whether `callAgent` failed as it does for a host that is switched off. */
 export const isSwitchedOff = (error: unknown): boolean =>
-  error instanceof HoldfastError && OFF.includes(Object(error.cause).code);
+  error instanceof HoldfastError && OFF.includes(String(propertiesOf(error.cause)['code']));
 
 const firmwareReport = v.object({ vendor: v.optional(v.text(255)), events: firmwareEvents });
 

@@ -5,7 +5,7 @@ import { APPLIANCE_FILE, parseSettings, type Settings, signedImage } from '#node
 import { NOTE_FILE } from '#node/release';
 import { readJson, readText } from '#platform/system';
 import { type Attested, changeId, verifyHost } from '#protocol/attestation';
-import { fail, HoldfastError, type Id, type Secret } from '#protocol/base';
+import { fail, HoldfastError, type Id, propertiesOf, type Secret } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { verifyP256 } from '#protocol/statements';
 import type { Signer } from '../signer.ts';
@@ -23,7 +23,7 @@ export interface Host {
 export function findHost(hosts: string, node: string): Host {
   const isMeant = (file: string) =>
     file === join(hosts, node, 'etc', APPLIANCE_FILE) ||
-    Object(readJson(file)).url === node.replace(/\/$/, '');
+    propertiesOf(readJson(file))['url'] === node.replace(/\/$/, '');
   const file =
     globSync(`*/etc/${APPLIANCE_FILE}`, { cwd: hosts })
       .map((one) => join(hosts, one))

@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { measure, readArchive } from '#node/release';
 import { withFolderLock } from '#platform/deployment';
 import { readJson, readText } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import { type BuildOptions, buildImage, IMAGE, type ImageFacts, readImage, WORK } from './build.ts';
 import { lockPackages, requireSamePackages } from './packages.ts';
 
@@ -35,7 +35,7 @@ export function requireAdditions(folder: string, { add }: Pick<BuildOptions, 'ad
 
 async function requireBuiltFrom(folder: string, release: string): Promise<void> {
   const { manifest } = await readArchive(createReadStream(release));
-  if (Object(readJson(join(folder, IMAGE.facts))).release !== measure(manifest))
+  if (propertiesOf(readJson(join(folder, IMAGE.facts)))['release'] !== measure(manifest))
     fail('release-refused', `${folder} was built from another release than ${release}`);
 }
 

@@ -11,7 +11,7 @@ import { readPinStoreStatus, ShareCollector, type UnlockState } from '#hsm/confi
 import { HttpClient } from '#platform/http';
 import { print, printJson, say } from '#platform/output';
 import { readJson, readText } from '#platform/system';
-import { fail, HoldfastError, Secret } from '#protocol/base';
+import { fail, HoldfastError, propertiesOf, Secret } from '#protocol/base';
 import { cardAmong } from '../ceremony/cards/print.ts';
 import { openShares } from '../ceremony/cards/share-files.ts';
 import { giveShare, readUnlockState } from '../ceremony/cards/unlock-client.ts';
@@ -40,8 +40,9 @@ const UNLOCKED = 'the node has its PIN already, and needs no custodian';
 /** Asks the server on this host. If it does not answer, nothing is known. */
 async function nodeHasPin(): Promise<boolean> {
   try {
-    const { host, port } = Object(readJson('/etc/holdfast/node.json')).metrics;
-    const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/ready`;
+    const { metrics } = propertiesOf(readJson('/etc/holdfast/node.json'));
+    const { host, port } = propertiesOf(metrics);
+    const url = `http://${String(host).includes(':') ? `[${host}]` : host}:${port}/ready`;
     const { body } = await new HttpClient({ timeoutMs: 2_000 }).read(url, {});
     return JSON.parse(body.toString()).token === true;
   } catch {

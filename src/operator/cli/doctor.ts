@@ -1,9 +1,11 @@
 /** `holdfast doctor`: finds mistakes before they cost anything, and lists what people must do by when. */
+
 import { execFile, spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { type Cell, EXIT, print, printJson, printTable, say } from '#platform/output';
 import { readJson } from '#platform/system';
+import { propertiesOf } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
 import { checkCustodians, checkPlanned, checkVendors } from '../doctor/deployment.ts';
@@ -79,7 +81,7 @@ const USERS: Readonly<Record<Part, string>> = { core: 'holdfast', server: 'holdf
 /** Root may read everything, so its checks would pass where the services fail. */
 function hasServiceUsers(file: string): boolean {
   try {
-    const isSplit = kindOf(file) === 'host' && Object(readJson(file)).core !== undefined;
+    const isSplit = kindOf(file) === 'host' && propertiesOf(readJson(file))['core'] !== undefined;
     return isSplit && process.getuid?.() === 0 && spawnSync('id', Object.values(USERS)).status === 0;
   } catch {
     // The checks name what is wrong with the file.

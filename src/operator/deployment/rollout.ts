@@ -108,7 +108,8 @@ export class Rollout {
       await this.#admit(this.#host(this.sites[0] ?? ''));
       return undefined;
     } catch (error) {
-      const { hoursLeft, waitingFor } = error instanceof HoldfastError ? error.evidence : Object();
+      if (!(error instanceof HoldfastError)) throw error;
+      const { hoursLeft, waitingFor } = error.evidence;
       if (hoursLeft !== undefined) return `The image must stay in the log. Hours left: ${hoursLeft}.`;
       if (waitingFor !== undefined) return `The waiting time is not yet attested by ${waitingFor}.`;
       throw error;

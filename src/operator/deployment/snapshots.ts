@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { readConfiguration, readSecret, writeAtomically } from '#platform/system';
-import { jsonText, systemRandom, toHex, utf8 } from '#protocol/base';
+import { jsonText, propertiesOf, systemRandom, toHex, utf8 } from '#protocol/base';
 import { type FleetEntry, makeEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Snapshot } from '#protocol/snapshot';
@@ -34,7 +34,7 @@ export function withSnapshotSecret(deployment: Deployment, release: Release): De
   if (!hasSnapshots(release) || !existsSync(file)) return deployment;
   const snapshotSecretDigest = hash(utf8(readSecret(file, SNAPSHOT_SECRET)));
   const node: Deployment['node'] = { snapshotSecretDigest, ...deployment.node };
-  if (hasSnapshotJob(release)) node['public'] = { operatorRoutes: true, ...Object(node['public']) };
+  if (hasSnapshotJob(release)) node['public'] = { operatorRoutes: true, ...propertiesOf(node['public']) };
   return { ...deployment, node };
 }
 

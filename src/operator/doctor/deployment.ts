@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { moduleEnvironment, SOFTHSM_MODULE } from '#hsm/config';
 import { lookForToken } from '#hsm/provisioning';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import { hostOf, isExample } from '../clients/https.ts';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { reachableListeners } from '../clients/readiness.ts';
@@ -46,7 +46,8 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
     proxy: typeof proxy === 'string' ? proxy : undefined,
     caFile: login.caFile && at(login.caFile),
   };
-  const bindsTokens = Object(clientProfile(deployment, false)).accounts.exchange === undefined;
+  const { accounts } = propertiesOf(clientProfile(deployment, false));
+  const bindsTokens = propertiesOf(accounts)['exchange'] === undefined;
   if (jwksFile === undefined) await checkProvider(report, provider, { mayBeOffline: true, bindsTokens });
 }
 

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { readPublishedProfile } from '#platform/deployment';
 import { readCertificates, readJson, readText } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
 import { tryVerify } from '#protocol/statements';
 import type { Endpoint } from '../clients/node-pages.ts';
@@ -44,7 +44,7 @@ const KEYS: readonly (readonly [Kind, ...string[]])[] = [
 export function kindOf(file: string): Kind {
   const text = readText(file);
   if (!text.trimStart().startsWith('{')) return /^apiVersion:/m.test(text) ? 'manifest' : 'deployment';
-  const json = Object(readJson(file));
+  const json = propertiesOf(readJson(file));
   return (
     KEYS.find(([, ...keys]) => keys.some((key) => Object.hasOwn(json, key)))?.[0] ??
     fail('configuration', `${file} is no deployment file, node.json, operator.json or profile`)

@@ -1,6 +1,6 @@
 /** Asks an OpenID provider for its metadata and its keys, as a node's core does. */
 import { type FetchDocument, fetcherFor, issuerKeys } from '#node/preflight';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import { hostOf, isExample } from '../clients/https.ts';
 import { describe, type Report } from '../report.ts';
 import { checkAuthorities } from './certificates.ts';
@@ -39,7 +39,9 @@ export async function checkProvider(
     if (documents.length === 0) checkClock(report, issuer, response.headers.get('date'), askedMs);
     if (response.status !== 200) fail('unreachable', `${url} answers with status ${response.status}`);
     const copy = response.clone();
-    documents.push(Object(await copy.json().catch(() => fail('malformed', `${url} answers with no JSON`))));
+    documents.push(
+      propertiesOf(await copy.json().catch(() => fail('malformed', `${url} answers with no JSON`))),
+    );
     return response;
   };
   const kept = { read: () => undefined, write: () => undefined };

@@ -2,7 +2,9 @@
  * Schemas of JSON, made of valibot, which costs a page only 3 KB. This file adds what valibot lacks, and
  * replaces what it accepts too easily.
  */
+
 import * as v from 'valibot';
+import { propertiesOf } from './properties.ts';
 import { type Issue, isUnknownMember } from './schema-parse.ts';
 
 export type { InferInput as Input, InferOutput as Output } from 'valibot';
@@ -79,13 +81,17 @@ export function variant<const K extends string, const O extends v.VariantOptions
   options: O,
 ): v.VariantSchema<K, O, undefined> {
   const all = v.variant(key, options);
-  const literalOf = (option: O[number]): unknown => Object(Object(option).entries?.[key]).literal ?? option;
+  const literalOf = (option: O[number]): unknown => {
+    const entries = propertiesOf(propertiesOf(option)['entries']);
+    return propertiesOf(entries[key])['literal'] ?? option;
+  };
   const byLiteral = new Map<unknown, Pick<typeof all, '~run'>>(
     options.map((one) => [literalOf(one), one as never]),
   );
   return {
     ...all,
-    '~run': (dataset, config) => (byLiteral.get(Object(dataset.value)[key]) ?? all)['~run'](dataset, config),
+    '~run': (dataset, config) =>
+      (byLiteral.get(propertiesOf(dataset.value)[key]) ?? all)['~run'](dataset, config),
   };
 }
 

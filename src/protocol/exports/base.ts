@@ -32,6 +32,7 @@ export {
   systemClock,
   systemRandom,
 } from '../base/ports.ts';
+export { propertiesOf } from '../base/properties.ts';
 export { RECORD_LOST, requireRecord, unlessLost } from '../base/record-lost.ts';
 export { EXPIRIES, REMEDIES, remedyFor, type Trouble, troubleName } from '../base/remedies.ts';
 export { Secret } from '../base/secret.ts';

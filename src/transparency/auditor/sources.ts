@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { fetchWith } from '#client/node';
 import { HttpClient } from '#platform/http';
 import { readText } from '#platform/system';
-import { readAtMost, whyFetchFailed } from '#protocol/base';
+import { propertiesOf, readAtMost, whyFetchFailed } from '#protocol/base';
 import type { LogSource } from '../audit/log-source.ts';
 
 /** Maximum size of an answer: an entry bundle with 256 leaves of 65,535 bytes fits. */
@@ -57,7 +57,7 @@ const UNKNOWN_AUTHORITY = /SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER_CERT|VERIFY_L
 
 /** The message of `fetch` is only "fetch failed". */
 function throwCause(error: unknown): never {
-  const why = UNKNOWN_AUTHORITY.test(String(Object(Object(error).cause).code))
+  const why = UNKNOWN_AUTHORITY.test(String(propertiesOf(propertiesOf(error)['cause'])['code']))
     ? "this computer does not know the authority of its TLS certificate: name that with --ca FILE, such as a development fleet's ca.pem"
     : whyFetchFailed(error);
   throw new Error(why, { cause: error });

@@ -6,7 +6,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { decodeJwt } from 'jose';
 import * as oauth from 'oauth4webapi';
-import { fail } from '#protocol/base';
+import { fail, propertiesOf } from '#protocol/base';
 import { withWeb } from '../fleet/http.ts';
 import type { StoredLogin } from '../state.ts';
 import {
@@ -135,8 +135,8 @@ async function requestCode(
 /** Google calls `verification_uri` `verification_url`. */
 async function withStandardNames(response: Response): Promise<Response> {
   if (response.status !== 200) return response;
-  const body = Object(await response.json());
-  return Response.json({ verification_uri: body.verification_url, ...body });
+  const body = propertiesOf(await response.json());
+  return Response.json({ verification_uri: body['verification_url'], ...body });
 }
 
 /** RFC 8628, section 3.5. */

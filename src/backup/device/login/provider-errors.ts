@@ -1,6 +1,6 @@
 /** Turns the errors of oauth4webapi into errors that name the cause. */
 import * as oauth from 'oauth4webapi';
-import { describeClock, fail, HoldfastError, whyFetchFailed } from '#protocol/base';
+import { describeClock, fail, HoldfastError, propertiesOf, whyFetchFailed } from '#protocol/base';
 import type { Provider } from './openid.ts';
 
 /** A smaller difference is unlikely to be the cause of a refusal. */
@@ -34,9 +34,9 @@ export function failSignIn(provider: Provider, error: unknown): Promise<never> {
 /** oauth4webapi does not read the body of a 5xx answer, in which an exchange says what is wrong. */
 async function descriptionIn(error: unknown): Promise<string | undefined> {
   if (error instanceof oauth.ResponseBodyError) return error.error_description ?? error.error;
-  const { cause } = Object(error);
+  const { cause } = propertiesOf(error);
   if (!(cause instanceof Response)) return undefined;
-  const { error_description: why } = Object(await cause.json().catch(() => undefined));
+  const { error_description: why } = propertiesOf(await cause.json().catch(() => undefined));
   return typeof why === 'string' ? why : `status ${cause.status}`;
 }
 

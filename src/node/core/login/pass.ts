@@ -22,6 +22,7 @@ import {
   type Id,
   idToBytes,
   LruCache,
+  propertiesOf,
   Secret,
   toBase64url,
 } from '#protocol/base';
@@ -148,7 +149,7 @@ export function spellingsOf(issuer: string): string[] {
 }
 
 function bindingOf({ cnf, nonce }: JWTPayload, boundByNonce: boolean): Binding {
-  const { jkt } = Object(cnf);
+  const { jkt } = propertiesOf(cnf);
   if (typeof jkt === 'string') return { claim: 'cnf.jkt', value: jkt };
   if (boundByNonce && cnf === undefined && typeof nonce === 'string') return { claim: 'nonce', value: nonce };
   return fail(
@@ -177,7 +178,7 @@ function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
 function requireClaims(payload: JWTPayload, { requiredClaims = {} }: Issuer): void {
   for (const [claim, wanted] of Object.entries(requiredClaims)) {
     // `amr` is a list of names (RFC 8176). Supabase lists objects.
-    const values = [payload[claim]].flat().map((one) => Object(one).method ?? one);
+    const values = [payload[claim]].flat().map((one) => propertiesOf(one)['method'] ?? one);
     if (wanted !== undefined && !wanted.some((one) => values.includes(one)))
       fail('pass-refused', `this vault needs a stronger login (${claim}: ${wanted.join(' or ')})`, { claim });
   }

@@ -2,7 +2,7 @@
 
 import { type Diagnostics, errorResponse } from '#platform/server';
 import { decodeText, encodeText } from '#protocol/api';
-import { fail, type Id } from '#protocol/base';
+import { fail, type Id, propertiesOf } from '#protocol/base';
 import { type PeerOperation, peerOperations } from '#protocol/peers';
 import { type Output, unknown } from '#protocol/schema';
 import { decodeMessage } from '#protocol/statements';
@@ -80,7 +80,7 @@ export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
   const checkHelloRate = limitHellos();
   const answerTo = async (peer: Id, operation: PeerOperation, json: string): Promise<string> => {
     if (operation === 'ask' || operation === 'changes') {
-      if (Object(decodeText(ANY_JSON, json, 'the body')).op === 'hello') checkHelloRate(peer);
+      if (propertiesOf(decodeText(ANY_JSON, json, 'the body'))['op'] === 'hello') checkHelloRate(peer);
       return JSON.stringify(await parts.forward(operation, json));
     }
     const { request, reply } = peerOperations[operation];

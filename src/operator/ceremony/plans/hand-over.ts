@@ -4,7 +4,7 @@
  * stops, the cards open the token, or the agent does.
  */
 import { applianceLocation, type PinId } from '#hsm/config';
-import { HoldfastError } from '#protocol/base';
+import { HoldfastError, propertiesOf } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Incarnation } from '#protocol/spares';
@@ -87,9 +87,10 @@ function stepsOf(params: v.Output<typeof shape>, token: v.Output<typeof handed>)
       postconditions: [
         {
           must: 'the token refuses them, unless the host has reported that it cannot change its PINs',
-          holds: ({ accepted }, recorded) =>
-            `${accepted}` === '' ||
-            Object(recorded.get(custodyStepId(name))?.['held']).waysBack.includes('pin'),
+          holds: ({ accepted }, recorded) => {
+            const { waysBack } = propertiesOf(recorded.get(custodyStepId(name))?.['held']);
+            return `${accepted}` === '' || (Array.isArray(waysBack) && waysBack.includes('pin'));
+          },
         },
       ],
     },

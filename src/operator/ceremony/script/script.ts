@@ -4,7 +4,7 @@
  * dry run lists it. The script must be enough for somebody who has never attended a ceremony.
  */
 
-import { assert } from '#protocol/base';
+import { assert, propertiesOf } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
 import { allParticipants, type Participants, signersOf, withRole } from '../participants.ts';
 import type { Plan } from '../plan.ts';
@@ -152,7 +152,7 @@ const SECONDS = {
 const ROUND_MINUTES = 5;
 
 const cardsHeld = ({ parameters }: Plan<never>): string =>
-  'roles' in Object(parameters['custody']) ? 'one card for each role' : 'two cards for each token';
+  'roles' in propertiesOf(parameters['custody']) ? 'one card for each role' : 'two cards for each token';
 
 /** Returns the script's advice on how much time to allow, and how reliable the estimate is. */
 const durationAdvice = (plan: Plan<never>, participants: Participants): string =>

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { print } from '#platform/output';
+import { propertiesOf } from '#protocol/base';
 import { rootKeyId, standbyOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
 import { readRequest, requestDigest } from '#transparency/witness';
@@ -143,7 +144,7 @@ function custodySteps(site: Site, history: History): string[] {
   if (history.proposedSpareOf(site))
     return [`When the spare of ${name} has waited in the log, run again: ${command}`];
   const { withdrawal, spare: made } = history.ceremonies.at(-1)?.parameters ?? {};
-  if (withdrawal && Object(made).name === spare)
+  if (withdrawal && propertiesOf(made)['name'] === spare)
     return [
       `${spare} gets its shares once ${name} is installed. When "holdfast operator shares" calls it current, take a snapshot, and drill it.`,
     ];

@@ -1,6 +1,6 @@
 /** The parameters of the ceremonies by which a site in TPM custody gets a spare. */
 import { passGate } from '#node/appliance';
-import { fail, idFromBytes, systemRandom, toBase64url } from '#protocol/base';
+import { fail, idFromBytes, propertiesOf, systemRandom, toBase64url } from '#protocol/base';
 import { INCARNATION_MAX } from '#protocol/statements';
 import { type AgentStatus, fetchStatus } from '../../appliance/client.ts';
 import { fetchWaitProof } from '../../appliance/wait-proof.ts';
@@ -45,7 +45,7 @@ export async function spareCeremony(
   const { plan = '', parameters } = history.unfinished ?? {};
   const isBegun =
     [PROPOSE_SPARE, CERTIFY_SPARE].includes(plan) &&
-    Object(parameters?.['spare']).name === history.nextSpareOf(node);
+    propertiesOf(parameters?.['spare'])['name'] === history.nextSpareOf(node);
   if (isBegun && parameters) return { kind: plan, parameters };
   if (history.policy === undefined)
     fail('not-allowed', 'the hosts have no sealed policy yet: run "holdfast appliance policy" first');

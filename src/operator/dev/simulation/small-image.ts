@@ -1,9 +1,11 @@
 /** Images for simulated hosts, whose kernels can be measured, but not run. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { imagePcrsOf, measurementOf, platformOf } from '#node/appliance';
 import { readJson } from '#platform/system';
 import type { Id } from '#protocol/base';
+import { propertiesOf } from '#protocol/base';
 import { PROJECT } from '../../deployment/layout.ts';
 
 export interface SmallImage {
@@ -48,7 +50,7 @@ export function smallImage(folder: string, serial: number, variant = ''): SmallI
     '.initrd': text,
   });
   const facts = {
-    version: String(Object(readJson(join(PROJECT, 'package.json'))).version),
+    version: String(propertiesOf(readJson(join(PROJECT, 'package.json')))['version']),
     platform: platformOf(serial),
     measurement: measurementOf(imagePcrsOf(kernel)),
   };
