@@ -326,6 +326,21 @@ test.each([
   },
 );
 
+test.each(['token-full', 'timeout'] as const)(
+  'a record that found no room is read again at the next start, after %s',
+  async (first) => {
+    const feed = (after: number) => ({ changes: changesFrom(after, 3 - after), next: 3, head: 3 });
+    const answers: Code[] = [first];
+    const full = reading(feed, (slot) => (slot === slotOf(2) ? (answers.pop() ?? 'token-full') : undefined));
+    for (const _ of [1, 2, 3]) await full.turn();
+    expect(full.taught).toEqual([slotOf(1), slotOf(3)]);
+    const withRoom = reading(feed, () => undefined);
+    await withRoom.turn();
+    expect(withRoom.taught).toContain(slotOf(2));
+    expect(await store.cursor(peer)).toBe(3);
+  },
+);
+
 test('a node sets aside only so many slots, and then repeats the page', async () => {
   const endless = (after: number) => ({ changes: changesFrom(after, 100), next: after + 100, head: 1e9 });
   const { turn } = reading(endless, () => 'alarm');

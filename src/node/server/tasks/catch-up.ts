@@ -61,7 +61,7 @@ const TRANSIENT: ReadonlySet<Code> = new Set([
   'rate-limited',
 ]);
 
-type Outcome = 'learnt' | 'known' | 'refused' | 'busy';
+type Outcome = 'learnt' | 'known' | 'refused' | 'busy' | 'noRoom';
 
 /** @returns a turn for `startLoop` */
 export function catchUpTask(
@@ -79,7 +79,9 @@ export function catchUpTask(
   });
   /** Busy slots with their cursors. */
   const deferred = new Map<Id, number>();
-  /** How far this process has read, if slots that are set aside hold back the saved cursor. */
+  /** The first change that a full token refused. The next start reads from there, when the operator may have made room. */
+  let firstWithoutRoom = Number.POSITIVE_INFINITY;
+  /** How far this process has read, if those changes hold back the saved cursor. */
   let readTo: number | undefined;
   let backoffSteps = 0;
   let emptyTurns = 0;
@@ -118,6 +120,7 @@ export function catchUpTask(
       if (!(error instanceof HoldfastError)) throw error;
       if (TRANSIENT.has(error.code)) return 'busy';
       logRefusal(slot, error);
+      if (error.code === 'token-full') return 'noRoom';
       // An error of this program, or damage to its counters, says nothing about the proof either.
       return error.code === 'alarm' || error.code === 'token-unsuitable' ? 'busy' : 'refused';
     }
@@ -130,16 +133,18 @@ export function catchUpTask(
   };
 
   const retryDeferred = async (signal: AbortSignal): Promise<void> => {
-    for (const slot of [...deferred.keys()]) {
+    for (const [slot, cursor] of [...deferred]) {
       const proof = await members.at(peer, signal).proofOf(slot);
-      if (proof === undefined || (await learn(slot, proof)) !== 'busy') deferred.delete(slot);
+      const outcome = proof && (await learn(slot, proof));
+      if (outcome === 'noRoom') firstWithoutRoom = Math.min(firstWithoutRoom, cursor);
+      if (outcome !== 'busy') deferred.delete(slot);
     }
   };
 
   const saveCursor = async (cursor: number): Promise<void> => {
-    const least = Math.min(cursor, ...[...deferred.values()].map((at) => at - 1));
+    const least = Math.min(cursor, ...[firstWithoutRoom, ...deferred.values()].map((at) => at - 1));
     if (least > (await core.cursor(peer))) await core.keepCursor(peer, least);
-    readTo = deferred.size > 0 ? cursor : undefined;
+    readTo = least < cursor ? cursor : undefined;
   };
 
   /** @returns the number of each outcome; undefined if it was stopped */
@@ -147,12 +152,13 @@ export function catchUpTask(
     changes: readonly Change[],
     stop: AbortSignal,
   ): Promise<Record<Outcome, number> | undefined> => {
-    const outcomes = { learnt: 0, known: 0, refused: 0, busy: 0 };
+    const outcomes = { learnt: 0, known: 0, refused: 0, busy: 0, noRoom: 0 };
     const learnOne = async ({ slot, proof, summary, cursor }: Change): Promise<boolean> => {
       if (stop.aborted) return false;
       const outcome = summary === undefined ? await learn(slot, proof) : 'known';
       outcomes[outcome] += 1;
       if (outcome === 'busy') defer(slot, cursor);
+      if (outcome === 'noRoom') firstWithoutRoom = Math.min(firstWithoutRoom, cursor);
       return outcome === 'learnt';
     };
     // An objection verifies under the key of another slot, which an earlier change may bring and a later one
@@ -169,13 +175,13 @@ export function catchUpTask(
   };
 
   const pauseAfter = (
-    { learnt, refused }: Record<Outcome, number>,
+    { learnt, refused, noRoom }: Record<Outcome, number>,
     page: ChangePage,
     cursor: number,
   ): number => {
     const hasMore = page.next < page.head;
     if (learnt === 0 || !hasMore) releaseBacklog();
-    if (learnt === 0 && refused > 0) return pause(false);
+    if (learnt === 0 && refused + noRoom > 0) return pause(false);
     if (!hasMore) return pause(true);
     if (page.next <= cursor) return pause(false);
     if (learnt > 0) return 0;
@@ -214,6 +220,7 @@ export function catchUpTask(
       // The peer's disk was rolled back. What it learns again gets new cursors, so read everything again.
       await core.keepCursor(peer, 0);
       deferred.clear();
+      firstWithoutRoom = Number.POSITIVE_INFINITY;
       readTo = undefined;
       options.behind(peer, head);
       return pause(false);
