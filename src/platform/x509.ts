@@ -3,6 +3,7 @@
  * for others, in DER (ITU-T X.690). All keys are P-256, and all signatures ECDSA with SHA-256. It parses nothing.
  */
 import { createHash, createPublicKey, type KeyObject, randomBytes, type X509Certificate } from 'node:crypto';
+import { isIPv4 } from 'node:net';
 import { uncompress } from './openssl/curve.ts';
 
 const hex = (text: string) => Buffer.from(text, 'hex');
@@ -96,14 +97,17 @@ const EXTENSION_REQUEST = hex('06092a864886f70d01090e');
 const SUBJECT_ALTERNATIVE_NAME = hex('0603551d11');
 const COMMON_NAME_LENGTH_MAX = 64;
 
-/** Writes a request for a certificate (RFC 2986). @param hosts DNS names @returns PEM */
+const generalName = (host: string) =>
+  isIPv4(host) ? der(0x87, Uint8Array.from(host.split('.'), Number)) : der(0x82, Buffer.from(host));
+
+/** Writes a request for a certificate (RFC 2986). @param hosts DNS names and IPv4 addresses @returns PEM */
 export async function writeRequest(
   publicKey: Uint8Array,
   hosts: readonly string[],
   sign: (bytes: Uint8Array) => Promise<Uint8Array>,
 ): Promise<string> {
   const subject = hosts.find(({ length }) => length <= COMMON_NAME_LENGTH_MAX);
-  const names = sequence(...hosts.map((host) => der(0x82, Buffer.from(host))));
+  const names = sequence(...hosts.map(generalName));
   const extensions = sequence(sequence(SUBJECT_ALTERNATIVE_NAME, der(0x04, names)));
   const body = sequence(
     integer(Uint8Array.of(0)),

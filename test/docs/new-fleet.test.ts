@@ -43,6 +43,9 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
   const cosigner = new Partner(join(folder, 'cosigner'), first.home);
   let hasFailed = false;
 
+  // The pinned fleet is restored, after which a move waits for this long.
+  const wait = isPinned ? '--cooling-off 0' : '';
+
   function device(name: string) {
     const home = join(folder, name);
     const machine = new Machine(home, home, pathWithCommand(home));
@@ -53,7 +56,8 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
         cpSync(fleet.at('clients'), join(home, 'clients'), { recursive: true });
         await type('holdfast setup --profile clients/profile.json');
       },
-      backUp: () => type(`mkdir -p texts; echo ${name} >texts/name; holdfast backup texts --to backups`),
+      backUp: () =>
+        type(`mkdir -p texts; echo ${name} >texts/name; holdfast backup texts --to backups ${wait}`),
       restore: async () =>
         expect(await type('rm -rf out; holdfast restore backups --to out && diff -r texts out')).toContain(
           'Passcode',
@@ -91,13 +95,14 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
 
   test('the first fleet keeps two keys', async () => {
     await first.describe(provider.issuer);
-    if (!isPinned) {
+    if (isPinned) first.file.login.minWaitSeconds = 0;
+    else {
       const [port = 0, operatorPort, cosignerPort = 0] = await freePorts(3);
       await witness.offer('witness-offer.json', port, operatorPort);
       await cosigner.offer('third-party-offer.json', cosignerPort);
       Object.assign(first.file, parse(codeBlocks('docs/operate/production.md', 'yaml')[1]!));
-      first.save();
     }
+    first.save();
     await first.type(`holdfast deploy ceremony ${isPinned ? '' : '--root'}`, first.room.person);
     if (!isPinned) for (const partner of [cosigner, witness]) await partner.join();
     await first.type('holdfast deploy generate');
@@ -131,12 +136,13 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     first.file.tls.caKeyFile = undefined;
     first.save();
     expect(await first.type('holdfast deploy generate')).toContain('Have hosts/node-2/tls.csr certified');
-    await first.type(
-      'openssl x509 -req -in hosts/node-2/tls.csr -copy_extensions copy -days 825 -CA ca.pem -CAkey ca-key.pem -out hosts/node-2/tls.pem',
-    );
+    for (const name of ['node-1', 'node-2'])
+      await first.type(
+        `openssl x509 -req -in hosts/${name}/tls.csr -copy_extensions copy -days 825 -CA ca.pem -CAkey ca-key.pem -out hosts/${name}/tls.pem`,
+      );
     const { subjectAltName } = new X509Certificate(first.read('hosts/node-2/tls.pem'));
     expect(subjectAltName).toBe('DNS:localhost, DNS:dublin.example.org');
-    await first.install(['server'], ['node-2']);
+    await first.install(['server'], ['node-1', 'node-2']);
     first.file.tls.caKeyFile = 'ca-key.pem';
     first.save();
   });
@@ -148,12 +154,14 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     await second.install();
     await second.untilReady();
     expectShown((await second.try('holdfast doctor')).screen, ['it takes no users yet']);
+    await carol.take(first);
     const begun = await second.try(BEGIN.command);
     expect(begun.code, begun.screen).toBe(6);
     expect(existsSync(second.at('clients'))).toBe(false);
     if (isPinned) expectShown(begun.screen, BEGIN.lines);
     await (isPinned ? first.install() : publish(second));
     expectShown(await second.type(SUCCEED.command), SUCCEED.lines.slice(0, isPinned ? undefined : 1));
+    if (isPinned) await expect(carol.backUp()).rejects.toThrow('another fleet');
     await bob.restore();
   });
 
@@ -186,7 +194,7 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
   test('one user moves, a new one begins, and the key that is left is not destroyed', async () => {
     if (isPinned) await alice.take(second);
     await alice.type('holdfast move');
-    await carol.take(first);
+    if (isPinned) await carol.take(first);
     await carol.backUp();
     expectShown(await second.type(REMAINING.command), REMAINING.lines);
     await expectRefusal(first, REFUSED.command, REFUSED.lines[0]!);
@@ -212,6 +220,7 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     await first.stop();
     const { screen } = await cut;
     expect(asked, screen).toBe(2);
+    first.room.excuses = /interrupt/;
     const rest = await first.type(command, first.room.person);
     expectShown(screen + rest, RETIRE.lines.slice(0, isPinned ? undefined : 3));
     await (isPinned ? second.install() : publish(first));

@@ -1,6 +1,6 @@
 /** A site with a new host name needs a new request for its certificate, which its running node signs. */
 import { existsSync } from 'node:fs';
-import { isIP } from 'node:net';
+import { isIPv6 } from 'node:net';
 import { parseCertificateRequest } from '#hsm/provisioning';
 import { loadX509, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -30,10 +30,11 @@ export function requestedHosts(pem: string): string[] {
   );
 }
 
-/** The deployment's own authority takes only the key from a request. */
+/** The deployment's own authority takes only the key from a request, and cert-manager makes its own. */
 export function sitesWithOutdatedRequest(folder: Folder): Site[] {
-  const { sites, tls } = folder.deployment;
-  if (tls.caKeyFile !== undefined || folder.history.retirement !== undefined) return [];
+  const { sites, tls, runtime } = folder.deployment;
+  const needsNone = tls.caKeyFile !== undefined || (runtime === 'kubernetes' && tls.acme !== undefined);
+  if (needsNone || folder.history.retirement !== undefined) return [];
   return sites
     .filter((site) => hasOtherHosts(folder, site) || existsSync(keptFile(folder, site.name)))
     .filter((site) => requestedHosts(requestOf(folder, site.name)).join() !== hostsOf(folder, site).join());
@@ -46,11 +47,11 @@ export async function renewRequest(
   listeners: readonly SnapshotNode[],
 ): Promise<void> {
   const hosts = hostsOf(folder, site);
-  const address = hosts.find((host) => isIP(host));
+  const address = hosts.find((host) => isIPv6(host));
   if (address !== undefined)
     fail(
       'configuration',
-      `a running node requests only DNS names: leave ${address} out of "url" and "aliases"`,
+      `a running node requests no IPv6 address: leave ${address} out of "url" and "aliases"`,
     );
   const { publicKey } = await parseCertificateRequest(requestOf(folder, site.name));
   const ask = async ({ url, call }: SnapshotNode): Promise<string> => {

@@ -8,17 +8,21 @@ import type { FleetEntry } from '#protocol/fleet';
 import { tryVerify } from '#protocol/statements';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { readOperatorConfig } from '../config.ts';
+import { addressedEntry } from '../deployment/addresses.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { History } from '../deployment/history.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
+import { publisherOf } from '../deployment/lineage/links.ts';
 import { readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
 import { Report } from '../report.ts';
+import { checkAddresses } from './addresses.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
 import { checkCustodians, checkPlanned, checkVendors, listenersOf } from './deployment.ts';
 import { checkFleet, type FleetState } from './fleet.ts';
 import { checkHost, type HostOptions } from './host.ts';
+import { checkLineage } from './lineage.ts';
 import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
@@ -89,20 +93,22 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
     `${deployment.release} is whole`,
   );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
+  if (!(await checkLineage(report, deployment))) return;
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
   const history = await report.check('cards', () => new History(deployment));
   const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
-  const entry = tryVerify(() => history?.entry);
+  const entry = tryVerify(() => history && addressedEntry({ deployment, history }));
   const metrics = await listenersOf(report, deployment, options.metrics);
   const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);
   if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
+  if (own) checkAddresses(report, deployment, own.listed);
   if (history && own)
     await report.check('restore', () => checkRestore(report, { deployment, history, ...own }));
-  const operator = deployment.at(OPERATOR_CONFIG);
+  const operator = publisherOf(deployment).at(OPERATOR_CONFIG);
   if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
   if (history) await report.check('standby', () => checkStandby(report, deployment, history));
   // A node that runs has shown its certificate, which may be newer than the operator's copy.

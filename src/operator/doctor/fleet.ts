@@ -84,8 +84,9 @@ export async function checkFleet(
     for (const node of nodes) reportNode(report, node.name, node);
     adviseFleet(report, listed, nodes, 'rootFile' in pinned);
     states.push({ listed, nodes });
+    const isOwn = made === undefined || made.fleets.some((own) => own.fleet.id === listed.fleet.id);
     for (const [name, runs] of monitor.measurements)
-      if (measurement !== undefined && runs !== measurement)
+      if (isOwn && measurement !== undefined && runs !== measurement)
         report.add(
           'warning',
           name,

@@ -1,16 +1,23 @@
 /** Says what is left to do while one fleet succeeds another. */
-import { outdatedSites, runningSites } from '../deployment/lineage/count.ts';
-import { type Lineage, shortId, takesUsers } from '../deployment/lineage/lineage.ts';
+
+import type { Deployment } from '../deployment/deployment.ts';
+import { History } from '../deployment/history.ts';
+import { outdatedSites, readySites, runningSites } from '../deployment/lineage/count.ts';
+import { type Member, readLineage, shortId, takesUsers } from '../deployment/lineage/lineage.ts';
+import { readSuccessor } from '../deployment/lineage/links.ts';
 import { requireCompatible } from '../deployment/lineage/rules.ts';
 import { requireNoRollback } from '../deployment/lineage/summary.ts';
 import { isPinned } from '../deployment/snapshots.ts';
 import type { Report } from '../report.ts';
 
-export async function checkLineage(report: Report, lineage: Lineage): Promise<void> {
+/** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */
+export async function checkLineage(report: Report, deployment: Deployment): Promise<boolean> {
+  if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;
+  const lineage = readLineage({ deployment, history: new History(deployment) });
   const { all, own } = lineage;
   requireCompatible(lineage);
   requireNoRollback(own);
-  if (all.length === 1 || own.history.nextNumber === 1) return;
+  if (own.history.nextNumber === 1) return true;
   for (const member of all) {
     const subject = `fleet ${shortId(member)}`;
     if (!takesUsers(member))
@@ -24,7 +31,20 @@ export async function checkLineage(report: Report, lineage: Lineage): Promise<vo
       report.add('warning', subject, 'it is retiring', 'Count its keys with "holdfast deploy remaining".');
     else report.add('ok', subject, `it is ${member.state}`);
   }
-  if (own.state === 'planned' || own.state === 'retired') return;
+  if (own.state === 'retired') return false;
+  if (takesUsers(own)) await checkEntries(report, own);
+  else await checkNewNodes(report, own);
+  return takesUsers(own);
+}
+
+async function checkNewNodes(report: Report, own: Member): Promise<void> {
+  const ready = await readySites(own);
+  for (const { name } of own.deployment.sites)
+    if (ready.includes(name)) report.add('ok', name, 'ready');
+    else report.add('error', name, 'not ready', 'Run "holdfast doctor /etc/holdfast/node.json" on its host.');
+}
+
+async function checkEntries(report: Report, own: Member): Promise<void> {
   const running = await runningSites(own);
   const next = isPinned(own.deployment) ? 'Install its folder of hosts.' : 'Run "holdfast operator publish".';
   for (const name of await outdatedSites(own))

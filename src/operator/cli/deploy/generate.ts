@@ -12,6 +12,7 @@ import {
 import type { Site } from '../../deployment/deployment.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
+import { siteNodes } from '../../deployment/node-access.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
 import { type AccessOptions, listenersAt } from './snapshot.ts';
 import { generateAll, load } from './steps.ts';
@@ -30,9 +31,12 @@ export async function generateFiles(options: AccessOptions): Promise<void> {
 }
 
 async function getRequest(context: Context, site: Site, { metrics }: AccessOptions): Promise<void> {
-  const urls = metrics ?? [`http://${site.metrics}`];
+  const { deployment } = context;
+  // The node stays at a former address until its folder is installed.
+  const places = [site.url, ...formerUrls(context, site)].map((url) => ({ ...site, url }));
   try {
-    await renewRequest(context, site, listenersAt(context.deployment, urls));
+    const listeners = metrics ? listenersAt(deployment, metrics) : await siteNodes(deployment, places);
+    await renewRequest(context, site, listeners);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     const message = `${site.name} has signed no request for its new names: ${error.message}. It must run release 0.6 or later. If it has lost its address, give --metrics`;

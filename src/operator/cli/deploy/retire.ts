@@ -9,6 +9,7 @@ import type { Context } from '../../deployment/later-ceremonies.ts';
 import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
 import {
   countRemaining,
+  type Listener,
   listedFleet,
   listenersOf,
   readySites,
@@ -32,7 +33,6 @@ import {
 import { proposedRoots } from '../../deployment/logged/roots.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
-import type { SnapshotNode } from '../../snapshot/client.ts';
 import { publishStep, showNext, shownPath } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP } from './snapshot.ts';
 import { type HoldOptions, hold, type LoadOptions, load, perform, requireReady } from './steps.ts';
@@ -131,7 +131,7 @@ async function requireWorkingSuccessor(lineage: Lineage): Promise<void> {
 
 async function firstCount(
   context: Context,
-  listeners: readonly SnapshotNode[],
+  listeners: readonly Listener[],
   excused: readonly string[],
   options: RetireOptions,
 ): Promise<Left> {
@@ -149,7 +149,7 @@ async function firstCount(
   return counted?.left ?? 'unknown';
 }
 
-function stoppingFleet(context: Context, listeners: readonly SnapshotNode[]): StoppingFleet {
+function stoppingFleet(context: Context, listeners: readonly Listener[]): StoppingFleet {
   return {
     count: async () => (await countRemaining(context, listeners, namesOf(context))).left,
     state: async () => {
@@ -178,7 +178,7 @@ function showRetired(lineage: Lineage): void {
       : publishStep(deployment),
     'Do that now: until then, nobody can create an account.',
     `Give users the folder ${shownPath(deployment, CLIENTS)}.`,
-    "Stop this fleet's snapshots, delete them, and erase its hosts' disks.",
+    "Disable this fleet's snapshot job, delete its snapshots, and erase its hosts' disks.",
     hasRoot
       ? 'Keep this folder, its refresh timer, and the tokens and cards for root and publishing. They serve all later fleets.'
       : 'Keep this folder. The later fleets read it.',

@@ -4,10 +4,18 @@ import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, HoldfastError, jsonText } from '#protocol/base';
 import { type EntryFleet, fleetById } from '#protocol/fleet';
 import * as v from '#protocol/schema';
+import type { Endpoint } from '../../clients/node-pages.ts';
 import { fetchCounts } from '../../clients/shares.ts';
-import { type SnapshotNode, snapshotNodes } from '../../snapshot/client.ts';
+import {
+  readSnapshotSecret,
+  type SnapshotNode,
+  snapshotNode,
+  snapshotNodes,
+  unreachableNode,
+} from '../../snapshot/client.ts';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES, SNAPSHOT_SECRET } from '../layout.ts';
+import { reachSites } from '../node-access.ts';
 import { unfinishedRestore } from '../restore/progress.ts';
 import { isReady, runningEntry, servedEntry } from '../site-state.ts';
 import { isPinned } from '../snapshots.ts';
@@ -21,24 +29,31 @@ const TOTAL = `${CEREMONIES}/keys-counted.json`;
 export const listedFleet = ({ history }: Folder): EntryFleet =>
   fleetById(history.entry, history.fleetId, { allowSimulated: true });
 
-export async function listenersOf(
-  { deployment }: Folder,
-  metrics?: readonly string[],
-): Promise<SnapshotNode[]> {
-  const urls = metrics ?? deployment.sites.map((site) => `http://${site.metrics}`);
-  return snapshotNodes({ metrics: urls, secretFile: deployment.at(SNAPSHOT_SECRET) });
+export interface Listener extends SnapshotNode {
+  readonly endpoint?: Endpoint;
+}
+
+export async function listenersOf({ deployment }: Folder, metrics?: readonly string[]): Promise<Listener[]> {
+  const secretFile = deployment.at(SNAPSHOT_SECRET);
+  if (metrics !== undefined) return snapshotNodes({ metrics, secretFile });
+  const secret = readSnapshotSecret(secretFile, 'the secret');
+  return (await reachSites(deployment)).map(({ site, endpoint, whyNoTls }) =>
+    endpoint === undefined
+      ? unreachableNode(site.url, `${site.name}: ${whyNoTls}`)
+      : { ...snapshotNode(endpoint, secret), endpoint },
+  );
 }
 
 /** A listener may be a tunnel to any fleet, so only its answer says which node it is. */
-async function ask(listener: SnapshotNode): Promise<Answer> {
+async function ask(listener: Listener): Promise<Answer> {
   const { node, votes, isPending } = await listener.call('restoreState', {});
-  return { node, votes, isPending, counts: await fetchCounts([`${listener.url}/shares`]) };
+  return { node, votes, isPending, counts: await fetchCounts([listener.endpoint ?? listener.url]) };
 }
 
 /** Keys that have vanished since an earlier count are among those left: a snapshot may have them. @throws `no-quorum` */
 export async function countRemaining(
   folder: Folder,
-  listeners: readonly SnapshotNode[],
+  listeners: readonly Listener[],
   excused: readonly string[],
 ): Promise<Remaining> {
   const restore = unfinishedRestore(folder.deployment);

@@ -1,4 +1,4 @@
-/** The fleet entries in generated files. For a fleet that is alone and unchanged, they are that of its ceremony. */
+/** The fleet entries in generated files. A fleet that is alone and unchanged keeps that of its ceremony. */
 import { fail, isoSeconds } from '#protocol/base';
 import { type FleetEntry, type FleetInput, makeEntry } from '#protocol/fleet';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';

@@ -28,6 +28,8 @@ function problemsOf(member: Member, earlier: Member): string[] {
     problems.push(
       'logged: remove witness, thirdParties, standby and tokens: the first logged fleet has them',
     );
+  if (deployment.at(deployment.release) === earlier.deployment.at(earlier.deployment.release))
+    problems.push('release: name a copy of the archive, because each fleet keeps its signature beside it');
   if (earlier.state === 'retired') return problems;
   problems.push(...accountProblems(deployment, earlier.deployment));
   problems.push(...siteProblems(deployment, earlier.deployment));

@@ -13,6 +13,7 @@
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import { slotId } from '../../registration/slot.ts';
+import { incarnationOf, knownInForce } from '../../statements/chain.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty, verifyNodeStatement } from '../certificate.ts';
@@ -110,6 +111,10 @@ function ownersIn(
   const nowSeconds = Math.floor(clockBoundsMs(member).latest / 1000);
   const statements = signedOwners
     .filter(({ bytes }) => decodeMessage('node/owners', bytes).fleet === fleet.id)
+    // Attack: replaced tokens come back, and sign that an account from after their time has no owner.
+    .filter(
+      (one) => incarnationOf(one) >= knownInForce(fleet, decodeMessage('node/owners', one.bytes).signer),
+    )
     .map((one) => verifyNodeStatement('node/owners', one, fleet, member.verify))
     .filter((one) => one.slot === slot && Math.abs(nowSeconds - Number(one.time)) <= OWNERS_LIFETIME_SECONDS);
   const [first] = statements;

@@ -1,0 +1,141 @@
+/** No edit or order of commands undoes a succession. The ceremonies are real, and no node runs. */
+import { cpSync, createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collect, packRelease } from '../../../src/node/release/archive.ts';
+import { RETIREMENT } from '../../../src/operator/ceremony/plans/retirement.ts';
+import { retire } from '../../../src/operator/cli/deploy/retire.ts';
+import { hold, load, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
+import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { readLineage } from '../../../src/operator/deployment/lineage/lineage.ts';
+import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/lineage/links.ts';
+import {
+  retirementParameters,
+  setOutdatedAside,
+} from '../../../src/operator/deployment/lineage/retirement.ts';
+import { requireCompatible } from '../../../src/operator/deployment/lineage/rules.ts';
+import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
+import { FACTS, layOut } from '../../node/release/small.ts';
+import { ScriptedPrompter } from '../ceremony/prompter.ts';
+import { example, save } from './example.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-lineage-'));
+const at = (path: string) => join(folder, path);
+const prompter = new ScriptedPrompter();
+
+function contentOf(name: string) {
+  const content = example((person) => prompter.keyOf(person));
+  for (const [i, site] of content.sites.entries())
+    Object.assign(site, { name: `${name}-${i}`, url: `https://${name}-${i}.example`, spare: undefined });
+  return name === 'old' ? content : { ...content, succeeds: '../old/holdfast.yaml' };
+}
+
+function loaded(name: string, keys: object = {}) {
+  cpSync(at('release.tar'), at(`${name}/release.tar`));
+  return load({ file: save(at(name), { ...contentOf(name), ...keys }) });
+}
+
+const generate = async (name: string, keys?: object) => writeFiles(await loaded(name, keys));
+const entryIn = (path: string) => parseEntry(readFileSync(at(`${path}/fleet-entry.json`), 'utf8'));
+const statesIn = (path: string) => entryIn(path).fleets.map(({ state }) => state);
+
+beforeAll(async () => {
+  const root = layOut(folder);
+  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(at('release.tar')));
+  for (const name of ['old', 'new']) {
+    const context = await loaded(name);
+    const parameters = firstParameters(context.deployment, context.release, Date.now());
+    await hold(context, 'deployment', parameters, { prompter });
+  }
+}, 300_000);
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test.each([
+  [{ name: 'other.example' }, 'name: expected vault.example'],
+  [{ level: 'logged' }, 'level: expected pinned'],
+  [{ login: { ...example().login, tenant: 'other' } }, 'login.tenant: expected default'],
+  [{ sites: contentOf('old').sites }, 'give each a new name'],
+  [{ succeeds: 'holdfast.yaml' }, 'a folder of its own'],
+  [{ succeeds: '../gone/holdfast.yaml' }, 'there is no'],
+  [{ succeeds: '../new/holdfast.yaml' }, 'run "holdfast deploy succeed"'],
+])('a second file that does not fit is refused (%#)', async (keys, cause) => {
+  await expect(loaded('other', keys)).rejects.toThrow(cause);
+});
+
+test('a copied folder, and a token of the first fleet, are refused', async () => {
+  cpSync(at('old'), at('copy'), { recursive: true });
+  await expect(loaded('copy')).rejects.toThrow('a folder without ceremonies');
+  const keys = { modules: { hsm: { path: '/hsm.so' } }, signing: { module: 'hsm', label: 'old-1' } };
+  const lineage = readLineage(await loaded('other', keys));
+  lineage.earlier[0]!.history.locationOf = () => ({ module: '/hsm.so' });
+  expect(() => requireCompatible(lineage)).toThrow('the label or serial number of old-1');
+});
+
+test('new nodes know both fleets first, then the old nodes, and only then clients', async () => {
+  const { deployment, history } = await loaded('new');
+  const old = await loaded('old');
+  const listed = async () => {
+    await generate('old');
+    return ['new/hosts/new-0/etc', 'old/hosts/old-0/etc', 'old/clients'].map((path) => statesIn(path).length);
+  };
+  expect(await listed()).toEqual([2, 1, 1]);
+  expect(entryIn('old/hosts/old-0/etc').line).toBe(old.history.entry.line);
+  for (const isKnown of [false, true]) {
+    saveSuccessor(old.deployment, { file: deployment.file, fleet: history.fleetId, isKnown });
+    expect(await listed()).toEqual([2, 2, isKnown ? 2 : 1]);
+  }
+  await expect(loaded('other')).rejects.toThrow('has a successor already');
+  await expect(retire({ file: old.deployment.file, abandon: 'unknown' })).rejects.toThrow('is not ready');
+});
+
+test("whatever is edited or lost, no command drops a fleet or changes a node's entry", async () => {
+  await generate('new');
+  const link = at(`old/${SUCCESSOR_FILE}`);
+  const linked = readFileSync(link);
+  const ofNodes = () => ['old/hosts/old-0/etc', 'new/hosts/new-0/etc'].map((path) => entryIn(path).line);
+  const before = ofNodes();
+  const step = fc.record({
+    name: fc.constantFrom('old', 'new'),
+    port: fc.integer({ min: 2000, max: 2002 }),
+    fault: fc.constantFrom('none', 'link', 'key'),
+  });
+  for (const { name, port, fault } of fc.sample(step, { numRuns: 15 })) {
+    const { sites } = contentOf(name);
+    sites[0].url += `:${port}`;
+    save(at(name), { ...contentOf(name), sites });
+    if (fault === 'link') rmSync(link);
+    if (fault === 'key') save(at('new'), { ...contentOf('new'), succeeds: undefined });
+    const written = load({ file: at(`${name}/holdfast.yaml`) }).then(writeFiles);
+    await (fault === 'none' ? written : expect(written).rejects.toMatchObject({ code: 'configuration' }));
+    for (const clients of ['old/clients', 'new/clients']) {
+      expect(statesIn(clients)).toEqual(['retiring', 'active']);
+      if (fault === 'none') expect(entryIn(clients).line).toContain(sites[0].url);
+    }
+    expect(ofNodes()).toEqual(before);
+    writeFileSync(link, linked);
+    save(at('new'), contentOf('new'));
+  }
+});
+
+test('a retirement that cannot open its tokens begins again without them', async () => {
+  const lost = ['old-0', 'old-1', 'old-2'];
+  const count = { left: 'unknown', stopped: '2027-01-01T00:00:00Z' } as const;
+  const context = {
+    ...(await loaded('old')),
+    softHsms: new Map([['old-0', at('copy/ceremonies/1-deployment/old-0')]]),
+  };
+  const withoutCards = Object.assign(Object.create(prompter), {
+    confirm: () => Promise.reject(new Error('gone')),
+  });
+  const parameters = retirementParameters(context, lost.slice(1), count);
+  await expect(hold(context, RETIREMENT, parameters, { prompter: withoutCards })).rejects.toThrow();
+  expect((await loaded('old')).history.unfinished).toBeDefined();
+  setOutdatedAside(await loaded('old'), lost, count);
+  await hold(await loaded('old'), RETIREMENT, retirementParameters(context, lost, count), { prompter });
+  await retire({ file: context.deployment.file });
+  for (const path of ['new/clients', 'new/hosts/new-0/etc'])
+    expect(statesIn(path)).toEqual(['retired', 'active']);
+});
