@@ -8,6 +8,22 @@ refuse() { echo "error: $*" >&2; exit 1; }
 has_acme() { grep -q '^  certificate:' compose.yaml; }
 stores_pin() { grep -q '^  pin:' compose.yaml; }
 
+# Whether the service has a container with other settings, or with an earlier image of the same name.
+is_outdated() {
+  container=$(docker compose ps -aq "$1" | head -n 1)
+  [ -n "$container" ] || return 1
+  image=$(docker image inspect -f '{{.Id}}' "$(docker inspect -f '{{.Config.Image}}' "$container")")
+  found=$(docker inspect -f '{{index .Config.Labels "com.docker.compose.config-hash"}} {{.Image}}' "$container")
+  [ "$1 $found" != "$(docker compose config --hash "$1") $image" ]
+}
+
+# On Podman 4, a plain "docker compose up" replaces every container, and the core would lose its PIN.
+up() {
+  outdated=$(for service; do ! is_outdated "$service" || echo "$service"; done)
+  [ -z "$outdated" ] || docker compose up -d --no-deps $outdated
+  docker compose up -d --no-recreate "$@"
+}
+
 if ! has_acme; then
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
   cp tls.pem etc/
@@ -21,12 +37,12 @@ done
 sh copy-token.sh docker compose run --rm -T --entrypoint sh core
 # First, so that a server that runs is not replaced by one without a certificate.
 if has_acme; then
-  docker compose up -d certificate
+  up certificate
   docker compose exec -T certificate sh /etc/holdfast/renew-certificate.sh </dev/null ||
     refuse 'the ACME authority gave no certificate: it must reach this host at port 80'
 fi
 pin_volume=$(docker compose ps -aq core | xargs -r docker inspect | grep -om1 'holdfast-pin-[0-9a-f]\{16\}') || true
-docker compose up -d
+up $(docker compose config --services)
 if [ -n "$pin_volume" ] && ! stores_pin; then
   echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody\" changes the PIN. You can remove the volume $pin_volume." >&2
 fi
