@@ -10,6 +10,8 @@ spec:
   # Keeps their addresses, which the node's limits are for.
   externalTrafficPolicy: Local
   selector: { app: holdfast }
+  # Doctor, a readmission and a restore must reach a node that is not ready, and no other pod could answer.
+  publishNotReadyAddresses: true
   ports:
     - { name: public, port: 443, targetPort: public }
 ---
