@@ -21,6 +21,7 @@
 #   scripts/setup.sh --prometheus also Prometheus's programs, for tests of the alarms; no server is started or left
 #   scripts/setup.sh --haproxy    also HAProxy, for tests of the PROXY protocol; no server is started or left
 #   scripts/setup.sh --containers also docker-compose and Kubernetes where micromamba is installed; no server is started or left
+#   scripts/setup.sh --kubelet    also containerd, runc and network plugins, for a Kubernetes that runs pods; no server is started or left
 #   scripts/setup.sh --kubectl    also kubectl alone, where micromamba is installed
 #   scripts/setup.sh --hosts      also systemd-nspawn, podman and, as root, a Debian for them to run; no server is started or left
 #   scripts/setup.sh --scanner    also osv-scanner where micromamba can install it, for scripts/vulnerabilities
@@ -49,6 +50,7 @@ package_tools=no
 mutants=no
 prometheus=no
 haproxy=no
+kubelet=no
 gradle=no
 scanner=no
 restic=no
@@ -81,7 +83,8 @@ for flag in "$@"; do
     --shells) tools+=(zsh fish) ;;
     --clock) tools+=(libfaketime) ;;
     --appliance) tools+=(qemu-system-x86 ovmf swtpm swtpm-tools tpm2-tools libtss2-tcti-swtpm0 socat erofs-utils cryptsetup-bin mtools fdisk cpio kmod) ;;
-    --containers) conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
+    --containers) tools+=(socat); conda+=(docker-compose etcd kubernetes-client kubernetes-server) ;;
+    --kubelet) tools+=(libseccomp2 iptables iproute2); kubelet=yes ;;
     --kubectl) conda+=(kubernetes-client) ;;
     --hosts) tools+=(systemd-container mmdebstrap podman buildah crun netavark slirp4netns iptables iproute2); hosts=yes ;;
     --prometheus) prometheus=yes ;;
@@ -410,6 +413,11 @@ from_debian_12() {
   install_debian_packages "${tools[@]}"
   [ $prometheus = no ] || install_programs prometheus /usr/bin/promtool /usr/bin/prometheus
   [ $haproxy = no ] || install_programs haproxy /usr/sbin/haproxy
+  if [ $kubelet = yes ]; then
+    install_programs containerd /usr/bin/{containerd,containerd-shim-runc-v2,ctr}
+    install_programs runc /usr/sbin/runc
+    install_programs containernetworking-plugins /usr/lib/cni/{ptp,host-local,loopback}
+  fi
   [ $hosts = no ] || make_debian
   [ $releases = no ] || check_out_releases
   # Here, because it needs Debian's libclang.

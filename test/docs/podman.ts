@@ -60,6 +60,8 @@ export async function whyNoPodman(): Promise<string | undefined> {
 
 export class PodmanHost {
   readonly folder = mkdtempSync(join(tmpdir(), 'holdfast-podman-'));
+  /** Where containers reach the host: the address that slirp4netns gives it. */
+  readonly address = '10.0.2.100';
   readonly #env = Object.fromEntries(Object.keys(SETTINGS).map((name) => [name, join(this.folder, name)]));
   readonly #sandbox: Sandbox;
   #pid = '';

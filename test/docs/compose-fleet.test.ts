@@ -1,0 +1,158 @@
+/** The Compose folders that `deploy` writes, all three on one engine: a backup, changes, a stored PIN, and ACME. */
+import { writeFileSync } from 'node:fs';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { builtRelease } from '../built-release.ts';
+import { ContainerFleet, SLOWLY } from './container-fleet.ts';
+import { imageName, imageOf } from './images.ts';
+import { indentedCommand } from './pages.ts';
+import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
+import { NODES, runInOrder } from './production-fleet.ts';
+
+const obstacle = await whyNoPodman();
+
+describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
+  let host: PodmanHost;
+  let fleet: ContainerFleet;
+
+  const at = (node: string, line: string): string => `(cd ~/${node} && ${line})`;
+  const started = (service: string) =>
+    fleet.type(`docker inspect -f '{{.State.StartedAt}}' holdfast-node-1-${service}-1`);
+
+  async function install(node: string, code = 0): Promise<string> {
+    const folder = fleet.vault('hosts', node);
+    writeFileSync(`${folder}/compose.override.yaml`, overrideFor(`${folder}/compose.yaml`));
+    const ended = await fleet.operator.try(`cp -r ${folder} ~ && sh ~/${node}/install.sh`);
+    expect(ended.code, ended.screen).toBe(code);
+    return ended.screen;
+  }
+
+  async function until(node: string, text = '{"ready":true'): Promise<void> {
+    await expect
+      .poll(() => fleet.type(`curl -sS -m 5 http://127.0.0.1:930${node.at(-1)}/ready`), SLOWLY)
+      .toContain(text);
+  }
+
+  async function unlock(node: string, code = 0): Promise<string> {
+    await until(node, 'waits-for-custodians');
+    const given = await fleet.give(at(node, 'docker compose exec core holdfast custodian give'));
+    expect(given.code, given.screen).toBe(code);
+    return given.screen;
+  }
+
+  runInOrder(obstacle);
+  beforeAll(async () => {
+    if (obstacle !== undefined) return;
+    host = new PodmanHost();
+    await host.start();
+    fleet = new ContainerFleet(host);
+    const release = builtRelease(host.folder);
+    await fleet.type(`cp ${release} release.tar && docker load -i ${await imageOf(release)}`);
+    await fleet.type(
+      `echo ${host.address} node-{1,2,3}.example | cat /etc/hosts - >~/hosts && mount --bind ~/hosts /etc/hosts`,
+    );
+    await fleet.type('export COMPOSE_PROGRESS=plain');
+    await fleet.useCommand();
+    Object.assign(fleet.file, { runtime: 'compose', release: 'release.tar', image: imageName(release) });
+    for (const site of fleet.file.sites) {
+      const n = site.name.at(-1);
+      Object.assign(site, {
+        url: `https://${site.name}.example:910${n}`,
+        peer: `${host.address}:920${n}`,
+        metrics: `127.0.0.1:930${n}`,
+      });
+    }
+  }, 3_600_000);
+  afterAll(async () => {
+    await host?.end();
+    fleet?.close();
+  });
+
+  test('three nodes take a backup, and only the first on the engine stores its PIN', async () => {
+    for (const site of fleet.file.sites.slice(0, 2)) site.storePin = 'disk';
+    await fleet.holdCeremony();
+    for (const node of NODES) await install(node);
+    expect(await unlock('node-1')).toContain('has stored the PIN');
+    expect(await unlock('node-2', 1)).toContain('has the PIN of node-1');
+    await unlock('node-3');
+    for (const node of NODES) await until(node);
+    await fleet.backUp();
+  });
+
+  test("a change to the server's settings leaves the core running, and no change restarts nothing", async () => {
+    const core = await started('core');
+    const server = await started('server');
+    await install('node-1');
+    expect(await started('server')).toBe(server);
+    fleet.file.node = { public: { requestsPerMinute: 6000 } };
+    await fleet.deploy('generate');
+    await install('node-1');
+    await until('node-1');
+    expect(await started('server')).not.toBe(server);
+    expect(await started('core')).toBe(core);
+  });
+
+  test("a change to the core's settings makes a new container, which needs nobody", async () => {
+    const core = await started('core');
+    fleet.file.node.tokenTimeoutSeconds = 30;
+    await fleet.deploy('generate');
+    await install('node-1');
+    expect(await started('core')).not.toBe(core);
+    await until('node-1');
+  });
+
+  test('switching storePin off revokes the PIN, and says that copies stay valid', async () => {
+    fleet.file.sites[0].storePin = 'never';
+    await fleet.deploy('generate');
+    expect(await install('node-1')).toContain('copies of this disk stay valid');
+    await unlock('node-1');
+    expect(
+      await fleet.type(at('node-1', 'docker compose exec core ls /var/lib/holdfast/core')),
+    ).not.toContain('stored-pin');
+    await until('node-1');
+    await fleet.type(at('node-3', 'docker compose stop'));
+    await fleet.restoreOnNewDevice();
+  });
+
+  test('lego gets a certificate from Pebble and renews it, while the core runs on', async () => {
+    const served = () =>
+      fleet.type(
+        'openssl s_client -connect node-1.example:9101 </dev/null 2>&1 | openssl x509 -noout -issuer -serial',
+      );
+    const core = await started('core');
+    const own = await served();
+    await fleet.makeCertificate('pebble');
+    fleet.file.tls = {
+      caFile: 'pebble.pem',
+      acme: { email: 'ops@example.org', server: `https://${host.address}:14000/dir` },
+    };
+    await fleet.deploy('generate');
+    expect(await install('node-1', 1)).toContain('gave no certificate');
+    expect(await served()).toBe(own);
+
+    const pebble = {
+      listenAddress: ':14000',
+      certificate: 'pebble.pem',
+      privateKey: 'pebble.key',
+      httpPort: 80,
+    };
+    writeFileSync(fleet.vault('pebble.json'), JSON.stringify({ pebble }));
+    await fleet.type(
+      `docker run -d --network host --ulimit=n{ofile,proc}=4096 -v $PWD:/vault -w /vault --env=PEBBLE_{VA_NOSLEEP=1,WFE_NONCEREJECT=0} ${BASE} pebble -config pebble.json`,
+    );
+    await expect
+      .poll(() => fleet.type(`curl --noproxy '*' --cacert pebble.pem ${fleet.file.tls.acme.server}`), SLOWLY)
+      .toContain('newOrder');
+    await install('node-1');
+    await expect.poll(served, SLOWLY).toContain('Pebble');
+    expect(await install('node-1')).not.toContain('acme:');
+
+    const aWeekLater =
+      "docker compose exec certificate touch -d '8 days ago' /var/lib/holdfast-tls/tls.pem && docker compose restart certificate";
+    for (const line of [aWeekLater, indentedCommand('docs/operate/certificates.md', 'docker compose exec')]) {
+      const before = await served();
+      await fleet.type(at('node-1', line));
+      await expect.poll(served, SLOWLY).not.toBe(before);
+    }
+    expect(await started('core')).toBe(core);
+  });
+});
