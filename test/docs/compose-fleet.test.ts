@@ -8,6 +8,9 @@ import { indentedCommand } from './pages.ts';
 import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
 import { NODES, runInOrder } from './production-fleet.ts';
 
+const writeOverride = (folder: string) =>
+  writeFileSync(`${folder}/compose.override.yaml`, overrideFor(`${folder}/compose.yaml`));
+
 const obstacle = await whyNoPodman();
 
 describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
@@ -20,7 +23,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
 
   async function install(node: string, code = 0): Promise<string> {
     const folder = fleet.vault('hosts', node);
-    writeFileSync(`${folder}/compose.override.yaml`, overrideFor(`${folder}/compose.yaml`));
+    writeOverride(folder);
     const ended = await fleet.operator.try(`cp -r ${folder} ~ && sh ~/${node}/install.sh`);
     expect(ended.code, ended.screen).toBe(code);
     return ended.screen;
@@ -76,6 +79,15 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     await unlock('node-3');
     for (const node of NODES) await until(node);
     await fleet.backUp();
+  });
+
+  test('the snapshot job stores a snapshot', async () => {
+    fleet.file.snapshots = { to: `${host.folder}/snapshots` };
+    await fleet.deploy('generate');
+    writeOverride(fleet.vault('snapshot-job'));
+    expect(await fleet.type('cp -r snapshot-job ~ && sh ~/snapshot-job/install.sh')).toContain(
+      'Stored and verified',
+    );
   });
 
   test("a change to the server's settings leaves the core running, and no change restarts nothing", async () => {

@@ -9,6 +9,8 @@ export interface ContainerNode {
   readonly site: Site;
   /** The start of the fleet's id, for names. */
   readonly fleet: string;
+  /** The names and addresses that its certificate must have. */
+  readonly hosts: readonly string[];
   readonly release: Pick<Release, 'version'>;
   /** Of the HSM's module. */
   readonly environment: Readonly<Record<string, string>>;

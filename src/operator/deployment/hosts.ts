@@ -14,6 +14,7 @@ import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { shortFleetId } from '../snapshot/job/config.ts';
 import { legoFiles } from './acme.ts';
+import { hostsOf } from './addresses.ts';
 import { applianceFiles } from './appliance.ts';
 import { requestOf } from './certificate-requests.ts';
 import { composeFiles } from './compose.ts';
@@ -104,7 +105,14 @@ export function hostFiles(
         spare !== undefined,
       ),
     };
-  const node = { site, fleet: shortFleetId(history.fleetId), release, environment, etc };
+  const node = {
+    site,
+    fleet: shortFleetId(history.fleetId),
+    hosts: hostsOf({ deployment, history }, site),
+    release,
+    environment,
+    etc,
+  };
   if (deployment.runtime === 'compose')
     return { ...common, ...legoFiles(deployment, request), ...composeFiles(deployment, node) };
   if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };

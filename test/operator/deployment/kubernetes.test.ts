@@ -32,7 +32,14 @@ function build(settings: readonly object[], version = '0.6.0') {
   const deployment = readDeployment(save(folder, file as object));
   const site = deployment.sites[0]!;
   const config = JSON.stringify(nodeConfig(deployment, site.name, {}));
-  const node = { site, fleet: 'abc', release: { version }, environment: {}, etc: { 'node.json': config } };
+  const node = {
+    site,
+    fleet: 'abc',
+    hosts: ['north.example', '192.0.2.1', 'old.example'],
+    release: { version },
+    environment: {},
+    etc: { 'node.json': config },
+  };
   const files = {
     ...kubernetesFiles(deployment, node),
     'etc/node.json': config,
@@ -84,8 +91,9 @@ describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
       { name: pod.serviceAccountName, namespace: 'vault' },
     ]);
 
-    const { secretName, dnsNames } = objects.Certificate.spec;
-    expect(dnsNames).toEqual(['north.example']);
+    const { secretName, dnsNames, ipAddresses } = objects.Certificate.spec;
+    expect(dnsNames).toEqual(['north.example', 'old.example']);
+    expect(ipAddresses).toEqual(['192.0.2.1']);
     expect(pod.volumes).toContainEqual({ name: 'tls', secret: { secretName } });
     expect(JSON.parse(objects.ConfigMap.data['node.json']).public.tlsKeyFile).toBe(
       '/etc/holdfast-tls/tls.key',

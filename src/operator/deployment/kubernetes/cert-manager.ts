@@ -1,20 +1,18 @@
 /** Has cert-manager get and renew a node's certificate (docs/operate/certificates.md). */
 import { isIP } from 'node:net';
-import { hostOf } from '../../clients/https.ts';
 import { acmeAuthority } from '../acme.ts';
-import { yamlText } from '../containers.ts';
-import type { Deployment, Site } from '../deployment.ts';
+import { type ContainerNode, yamlText } from '../containers.ts';
+import type { Deployment } from '../deployment.ts';
 import { type Addition, podPatch } from './kustomize.ts';
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
 /** Not `holdfast-tls`, which may still have a certificate for the key in the token. */
 const SECRET = 'holdfast-acme-tls';
 
-export function certManager(deployment: Deployment, site: Site): Addition {
+export function certManager(deployment: Deployment, { site, hosts }: ContainerNode): Addition {
   if (deployment.tls.acme === undefined) return {};
   const { email, server = LETS_ENCRYPT } = deployment.tls.acme;
   const authority = acmeAuthority(deployment);
-  const host = hostOf(site.url);
   const object = (kind: string, spec: object) => ({
     apiVersion: 'cert-manager.io/v1',
     kind,
@@ -33,7 +31,7 @@ export function certManager(deployment: Deployment, site: Site): Addition {
   const certificate = object('Certificate', {
     issuerRef: { name: 'holdfast' },
     secretName: SECRET,
-    [isIP(host) ? 'ipAddresses' : 'dnsNames']: [host],
+    ...Object.groupBy(hosts, (host) => (isIP(host) ? 'ipAddresses' : 'dnsNames')),
     privateKey: { algorithm: 'ECDSA', size: 256, rotationPolicy: 'Always' },
     // Even a certificate of 45 days is then renewed before the alert, which fires with 30 days left.
     renewBeforePercentage: 80,

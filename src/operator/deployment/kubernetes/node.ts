@@ -24,7 +24,7 @@ export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Fi
     restarts(node),
     hsmClient(site),
     pinSecret(node),
-    certManager(deployment, site),
+    certManager(deployment, node),
     prometheusOperator(site),
   ];
   return {
