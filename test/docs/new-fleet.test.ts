@@ -213,6 +213,7 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     const command = `${RETIRE.command} ${first.softHsms}`;
     let asked = 0;
     const cut = first.try(command, (shown) => {
+      if (asked === 2) return undefined;
       if (shown.includes('no node has run since') && shown.endsWith('> ')) asked += 1;
       return asked === 2 ? '\x03' : first.room.person(shown);
     });
