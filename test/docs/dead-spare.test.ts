@@ -42,7 +42,7 @@ const room = new Room();
 const ports = await freePorts(9);
 const metrics = ports.slice(6).map((port) => `http://127.0.0.1:${port}`);
 const provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
-const { typed, snapshot, restore, onOldDevice, onOldestDevice } = deadSpareSteps(operator, metrics);
+const { typed, snapshot, restore, onOldDevice, onOldestDevice } = deadSpareSteps(operator);
 const nodes = new Map<number, ChildProcess>();
 let [log, hasFailed] = ['', false];
 

@@ -10,11 +10,9 @@ const lines = ['replace', 'restore'].flatMap((page) =>
     .map((line) => line.trim()),
 );
 
-/** @param metrics the URLs of the nodes' metrics listeners */
-export function deadSpareSteps(operator: Machine, metrics: readonly string[]) {
+export function deadSpareSteps(operator: Machine) {
   /** The manual's command that begins so. */
-  const typed = (start: string): string =>
-    (lines.find((line) => line.startsWith(start)) ?? 'false').replace('$NODES', metrics.join(' '));
+  const typed = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
   let restores = 0;
   return {
     typed,

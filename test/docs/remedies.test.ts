@@ -76,14 +76,14 @@ test('each alert gives the advice of the section that it names', () => {
 });
 
 test.each<[keyof typeof EXPIRIES, string]>([
-  ['tls', 'certificate_ends'],
-  ['database', 'database_certificate_ends'],
-  ['cosignatures', 'bundle_fresh_until'],
-  ['entry', 'entry_ends'],
-  ['root', 'root_ends'],
-])('manual and alerts warn of the end of %s as early as the programs', (kind, name) => {
+  ['tls', 'HoldfastCertificateEnds'],
+  ['database', 'HoldfastDatabaseCertificateEnds'],
+  ['authority', 'HoldfastAuthorityEnds'],
+  ['cosignatures', 'HoldfastCosignaturesEnd'],
+  ['entry', 'HoldfastEntryEnds'],
+  ['root', 'HoldfastRootEnds'],
+])('manual and alerts warn of the end of %s as early as the programs', (kind, alert) => {
   const { warnDays } = EXPIRIES[kind];
-  const metric = `${name}_timestamp_seconds`;
-  expect(readPage('docs/operate/doctor.md')).toContain(`| ${warnDays} days | \`${metric}\` |`);
-  expect(readPage(ALERTS)).toMatch(new RegExp(`expr: (max\\()?holdfast_${metric}.* < ${warnDays} \\* 86400`));
+  expect(readPage('docs/operate/monitoring.md')).toMatch(new RegExp(`\`${alert}\` (\\||fires) ${warnDays} `));
+  expect(readPage(ALERTS)).toMatch(new RegExp(`alert: ${alert}\n +expr: .* < ${warnDays} \\* 86400`));
 });

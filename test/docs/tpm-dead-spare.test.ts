@@ -6,9 +6,8 @@ import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
 const fleet = await tpmFleet(PROCESSES, 120_000, 6);
-const { LONG, file, hosts, operator, room, serving, sites } = fleet;
-const metrics = sites.map((site) => `http://127.0.0.1:${site.metrics}`);
-const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator, metrics);
+const { LONG, file, hosts, operator, room, serving } = fleet;
+const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator);
 const [replaceSpare = '', install] = commandsAfterLosing('A spare');
 const [DEAD, NEW, OF_SECOND_SITE] = [3, 4, 5];
 

@@ -17,8 +17,7 @@ const lines = readPage('docs/operate/restore.md')
   .map((line) => line.trim());
 
 /** The page's command that begins so. */
-const typed = (start: string): string =>
-  (lines.find((line) => line.startsWith(start)) ?? 'false').replace('$NODES', metrics.join(' '));
+const typed = (start: string): string => lines.find((line) => line.startsWith(start)) ?? 'false';
 const doctor = async (): Promise<string> => (await operator.try('holdfast doctor')).screen;
 
 test('a fleet with two spares keeps a key', LONG, async () => {

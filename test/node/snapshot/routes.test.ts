@@ -1,9 +1,14 @@
 /** The operator's secret guards each route that takes a request. */
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { snapshotApi } from '../../../src/node/core/snapshot/api.ts';
+import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
 import { snapshotRoutes } from '../../../src/node/server/snapshot-routes.ts';
+import { temporaryFolder } from '../../../src/operator/snapshot/job/store.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
-import { hash } from '../../../src/protocol/statements/signed.ts';
+import { hash, keyId } from '../../../src/protocol/statements/signed.ts';
 
 const SECRET = 'a'.repeat(64);
 
@@ -25,3 +30,14 @@ test.each([undefined, '', 'Bearer ', 'Bearer short'])(
     expect(await post('beginSnapshot', undefined, header)).toContain('expected a bearer token');
   },
 );
+
+test('a snapshot that is dated next year silences no alert', async () => {
+  await using folder = await temporaryFolder();
+  const spareSealingKey = new Uint8Array(65).fill(4);
+  const times = (atMs: number) => ({ [keyId(spareSealingKey)]: atMs });
+  const saved = { snapshotMs: times(Date.now() + 365 * 86_400_000), drilledMs: times(1000) };
+  writeFileSync(join(folder.path, 'snapshots.json'), JSON.stringify(saved));
+  const spares = { all: new Map([['node-1', { spareSealingKey }]]) };
+  const { sites } = new SnapshotAges({ spares, names: new Map(), dataDir: folder.path } as never);
+  expect(sites).toEqual([{ name: 'node-1', snapshotMs: 0, drilledMs: 1000 }]);
+});

@@ -22,3 +22,14 @@ test.each([
   sites[0]!.name = null as never;
   expect(await snapshotDuties([url])).toMatchObject([{ level: 'warning' }]);
 });
+
+test.each([
+  [149, 'ok'],
+  [151, 'warning'],
+])('a drill of %i days is %s', async (days, level) => {
+  const sites = [{ name: 'node-1', snapshotMs: ago(0), drilledMs: ago(days) }];
+  await using server = createServer((_, response) => response.end(JSON.stringify(sites)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  expect(await snapshotDuties([url])).toMatchObject([{ level: 'ok' }, { level }]);
+});

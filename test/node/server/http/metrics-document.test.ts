@@ -151,6 +151,12 @@ it('Prometheus raises an alarm when two nodes say within a day that a start was 
   expectPassed([test], '1h');
 });
 
+const firing = (alert: string, day: number, value: number) => ({
+  expr: `count(ALERTS{alertname="${alert}",alertstate="firing"}) or vector(0)`,
+  eval_time: `${day}d`,
+  exp_samples: [{ labels: '{}', value }],
+});
+
 it('Prometheus raises an alarm ahead of each date that ends, and none for a fleet without a log', () => {
   const END_DAYS = 100;
   const dates = [
@@ -163,11 +169,6 @@ it('Prometheus raises an alarm ahead of each date that ends, and none for a flee
   const series = (name: string, days: number) => ({
     series: `holdfast_${name}_timestamp_seconds`,
     values: `${days * 86_400}x${END_DAYS}`,
-  });
-  const firing = (alert: string, day: number, value: number) => ({
-    expr: `count(ALERTS{alertname="${alert}"}) or vector(0)`,
-    eval_time: `${day}d`,
-    exp_samples: [{ labels: '{}', value }],
   });
   const logged = {
     interval: '1d',
@@ -183,6 +184,40 @@ it('Prometheus raises an alarm ahead of each date that ends, and none for a flee
     promql_expr_test: [firing('HoldfastCosignaturesEnd', 1, 0)],
   };
   expectPassed([logged, pinned], '1d');
+});
+
+it('each duty in the manual has an alarm at least a month ahead, on the day that the table gives', () => {
+  const DUE_DAY = 200;
+  const ends = ['certificate', 'database_certificate', 'authority', 'entry', 'root'];
+  const input_series = [
+    ...ends.map((name) => [`${name}_ends`, DUE_DAY] as const),
+    ['drill', DUE_DAY - 180] as const,
+  ].map(([name, day]) => ({
+    series: `holdfast_${name}_timestamp_seconds`,
+    values: `${day * 86_400 - 1}x${DUE_DAY}`,
+  }));
+  const [, ...rows] =
+    readFileSync(join(project, 'docs/operate/monitoring.md'), 'utf8').match(/^\| .*/gm) ?? [];
+  expect(rows).toHaveLength(input_series.length);
+  const promql_expr_test = rows.flatMap((row) => {
+    const [, alert = '', days] = /`(\w+)` \| (\d+) \|$/.exec(row) ?? [];
+    expect(Number(days), row).toBeGreaterThanOrEqual(30);
+    const day = DUE_DAY - Number(days);
+    return [firing(alert, day - 1, 0), firing(alert, day, 1)];
+  });
+  expectPassed([{ interval: '1d', input_series, promql_expr_test }], '1d');
+});
+
+it('Prometheus raises an alarm for a missed snapshot, and for one that outlives its retention', () => {
+  const input_series = [
+    { series: 'holdfast_snapshot_timestamp_seconds{node="node-1"}', values: '1x72' },
+    { series: 'holdfast_snapshots_overdue', values: '0x48 1x24' },
+  ];
+  const promql_expr_test = ['HoldfastSnapshotOld', 'HoldfastSnapshotOverdue'].flatMap((alert) => [
+    firing(alert, 2, 0),
+    firing(alert, 3, 1),
+  ]);
+  expectPassed([{ interval: '1h', input_series, promql_expr_test }], '1h');
 });
 
 function expectPassed(tests: readonly object[], evaluation_interval: string): void {
