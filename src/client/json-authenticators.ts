@@ -17,7 +17,6 @@ export interface JsonAuthenticators {
  * Wraps a passkey library whose options and results are JSON.
  * @param library its functions `create` and `get`
  * @returns `authenticators` for adding a passkey and for recovering with one
- * @throws nothing
  * @example
  * await vault.recoverWithPasskey({ authenticators: jsonAuthenticators(library) });
  */

@@ -67,7 +67,6 @@ export function memosIn(storage: TextStorage, prefix: string): MemoStore {
  * A store in memory, for tests and for pages that may forget. It loses interrupted guesses when the program
  * ends.
  * @returns an empty store
- * @throws nothing
  * @example
  * const client = new VaultClient({ ...options, memos: memoryMemos() });
  */

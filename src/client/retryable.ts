@@ -18,7 +18,6 @@ const PASSING: readonly Code[] = [
  * Says whether the same call of a vault or a history may succeed later, with nothing changed on this device.
  * @param error what the call threw
  * @returns true for a passing fault of the network or of a server
- * @throws nothing
  * @example
  * await vault.status().catch((error) => (isRetryable(error) ? tryAgainLater() : Promise.reject(error)));
  */

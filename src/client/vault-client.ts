@@ -77,7 +77,6 @@ export class VaultClient {
    * Makes calls abortable. What an aborted call began is saved, as after any other interruption.
    * @param signal ends the calls of the result with the error `aborted`
    * @returns a client in the same session
-   * @throws nothing
    * @example
    * await client.withSignal(AbortSignal.timeout(5000)).status(PASSCODE);
    */
@@ -214,7 +213,6 @@ export class VaultClient {
   /**
    * Waits until the confirmation of the last recovery with `confirmLater` is sent.
    * @returns false if too few nodes took it: it stays saved, and the next `push` or `recover` sends it
-   * @throws nothing
    * @example
    * if (!(await client.flush())) tryAgainLater();
    */

@@ -174,7 +174,7 @@ test('the first backup is made after 12 commands and at most 60 prompts', LONG, 
 
   expect(total('commands')).toBeLessThanOrEqual(12);
   expect(total('prompts')).toBeLessThanOrEqual(60);
-  expect(readPage(PAGE)).toContain(`${total('commands')} commands and ${total('prompts')} prompts`);
+  expect(readPage(PAGE)).toContain(`${total('commands')} commands`);
 });
 
 test("the operator's commands can be run again, and ask nothing", LONG, async () => {

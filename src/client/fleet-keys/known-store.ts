@@ -43,7 +43,6 @@ const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
  * Serialises what is known of the fleets, for a store that keeps text.
  * @param known what the client passed to `KnownStore.save`
  * @returns JSON
- * @throws nothing
  * @example
  * const save = (known: Known) => database.put('known', spellKnown(known));
  */
@@ -79,7 +78,6 @@ export function knownIn(storage: TextStorage, name: string): KnownStore {
  * A store in memory, for tests and for pages that may forget. Every session is then a first visit, and cannot
  * detect a log that was rolled back.
  * @returns an empty store
- * @throws nothing
  * @example
  * const known = memoryKnown();
  * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });

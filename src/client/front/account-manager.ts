@@ -33,7 +33,6 @@ export class AccountManager {
 
   /**
    * Reads the state and the history of the account. It uses no guess.
-   * @param options a signal
    * @returns the guesses, the recovery methods, what is announced, and the events
    * @throws `record-lost`
    * @example
@@ -45,7 +44,6 @@ export class AccountManager {
 
   /**
    * Lists the recovery methods and the secrets, also those in retiring fleets that answer.
-   * @param options a signal
    * @returns those of this fleet first, beginning with the passcode
    * @throws only as every call
    * @example
@@ -58,7 +56,6 @@ export class AccountManager {
   /**
    * Reads one recovery method in this vault's fleet, with a single request.
    * @param way such as `PASSCODE`
-   * @param options a signal
    * @returns the registration in force, locked or not; undefined if there is none
    * @throws `record-lost`
    * @example
@@ -70,7 +67,6 @@ export class AccountManager {
 
   /**
    * Checks that the account's fleet takes new passcodes and codes. Call it before you ask the person for one.
-   * @param options a signal
    * @throws `not-allowed` if the account must move first; `untrusted-bundle`
    * @example
    * await vault.account.requireWritable();
@@ -82,7 +78,6 @@ export class AccountManager {
   /**
    * Asks before an unattended backup whether the owner could get its key back. It uses no guess.
    * @param owner as for `checkOwner`. Without one, only a rotation counts as a replacement of the key.
-   * @param options a signal
    * @returns what opens the key, and what is announced
    * @throws only as every call
    * @example
@@ -96,7 +91,6 @@ export class AccountManager {
 
   /**
    * Asks what retiring fleets still have, so that the person types a passcode only if there is something to move.
-   * @param options a signal
    * @returns what is left there, and which recovery methods give the key for `Vault.move`
    * @throws `no-quorum` also if a retiring fleet is silent; `not-allowed` if no fleet takes registrations
    * @example
@@ -110,7 +104,6 @@ export class AccountManager {
    * Asks whether the passcode names an owner key, for a device that keeps no backup key. Prefer `Vault.checkKey`:
    * during an unfinished rotation, a thief can name any owner key.
    * @param owner only its public key is needed
-   * @param options a signal
    * @returns as `Vault.checkKey`
    * @throws `record-lost`
    * @example
@@ -125,7 +118,6 @@ export class AccountManager {
   /**
    * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
    * @param owner only its public key is needed
-   * @param options a signal
    * @returns true if a slot in any fleet names it, or has lost its record
    * @throws `no-quorum` if any fleet is silent
    * @example
@@ -139,7 +131,6 @@ export class AccountManager {
 
   /**
    * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has no power.
-   * @param options a signal
    * @returns `none` unless a rotation made the key; `interrupted` while another key has a part of the account
    * @throws `record-lost`
    * @example
@@ -151,7 +142,6 @@ export class AccountManager {
 
   /**
    * Lists the changes that this device knows of, and that a restored fleet lacks. It sends no request.
-   * @param options a signal
    * @returns what earlier calls have found. While there is any, discard no key.
    * @throws only as every call
    * @example
@@ -166,7 +156,6 @@ export class AccountManager {
 
   /**
    * Accepts the account as the restored fleet has it. This device gives up the records that it could not bring back.
-   * @param options a signal
    * @throws only as every call
    * @example
    * await vault.account.dismissConflicts();
@@ -181,7 +170,6 @@ export class AccountManager {
    * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
    * @param method from `methods`
    * @param owner the owner key
-   * @param options a signal
    * @throws `cooling-off` for another owner key
    * @example
    * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
@@ -226,7 +214,6 @@ export class AccountManager {
   /**
    * Continues the changes that this device began in this fleet, also those whose call threw. A vault never does
    * that by itself. Call it after `connect` if your app tells people that an interrupted change goes on.
-   * @param options a signal
    * @returns what became of each; without any, it sends no request
    * @throws nothing for a change that fails again
    * @example

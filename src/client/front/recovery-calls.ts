@@ -23,7 +23,6 @@ export abstract class RecoveryCalls {
 
   /**
    * Asks whether a key is stored under a passcode, and what became of an interrupted change. It uses no guess.
-   * @param options a signal
    * @returns `nothing`, `locked`, or `stored` with the guesses that are left
    * @throws `record-lost` if the nodes have lost the key's record, and this device lacks it too
    * @example
@@ -36,7 +35,6 @@ export abstract class RecoveryCalls {
   /**
    * Prepares `recover` while the person types, so that it needs one request less.
    * @param options a signal, and whom to tell that the passcode is from before a restore
-   * @throws nothing
    * @example
    * void vault.prepare();
    */
@@ -71,7 +69,6 @@ export abstract class RecoveryCalls {
    * or asked for the status. It knows the passcode of that time.
    * @param passcode as the person typed it
    * @param key the key that the vault has
-   * @param options a signal
    * @returns whether it is the passcode
    * @throws `not-allowed` unless this key is stored under a passcode
    * @example
@@ -86,7 +83,6 @@ export abstract class RecoveryCalls {
   /**
    * Recovers the key with the recovery code. It works also when the passcode is locked.
    * @param code as the person typed it
-   * @param options a signal
    * @returns as `recover`
    * @throws `malformed` if the code is mistyped; `superseded` as `recover`
    * @example
@@ -116,7 +112,6 @@ export abstract class RecoveryCalls {
    * Asks for the key with the codes of contacts, and gets it when it is called again after the waiting time.
    * Then store a new passcode.
    * @param codes codes, or links and messages that contain them
-   * @param options a signal
    * @returns `waiting`, `opened` with the key, or why not
    * @throws `malformed` if a code is mistyped
    * @example
@@ -135,7 +130,6 @@ export abstract class RecoveryCalls {
   /**
    * Waits until the confirmation of a recovery with `confirmLater` is sent.
    * @returns false if too few nodes took it: the next `connect` sends it again
-   * @throws nothing
    * @example
    * await vault.flush();
    */

@@ -17,7 +17,6 @@ const DAYS = [1, 3, 7, 14, 28];
  * @param last the reminder that was just answered; leave it out after a new passcode
  * @param wasRight whether the first answer was right
  * @returns the next reminder
- * @throws nothing
  * @example
  * const reminder = nextReminder(Date.now(), { dueMs: 0, days: 3 }, await vault.checkPasscode(typed, key));
  */

@@ -118,7 +118,6 @@ export class Vault extends RecoveryCalls {
   /**
    * Asks whether a key is still the account's. Ask before each backup. It uses no guess.
    * @param key the key that this device has
-   * @param options a signal
    * @returns `current`; `replaced` if the passcode opens another key, so recover that one; or `nothing`
    * @throws `record-lost`
    * @example
@@ -134,7 +133,6 @@ export class Vault extends RecoveryCalls {
    * Lists what belongs to another key: after `store` with `replace`, or a rotation that was cut short. While
    * there is any, that key controls the account too.
    * @param key the key that the vault has
-   * @param options a signal
    * @returns the recovery methods and secrets in all fleets that this key did not make
    * @throws only as every call
    * @example
@@ -149,7 +147,6 @@ export class Vault extends RecoveryCalls {
   /**
    * Reads the keys that `rotate` has replaced. Use them only to open backups of their time.
    * @param key the key that the vault has
-   * @param options a signal
    * @returns the newest first, each of 64 hex digits
    * @throws `not-allowed` for another key
    * @example
@@ -212,7 +209,6 @@ export class Vault extends RecoveryCalls {
   /**
    * Reads the app's own secrets.
    * @param key the key that the vault has
-   * @param options a signal
    * @returns the secrets by their names
    * @throws `not-allowed` if they are under another key
    * @example
@@ -250,7 +246,6 @@ export class Vault extends RecoveryCalls {
   /**
    * Lists the recovery contacts.
    * @param key the key that the vault has
-   * @param options a signal
    * @returns their names, how many must help, and the waiting time
    * @throws `not-allowed` if the nodes run a release without contacts
    * @example
@@ -301,7 +296,6 @@ export class Vault extends RecoveryCalls {
 
   /**
    * Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.
-   * @param options a signal
    * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
    * @throws only as every call
    * @example
@@ -330,7 +324,6 @@ export class Vault extends RecoveryCalls {
   /**
    * Deletes the key with all its recovery methods and secrets, in all fleets. If it throws, call it again.
    * @param key the key that the vault has
-   * @param options a signal
    * @throws `not-allowed` for another key; `cooling-off` if an older fleet has only an earlier key
    * @example
    * await vault.delete(key);

@@ -51,7 +51,6 @@ export interface History {
 
   /**
    * Lists the snapshots under this key and earlier ones.
-   * @param options a signal, and progress
    * @returns the newest first
    * @throws `superseded` if all are under a key that may be a later one
    * @example
@@ -92,7 +91,6 @@ export interface History {
 
   /**
    * Adds up what the storage holds.
-   * @param options a signal, and progress
    * @returns the space that is used, and the histories of other keys
    * @throws only as every call
    * @example

@@ -31,7 +31,6 @@ export interface Snapshot {
   /**
    * Downloads one item into memory.
    * @param name the item's name
-   * @param options a signal, and progress
    * @returns its content
    * @throws `missing` if there is no such item; `storage-unfaithful` if it is damaged
    * @example
@@ -68,7 +67,6 @@ export interface Snapshot {
    * Compares what an interrupted restore left with an item. It downloads nothing.
    * @param name the item's name
    * @param local what the device has of it
-   * @param options a signal, and progress
    * @returns how many bytes at its start are known to be right: the offset from which to go on
    * @throws `missing` if there is no such item
    * @example

@@ -9,7 +9,6 @@ export interface Web {
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
   /**
    * Closes all connections.
-   * @throws nothing
    * @example
    * const status = await client.status(PASSCODE).finally(() => web.close());
    */

@@ -69,7 +69,6 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
  * @param text as the person typed it
  * @param about what an attacker may know of the person, such as the name
  * @returns about how many guesses an attacker needs
- * @throws nothing
  * @example
  * const digits = Math.log10(await guessesNeeded(typed, [name]));
  */

@@ -100,7 +100,6 @@ export class MemoryFleet {
    * Makes the options of a new device, for an app that calls `connect` itself.
    * @param user any name: everybody can log in
    * @returns the profile, a login, an empty storage, `fetch`, the clock, and an Argon2id with little memory
-   * @throws nothing
    * @example
    * const vault = await connect(fleet.optionsFor('alice'));
    */
@@ -157,7 +156,6 @@ export class MemoryFleet {
 
   /**
    * Begins to retire the fleet in favour of a new one. Devices that connect from now on know both.
-   * @throws nothing
    * @example
    * fleet.replace();
    */

@@ -248,7 +248,6 @@ export class HoldfastError extends Error {
    * @param message what was expected and what was found
    * @param evidence numbers and names that support the message; never a secret
    * @param cause the error that led to this one
-   * @throws nothing
    */
   constructor(code: Code, message: string, evidence: Evidence = {}, cause?: unknown) {
     super(cut(message, MESSAGE_LENGTH_MAX), cause === undefined ? undefined : { cause });

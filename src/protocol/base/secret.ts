@@ -14,7 +14,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Wraps a secret.
    * @param value the text or the bytes; bytes are not copied
-   * @throws nothing
    */
   constructor(value: T) {
     this.#value = value;
@@ -23,7 +22,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Unwraps the secret.
    * @returns the secret itself
-   * @throws nothing
    * @example
    * new Secret('271828').reveal(); // '271828'
    */
@@ -34,7 +32,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Hides the secret in a text.
    * @returns the text `[secret]`
-   * @throws nothing
    * @example
    * new Secret('271828').toString(); // '[secret]'
    */
@@ -45,7 +42,6 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * Hides the secret in JSON.
    * @returns the text `[secret]`
-   * @throws nothing
    * @example
    * new Secret('271828').toJSON(); // '[secret]', which JSON.stringify then writes
    */

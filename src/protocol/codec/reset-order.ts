@@ -23,7 +23,6 @@ const CLAIM = 'claim';
  * Spells an owner key for the tenant's staff, who name it in a reset order.
  * @param owner the key to which the account is to be given
  * @returns `claim1...`, in bech32m (BIP 350) to catch typing errors
- * @throws nothing
  * @example
  * console.log(claimOf(ownerOf(new Secret(key))));
  */

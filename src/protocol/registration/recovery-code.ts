@@ -63,7 +63,6 @@ export function generateRecoveryCode(random: Random): Secret<string> {
  * Spells a recovery code, or a part of one, without checking it. Use it to ask for one group of a new code.
  * @param typed as the person typed it
  * @returns digits and capital letters alone, as `generateRecoveryCode` writes them
- * @throws nothing
  * @example
  * const isWrittenDown = canonicalCode(typed) === text.split('-')[2];
  */

@@ -249,7 +249,6 @@ function isOwnerKey(bytes: Uint8Array, tombstone: boolean): boolean {
  * Tells whether a rotation made the key of a passcode. Only such a passcode has an attachment.
  * @param registration of a passcode
  * @returns false also for no registration, and for that of another slot
- * @throws nothing
  * @example
  * const hasEarlierKeys = isFromRotation(await client.registration(PASSCODE));
  */

@@ -47,7 +47,6 @@ export function viewOf(
  * Serialises what was seen, for a file.
  * @param seen `seenAfter` of a verdict or of an audit
  * @returns JSON
- * @throws nothing
  * @example
  * await writeFile('seen.json', formatSeen(requireTrusted(verdict).seenAfter));
  */

@@ -23,7 +23,6 @@ import { describeChange } from './describe-change.ts';
  * @param before undefined for the first entry
  * @param after the entry that follows it
  * @returns one line for each change
- * @throws nothing
  * @example
  * for (const line of changesBetween(parseEntry(old), parseEntry(text))) console.log(line);
  */

@@ -206,7 +206,6 @@ const MEANINGS: Readonly<Record<string, Meaning>> = { ...CHECKS, ...OTHERS };
  * Explains a finding: what it means, and what it does not prove.
  * @param name the name of the finding, such as `witness` or `live node-1`
  * @returns undefined for an unknown name
- * @throws nothing
  * @example
  * for (const { name } of findings) console.log(meaningOf(name)?.means);
  */

@@ -38,7 +38,6 @@ const WORST: readonly Outcome[] = ['bad', 'unknown', 'stale'];
  * @param findings from one audit or several
  * @param doesNotProve what the audit does not prove, such as `BUNDLE_PROVES_NOT`
  * @returns the report; its outcome is the worst result, or `unknown` without findings
- * @throws nothing
  * @example
  * const { outcome } = reportOf(findings, BUNDLE_PROVES_NOT);
  */

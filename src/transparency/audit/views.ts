@@ -21,7 +21,6 @@ export function viewIn({ entry, bundle, roots }: NonNullable<BundleAudit['truste
  * Compares the views of the log in several bundles.
  * @param audited results of `auditBundle`, each with the place that served the bundle
  * @returns a finding, or none if there is only one view to compare
- * @throws nothing
  * @example
  * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
  * const findings = compareBundles(audited);
@@ -52,7 +51,6 @@ export function compareBundles(audited: readonly Audited[]): readonly Finding[] 
  * @param audited results of `auditBundle`, each with the place that served the bundle
  * @returns the bundle with the highest sequence whose keys are certain, a fresh one before a stale one, or
  *   else the first one; undefined for an empty list
- * @throws nothing
  * @example
  * const audited = served.map(({ url, text }) => ({ from: url, ...auditBundle(text, options) }));
  * const entry = newestAudited(audited)?.trusted?.entry;

@@ -10,7 +10,6 @@ import { nodeFileSystem } from './file-system.ts';
  * Says whether `restoreToFolder` was cut short in a folder.
  * @param folder the target of the restore
  * @returns true if it should be called again
- * @throws nothing
  * @example
  * if (hasUnfinishedRestore('data')) await restoreToFolder(snapshot, 'data');
  */

@@ -5,7 +5,6 @@ import type { HistoryStorage } from './storage.ts';
  * Keeps a history in memory, for tests.
  * @param objects the content, which a test may read and change
  * @returns a storage for `openHistory`
- * @throws nothing
  * @example
  * const history = openHistory({ vault, key, storage: memoryStorage() });
  */

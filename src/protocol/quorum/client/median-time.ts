@@ -5,7 +5,6 @@ import { UNKNOWN_TIME } from '../record.ts';
  * Finds the time of an event from the nodes' clocks. Nodes that do not know it have no say.
  * @param timesMs from `SeenEvent.seen`
  * @returns the median, in milliseconds since 1970; 0 if no node knows the time
- * @throws nothing
  * @example
  * const times = events.map(({ seen }) => medianTimeMs(seen.map(({ timeMs }) => timeMs)));
  */
