@@ -15,7 +15,7 @@ const normalised = (text: string): string =>
 function expectOutput(shown: string, screen: string): void {
   const pieces = normalised(shown).split('...');
   const escaped = pieces.map((piece) => piece.trim().replace(/[^\w ]/g, '\\$&'));
-  expect.soft(normalised(screen), screen).toMatch(new RegExp(`^${escaped.join('.*')}$`));
+  expect(normalised(screen), screen).toMatch(new RegExp(`^${escaped.join('.*')}$`));
 }
 
 /** Expects the screen to end with the page's `text` block that begins so. */

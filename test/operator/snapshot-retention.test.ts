@@ -3,6 +3,8 @@
  * here. test/docs/snapshot-job.test.ts has real ones.
  */
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -11,12 +13,14 @@ import { DAY_MS } from '../../src/operator/report.ts';
 import { infoOf, type SnapshotFacts, type SnapshotInfo } from '../../src/operator/snapshot/job/info.ts';
 import { type Pruned, prune } from '../../src/operator/snapshot/job/prune.ts';
 import { exemptions } from '../../src/operator/snapshot/job/retention.ts';
-import { SnapshotStore, type Storage, temporaryFolder } from '../../src/operator/snapshot/job/store.ts';
+import { SnapshotStore, type Storage } from '../../src/operator/snapshot/job/store.ts';
 import '../seed.ts';
 
 const FLEET = 'f'.repeat(16);
 const KEEP_DAYS = 7;
 const SITES = ['a', 'b', 'c'];
+
+const temporaryFolder = () => mkdtempDisposable(join(tmpdir(), 'holdfast-retention-'));
 
 const sometimes = <T>(arbitrary: fc.Arbitrary<T>) =>
   fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, { arbitrary, weight: 1 });

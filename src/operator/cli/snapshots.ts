@@ -1,7 +1,7 @@
 /** `holdfast snapshots`: the daily job, and the snapshots that it has stored (docs/operate/restore.md). */
 import { existsSync } from 'node:fs';
-import { mkdtempDisposable, rename } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { rename } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { Command } from 'commander';
 import { EXIT, print, printJson, printTable, say } from '#platform/output';
 import { readAuthorities, readCertificates, readConfiguration, readJsonLine, sync } from '#platform/system';
@@ -15,6 +15,7 @@ import { verifiedExemptions } from '../snapshot/job/prune.ts';
 import { exemptions } from '../snapshot/job/retention.ts';
 import { type Job, runJob } from '../snapshot/job/run.ts';
 import { type OpenStorage, SnapshotStore } from '../snapshot/job/store.ts';
+import { withTemporaryFile } from '../snapshot/job/temporary-file.ts';
 import { reportToNodes } from '../snapshot/report.ts';
 import { selectFleet } from './operator/select-fleet.ts';
 import { endSnapshot } from './operator/snapshot.ts';
@@ -145,11 +146,11 @@ async function get(job: OpenJob, file: string, { name }: Options): Promise<void>
     fitting.findLast(({ records }) => records > 0) ??
     fitting.at(-1) ??
     notFound(job, name === undefined ? 'whole snapshot' : `snapshot ${name}`);
-  await using folder = await mkdtempDisposable(`${file}.unfinished-`);
-  const copy = join(folder.path, 'copy');
-  await job.store.download(chosen, copy);
-  sync(copy);
-  await rename(copy, file);
+  await withTemporaryFile(async (copy) => {
+    await job.store.download(chosen, copy);
+    sync(copy);
+    await rename(copy, file);
+  }, `${file}.unfinished-`);
   sync(dirname(file));
   print(`${file} is ${chosen.name}, with ${chosen.records} records.`);
   for (const [other, reason] of exemptions(stored))

@@ -1,12 +1,13 @@
 /** The operator's secret guards each route that takes a request. */
 
 import { writeFileSync } from 'node:fs';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { snapshotApi } from '../../../src/node/core/snapshot/api.ts';
 import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
 import { snapshotRoutes } from '../../../src/node/server/snapshot-routes.ts';
-import { temporaryFolder } from '../../../src/operator/snapshot/job/store.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { hash, keyId } from '../../../src/protocol/statements/signed.ts';
 
@@ -32,7 +33,7 @@ test.each([undefined, '', 'Bearer ', 'Bearer short'])(
 );
 
 test('a snapshot that is dated next year silences no alert', async () => {
-  await using folder = await temporaryFolder();
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'holdfast-ages-'));
   const spareSealingKey = new Uint8Array(65).fill(4);
   const times = (atMs: number) => ({ [keyId(spareSealingKey)]: atMs });
   const saved = { snapshotMs: times(Date.now() + 365 * 86_400_000), drilledMs: times(1000) };

@@ -1,12 +1,12 @@
 /** One run of the snapshot job, up to its reports: take, store, read back, prune. */
-import { join } from 'node:path';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { incarnationOf, keyId } from '#protocol/statements';
 import type { SnapshotNode } from '../client.ts';
 import { type Taken, takeSnapshot } from '../take.ts';
 import { infoOf, type SnapshotFacts } from './info.ts';
 import { prune } from './prune.ts';
-import { type SnapshotStore, temporaryFolder } from './store.ts';
+import type { SnapshotStore } from './store.ts';
+import { withTemporaryFile } from './temporary-file.ts';
 
 export interface Job {
   readonly entry: FleetEntry;
@@ -18,15 +18,16 @@ export interface Job {
 /** It deletes nothing unless the new snapshot is stored and verified. */
 export async function runJob({ entry, entryFleet, store, keepDays }: Job, nodes: readonly SnapshotNode[]) {
   const before = await store.list();
-  await using folder = await temporaryFolder();
-  const file = join(folder.path, 'new');
-  const readmissions: number[] = [];
-  // Asked afterwards, so that no part from after a readmission passes for one from before.
-  const taken = await takeSnapshot(entry, entryFleet, nodes, file, async (node) => {
-    readmissions.push((await node.call('readmission', {})).entry);
+  const { taken, info } = await withTemporaryFile(async (file) => {
+    const readmissions: number[] = [];
+    // Asked afterwards, so that no part from after a readmission passes for one from before.
+    const taken = await takeSnapshot(entry, entryFleet, nodes, file, async (node) => {
+      readmissions.push((await node.call('readmission', {})).entry);
+    });
+    const info = infoOf(factsOf(entryFleet, taken, readmissions), before.all);
+    await store.add(info, file);
+    return { taken, info };
   });
-  const info = infoOf(factsOf(entryFleet, taken, readmissions), before.all);
-  await store.add(info, file);
   const pruned = await prune(store, before, info, keepDays);
   const previous = before.all.at(-1);
   for (const incident of info.incidents)

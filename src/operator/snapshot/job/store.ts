@@ -1,8 +1,6 @@
 /** One fleet's snapshots in a folder or bucket: NAME/info.json and NAME/fleet.snapshot. */
 import { createReadStream } from 'node:fs';
-import { mkdtempDisposable, stat, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { stat, writeFile } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { decodeText } from '#protocol/api';
@@ -10,6 +8,7 @@ import { fail, jsonText, utf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { scanSnapshot } from '../file.ts';
 import { SNAPSHOT_NAME, type SnapshotInfo, snapshotInfo } from './info.ts';
+import { withTemporaryFile } from './temporary-file.ts';
 
 /** What this needs of backup/storage/target.ts, which has the contract. src/cli connects the two packages. */
 export interface Storage {
@@ -36,8 +35,6 @@ export interface Listing {
   /** The names of snapshots whose info.json is missing, damaged, or that of another. */
   readonly unknown: readonly string[];
 }
-
-export const temporaryFolder = () => mkdtempDisposable(join(tmpdir(), 'holdfast-snapshot-'));
 
 /** Checks a whole file. */
 type Scan = (file: string) => Promise<{ readonly digest: string }>;
@@ -98,8 +95,7 @@ export class SnapshotStore {
 
   /** @throws as `download` */
   async verify(info: SnapshotInfo): Promise<void> {
-    await using folder = await temporaryFolder();
-    await this.download(info, join(folder.path, SNAPSHOT_FILE));
+    await withTemporaryFile((file) => this.download(info, file));
   }
 
   /** @returns a warning if the store keeps the data */
