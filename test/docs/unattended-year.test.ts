@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { startAcmeServer } from './acme-server.ts';
 import { expectAlerts } from './alerts.ts';
-import { Calendar } from './calendar.ts';
+import { Calendar, DAY_MS } from './calendar.ts';
 import { Host } from './host.ts';
 import { user } from './machines.ts';
 import { indentedCommand } from './pages.ts';
@@ -57,7 +57,6 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
       if (step % 4 === 3) await Promise.all(machines().map((host) => host.reboot()));
       await fleet.allVote();
       await skipTo(calendar.day + 1);
-      process.stderr.write(`DAY ${calendar.day}\n`);
       await untilAlertsAre(dueAlerts());
     }
   }
@@ -119,7 +118,9 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
   test("yesterday's snapshot passes a drill with each spare, and old ones are gone", async () => {
     await liveUntil(calendar.day + 1);
     await archive.type('holdfast snapshots get monday.snapshot');
-    process.stderr.write(await archive.type('holdfast snapshots list'));
+    const taken = (await archive.type('holdfast snapshots list')).match(/\S+Z(?= )/g) ?? [];
+    expect(taken.length).toBeGreaterThan(2);
+    for (const time of taken) expect(Date.now() - Date.parse(time)).toBeLessThan(31 * DAY_MS);
     cpSync(join(archive.home, 'monday.snapshot'), fleet.vault('monday.snapshot'));
     await skipTo(calendar.day + 1);
     for (const node of NODES) {
