@@ -9,7 +9,11 @@ spec:
     objectSelector:
       matchExpressions: [{ key: holdfast/node, operator: Exists }]
     resourceRules:
-      - { apiGroups: ["*"], apiVersions: ["*"], resources: ["*"], scope: Namespaced, operations: [CREATE, UPDATE] }
+      - apiGroups: ["*"]
+        apiVersions: ["*"]
+        resources: ["*"]
+        scope: Namespaced
+        operations: [CREATE, UPDATE]
       - { apiGroups: [""], apiVersions: [v1], resources: [namespaces], operations: [UPDATE] }
   variables:
     - name: home
