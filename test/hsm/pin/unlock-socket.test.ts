@@ -68,6 +68,16 @@ test('any two of three custodians give the PIN, one with a card and one by typin
   expect((await unlock.pin).reveal()).toBe(PIN);
 });
 
+test.each([undefined, 'tpm'] as const)(
+  'a host that stores the PIN on disk gets no share that was typed for: %s',
+  async (announced) => {
+    await unlock.close();
+    unlock = await openUnlockSocket(socket, new ShareCollector(entrusted), () => undefined, 'disk');
+    await expect(giveShare(socket, cardOf(shares[0]!), announced)).rejects.toThrow(refused('not-allowed'));
+    expect(await readUnlockState(socket)).toMatchObject({ given: [], storesPin: 'disk' });
+  },
+);
+
 test("only the unlock socket's user can use its socket, which is gone when the unlock socket closes", async () => {
   expect(statSync(socket).mode & 0o777).toBe(0o600);
   await unlock.close();

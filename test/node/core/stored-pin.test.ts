@@ -7,11 +7,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import fc from 'fast-check';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { readPinStoreStatus } from '../../../src/hsm/pin/store-status.ts';
 import type { Config } from '../../../src/node/core/config/config.ts';
 import { prepareAutoUnlock } from '../../../src/node/core/pin-store/auto-unlock.ts';
+import { pinStoreConfig } from '../../../src/node/core/pin-store/config.ts';
+import { StoredPin } from '../../../src/node/core/pin-store/stored-pin.ts';
+import type { PinStore } from '../../../src/node/core/pin-store/stores.ts';
 import { HoldfastError, Secret } from '../../../src/protocol/exports/base.ts';
+import * as v from '../../../src/protocol/exports/schema.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-stored-pin-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -36,8 +40,12 @@ class Host {
   died = Promise.withResolvers<unknown>();
   #stop = new AbortController();
 
-  async start(custodiansCome: boolean, fault: Fault = 'none') {
+  stop(): void {
     this.#stop.abort();
+  }
+
+  async start(custodiansCome: boolean, fault: Fault = 'none') {
+    this.stop();
     this.#stop = new AbortController();
     this.died = Promise.withResolvers();
     const result = { asked: false, tried: false, isStored: false };
@@ -155,4 +163,38 @@ test.each(['pin', 'core/stored-pin.key'])('custodians repair a damaged %s', asyn
   writeFileSync(join(host.folder, file), '\0\0\0');
   expect(await host.start(true)).toMatchObject({ asked: true, isStored: true });
   expect(await host.start(false)).toMatchObject({ asked: false });
+});
+
+test('a stopped core leaves no success for the custodians of the next one', async () => {
+  const host = new Host();
+  await host.start(true);
+  host.stop();
+  expect(readPinStoreStatus(host.socket)).toEqual({ state: 'pending' });
+});
+
+function saveTo(store: PinStore): Promise<void> {
+  const { dataDir, name, ceremony } = new Host();
+  const stored = new StoredPin(dataDir, store, { node: name, token: name, ceremony, protection: 'disk' });
+  stored.recordConsent();
+  return stored.save(new Secret(ceremony));
+}
+
+test.each([true, false])(
+  'an unreadable store is overwritten unless it may be shared: %s',
+  async (mayBeShared) => {
+    const write = vi.fn();
+    const read = () => Promise.reject(new Error('unreadable'));
+    await expect(saveTo({ read, write, mayBeShared })).rejects.toThrow('unreadable');
+    expect(write).toHaveBeenCalledTimes(mayBeShared ? 0 : 1);
+  },
+);
+
+test('a store that drops the PIN is noticed', async () => {
+  const store = { read: async () => '', write: vi.fn(), mayBeShared: true };
+  await expect(saveTo(store)).rejects.toThrow('does not return what it was given');
+});
+
+test.each(['file', 'kubernetesSecret'])('a %s cannot claim the protection of a TPM', (store) => {
+  expect(() => v.parse(pinStoreConfig, { protection: 'disk', [store]: 'pin' })).not.toThrow();
+  expect(() => v.parse(pinStoreConfig, { protection: 'tpm', [store]: 'pin' })).toThrow();
 });

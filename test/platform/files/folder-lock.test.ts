@@ -2,11 +2,12 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { withFolderLock } from '../../../src/platform/exports/deployment.ts';
+import { tryLock } from '../../../src/platform/files/lock.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-lock-'));
 const file = join(folder, 'lock');
@@ -40,6 +41,13 @@ test('the lock of a killed command does not hold, although a program in a new co
   const own = await enter();
   writeFileSync(file, own);
   expect(await enter()).toBe(own);
+});
+
+test("follows no link, whose target root would give to the folder's owner", () => {
+  const link = join(folder, 'link');
+  symlinkSync('target', link);
+  expect(() => tryLock(link)).toThrow('ELOOP');
+  rmSync(link);
 });
 
 test('never has two holders, while processes take it, release it, and are killed with it', async () => {
