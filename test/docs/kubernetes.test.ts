@@ -101,6 +101,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     }
     // Release 0.5 has no copy-token.sh.
     await fleet.useCommand();
+    fleet.file.kubernetes = { siteGuard: true, disruptionBudget: true };
     for (const site of fleet.file.sites) site.kubernetes = { namespace: site.name };
     await fleet.deploy('generate');
     for (const node of NODES) {

@@ -118,7 +118,7 @@ test.runIf(isThere)(
   () => {
     kubectl(['apply', '-f', join(example, 'namespace.yaml')]);
     const said = kubectl(['apply', '--dry-run=server', '--validate=strict', '-f', '-'], built());
-    expect(said.trimEnd().split('\n')).toHaveLength(8);
+    expect(said.trimEnd().split('\n')).toHaveLength(7);
     const { spec, metadata } = (
       workload().spec as unknown as { template: { spec: object; metadata: object } }
     ).template;

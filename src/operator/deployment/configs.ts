@@ -81,7 +81,7 @@ export function nodeConfig(
     core: { socket: '/run/holdfast/core', dataDir: '/var/lib/holdfast/core' },
     dataDir: '/var/lib/holdfast-server',
     token,
-    ...(site.storePin && { pinStore: pinStoreOf(runtime, site.name, site.storePin) }),
+    ...(site.storePin && { pinStore: pinStoreOf(runtime, site, site.storePin) }),
     ...(site.timeoutSeconds && { tokenTimeoutSeconds: site.timeoutSeconds }),
     public: { port: ports.public, tlsCertificateFile: 'tls.pem' },
     peer: { port: ports.peer },

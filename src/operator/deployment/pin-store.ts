@@ -16,10 +16,11 @@ export const STORAGE_NOTICES: Readonly<Record<PinProtection, string>> = {
 
 /** Where a core in Compose has the volume for its PIN. */
 export const PIN_VOLUME = '/var/lib/holdfast-pin';
-export const pinSecretOf = (site: string): string => `holdfast-pin-${site}`;
+/** The core's ClusterRole covers this name in every namespace, and another fleet may have a site of the same name. */
+export const pinSecretOf = ({ kubernetes }: Site): string => `holdfast-pin-${kubernetes.namespace}`;
 
 /** The block `pinStore` of a node.json. */
-export function pinStoreOf(runtime: Deployment['runtime'], site: string, protection: PinProtection): object {
+export function pinStoreOf(runtime: Deployment['runtime'], site: Site, protection: PinProtection): object {
   if (runtime === 'compose') return { protection, file: `${PIN_VOLUME}/pin` };
   if (runtime === 'kubernetes') return { protection, kubernetesSecret: pinSecretOf(site) };
   return { protection, socket: '/run/holdfast-pin' };

@@ -77,6 +77,14 @@ const kubernetes = v.optional(
       ),
       'Default: `holdfast`, or with `succeeds` `holdfast-NODE`. A node cannot move to another.',
     ),
+    siteGuard: described(
+      v.optional(v.boolean()),
+      "Makes the namespace refuse another node's folder. Applying it needs rights over the whole cluster.",
+    ),
+    disruptionBudget: described(
+      v.optional(v.boolean()),
+      'Makes a drain wait, unless the pod is ready and the site has `storePin`.',
+    ),
     mountHsmClient: described(
       v.optional(v.boolean()),
       "Gives the core the files and groups that its module names, from the pod's machine.",

@@ -30,7 +30,12 @@ export const RUNTIMES: Readonly<Record<string, string>> = {
   systemd:
     'systemd # or appliance; or compose or kubernetes, with "image"\n# storePin: tpm # Hosts then restart without custodians. Without a TPM: disk.',
   compose: `compose\nimage: ${FILL_IN}\n${STORE_PIN}`,
-  kubernetes: `kubernetes\nimage: ${FILL_IN}\n${STORE_PIN}`,
+  kubernetes: `kubernetes
+image: ${FILL_IN}
+kubernetes:
+  siteGuard: true # A namespace refuses another node's folder. This needs rights over the whole cluster.
+  disruptionBudget: true # A drain waits if the new pod would need custodians.
+${STORE_PIN}`,
   appliance: `appliance
 appliance: { makers: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
 network: the network of the hosts # The ceremony enrols them.`,

@@ -11,6 +11,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { merged, nodeConfig } from '../../../src/operator/deployment/configs.ts';
 import { kubernetesFiles } from '../../../src/operator/deployment/kubernetes/node.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
+import { template } from '../../../src/operator/deployment/template.ts';
 import { codeBlocks, ROOT } from '../../docs/pages.ts';
 import { example, save } from './example.ts';
 
@@ -68,6 +69,35 @@ describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
   test('needs no operator by default, and has no right in the cluster', () => {
     const kinds = Object.keys(build([]));
     expect(kinds.join()).not.toMatch(/Monitor|Prometheus|Issuer|Role|Account/);
+  });
+
+  test('by default asks no more of a cluster than release 0.5 did', () => {
+    const objects = build([]);
+    expect(Object.keys(objects).sort().join(' ')).toBe(
+      'ConfigMap Namespace NetworkPolicy Secret Service StatefulSet',
+    );
+    expect(objects.Namespace.metadata.labels).toEqual({ 'pod-security.kubernetes.io/enforce': 'restricted' });
+  });
+
+  test.each([
+    ['never', 0],
+    ['disk', 1],
+  ])('has the guard and the budget that init chooses, with storePin: %s', (storePin, evictions) => {
+    const { kubernetes } = parse(template({ sites: 3, runtime: 'kubernetes' }));
+    const objects = build([{ kubernetes, storePin }]);
+    expect(objects).toHaveProperty('ValidatingAdmissionPolicyBinding');
+    expect(objects.Namespace.metadata.labels).toHaveProperty('holdfast/node');
+    expect(objects.PodDisruptionBudget.spec.maxUnavailable).toBe(evictions);
+  });
+
+  test('gives no right to the PIN of a site of the same name in another namespace', () => {
+    const [first, second] = ['first', 'second'].map((namespace) => {
+      const { ClusterRole, ConfigMap } = build([{ storePin: 'disk', kubernetes: { namespace } }]);
+      const { kubernetesSecret } = JSON.parse(ConfigMap.data['node.json']).pinStore;
+      expect(ClusterRole.rules).toMatchObject([{ resourceNames: [kubernetesSecret] }]);
+      return kubernetesSecret;
+    });
+    expect(first).not.toBe(second);
   });
 
   test('adds nothing to the pod of release 0.5', () => {

@@ -14,14 +14,15 @@ export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Fi
   const { site, fleet, etc } = node;
   const keys = {
     namespace: site.kubernetes.namespace,
-    // For site-guard.yaml.
-    labels: [{ pairs: { 'holdfast/node': `${site.name}.${fleet}` } }],
+    // This labels the namespace too, which its own administrator may not do.
+    ...(site.kubernetes.siteGuard && { labels: [{ pairs: { 'holdfast/node': `${site.name}.${fleet}` } }] }),
     configMapGenerator: [{ name: 'holdfast', files: Object.keys(etc).map((name) => `etc/${name}`) }],
     ...(!deployment.tls.acme && { secretGenerator: [{ name: 'holdfast-tls', files: ['tls.crt=tls.pem'] }] }),
   };
   const additions = [
     base(node),
     restarts(node),
+    disruptionBudget(node),
     hsmClient(site),
     pinSecret(node),
     certManager(deployment, node),
@@ -41,7 +42,7 @@ function base({ site, environment }: ContainerNode): Addition {
   return {
     resources: {
       'namespace.yaml': deployFile('kubernetes/example/namespace.yaml'),
-      'site-guard.yaml': deployFile('kubernetes/site-guard.yaml'),
+      ...(site.kubernetes.siteGuard && { 'site-guard.yaml': deployFile('kubernetes/site-guard.yaml') }),
       'node.yaml': deployFile('kubernetes/base/node.yaml'),
     },
     patches: [
@@ -49,6 +50,17 @@ function base({ site, environment }: ContainerNode): Addition {
       portPatch('peer', 'holdfast-peer', ports.peer),
       ...(env.length > 0 ? [corePatch("For the HSM's module.", { env })] : []),
     ],
+  };
+}
+
+function disruptionBudget({ site }: ContainerNode): Addition {
+  if (!site.kubernetes.disruptionBudget) return {};
+  const why = 'A new pod needs no custodians, so a ready one may be evicted.';
+  return {
+    resources: { 'disruption-budget.yaml': deployFile('kubernetes/disruption-budget.yaml') },
+    patches: site.storePin
+      ? [fieldPatch(why, { kind: 'PodDisruptionBudget' }, '/spec/maxUnavailable', 1)]
+      : [],
   };
 }
 

@@ -1,7 +1,7 @@
 /** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/unattended-restart.md). */
 import { type ContainerNode, yamlText } from '../containers.ts';
 import { pinSecretOf } from '../pin-store.ts';
-import { type Addition, corePatch, fieldPatch } from './kustomize.ts';
+import { type Addition, corePatch } from './kustomize.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';
 const ACCOUNT = 'holdfast-core';
@@ -14,8 +14,8 @@ const CREDENTIALS = [
 ];
 
 function objectsOf({ site, fleet }: ContainerNode): object[] {
-  const name = pinSecretOf(site.name);
-  const role = `${name}-${fleet}`;
+  const name = pinSecretOf(site);
+  const role = `holdfast-pin-${site.name}-${fleet}`;
   return [
     // Without `data`, so that applying it again keeps what the core has written.
     { apiVersion: 'v1', kind: 'Secret', metadata: { name } },
@@ -40,7 +40,6 @@ function objectsOf({ site, fleet }: ContainerNode): object[] {
 export function pinSecret(node: ContainerNode): Addition {
   if (node.site.storePin === undefined) return {};
   const name = 'service-account';
-  const budget = { kind: 'PodDisruptionBudget' };
   return {
     resources: { 'pin-secret.yaml': yamlText('Generated for "storePin".', ...objectsOf(node)) },
     patches: [
@@ -48,12 +47,6 @@ export function pinSecret(node: ContainerNode): Addition {
         'Only the core can reach the Secret with the PIN.',
         { volumeMounts: [{ name, mountPath: '/var/lib/holdfast-service-account', readOnly: true }] },
         { serviceAccountName: ACCOUNT, volumes: [{ name, projected: { sources: CREDENTIALS } }] },
-      ),
-      fieldPatch(
-        'A new pod needs no custodians, so a ready one may be evicted.',
-        budget,
-        '/spec/maxUnavailable',
-        1,
       ),
     ],
   };
