@@ -145,6 +145,16 @@ describe('publish', () => {
     expect(trusted().entry.fleets[0]!.nodes[2]!.url).toBe(planned().nodes[2]!.url);
   });
 
+  test("begins and ends one fleet's readmission without touching another's", async () => {
+    at.fleets = [planned(), planned(3, 101)];
+    await publish(at.context);
+    const readmissions = () => trusted().entry.fleets.map(({ readmitted }) => readmitted?.entry);
+    for (const { nodes } of at.fleets) await publish(at.context, { readmit: [nodes[0]!.id as Id] });
+    expect(readmissions()).toEqual([2, 3]);
+    await publish(at.context, { endReadmission: [at.fleets[1]!.id as Id] });
+    expect(readmissions()).toEqual([2, undefined]);
+  });
+
   test('can leave a fleet that lost more nodes than its quorum allows, and adds no fleet without all of its nodes', async () => {
     at.fleets = [planned(), planned(3, 101)];
     await publish(at.context);

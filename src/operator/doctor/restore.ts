@@ -130,7 +130,12 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
   const { restored, readmitted } = listed;
   const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
   if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
-    report.add('warning', 'restore', 'its readmission is still in force', endReadmissionStep(deployment));
+    report.add(
+      'warning',
+      'restore',
+      'its readmission is still in force',
+      endReadmissionStep({ deployment, history }),
+    );
   if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
     report.add(
       'warning',

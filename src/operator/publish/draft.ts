@@ -83,10 +83,12 @@ export interface DraftOptions {
   readonly without?: readonly Id[] | undefined;
   readonly counting?: readonly Id[] | undefined;
   /**
-   * Nodes that are readmitted (docs/spec/protocol.md, "Readmission"). An empty list ends the readmission. By default
-   * it continues unchanged.
+   * Nodes that are readmitted (docs/spec/protocol.md, "Readmission"). In a fleet that has none of them, the last
+   * readmission continues.
    */
   readonly readmit?: readonly Id[] | undefined;
+  /** The fleets whose readmission ends. */
+  readonly endReadmission?: readonly Id[] | undefined;
   /** A restore from a snapshot, which readmits all nodes of its fleet that are not absent. */
   readonly restore?: (Omit<Restored, 'entry'> & { readonly fleet: Id }) | undefined;
   readonly validDays: number;
@@ -261,11 +263,12 @@ function withReadmission(
   fleet: FleetInput,
   last: FleetEntry | undefined,
   sequence: number,
-  { readmit }: DraftOptions,
+  { readmit = [], endReadmission = [] }: DraftOptions,
 ): FleetInput {
   const before = last?.fleets.find((one) => one.fleet.id === fleet.id)?.readmitted;
-  const { entry, nodes } =
-    readmit === undefined && before ? before : { entry: sequence, nodes: readmit ?? [] };
+  const changes =
+    endReadmission.includes(fleet.id as Id) || fleet.nodes.some(({ id }) => readmit.includes(id as Id));
+  const { entry, nodes } = before && !changes ? before : { entry: sequence, nodes: readmit };
   const successions = fleet.successions?.map((one) =>
     incarnationInForce(one) > 0 && nodes.includes(one.node as Id) ? { ...one, readmitted: entry } : one,
   );

@@ -57,6 +57,7 @@ export interface PublishOptions {
   readonly without?: readonly Id[] | undefined;
   readonly counting?: readonly Id[] | undefined;
   readonly readmit?: readonly Id[] | undefined;
+  readonly endReadmission?: DraftOptions['endReadmission'];
   readonly restore?: DraftOptions['restore'];
 }
 

@@ -144,7 +144,7 @@ async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
   run.record(plan, 'finished');
 
   print(RESTORED);
-  if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(deployment));
+  if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(run.context));
   // Later nodes end it by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);

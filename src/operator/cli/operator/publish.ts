@@ -23,7 +23,7 @@ interface AbsenceOptions {
 
 interface ReadmissionOptions {
   readonly readmit?: readonly string[];
-  readonly endReadmission?: true;
+  readonly endReadmission?: true | string;
   readonly restore?: string;
 }
 
@@ -47,7 +47,8 @@ const readmission = (
   { readmit, endReadmission, restore }: ReadmissionOptions,
 ): PublishOptions => {
   if (restore !== undefined) return { restore: restoreIn(context, restore) };
-  if (endReadmission) return { readmit: [] };
+  if (endReadmission === true) return { endReadmission: context.fleets.map(({ id }) => id as Id) };
+  if (endReadmission !== undefined) return { endReadmission: [fleetNamed(context, endReadmission)] };
   return readmit === undefined ? {} : { readmit: readmit.map((name) => nodeNamed(context, name)) };
 };
 
@@ -84,7 +85,7 @@ export function publishCommands(): readonly Command[] {
         '--readmit <node...>',
         'let these nodes vote again, although they are in quarantine or too few vouch for them; allows up to three extra guesses at each passcode',
       )
-      .option('--end-readmission', 'end the effect of an earlier --readmit')
+      .option('--end-readmission [fleet]', 'end the effect of an earlier --readmit, by default in all fleets')
       .addOption(
         new Option(
           '--restore <file>',
@@ -92,7 +93,8 @@ export function publishCommands(): readonly Command[] {
         ).conflicts(['readmit', 'endReadmission']),
       )
       .action((options: Options & AbsenceOptions & ReadmissionOptions & { renew?: true }) => {
-        const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
+        const renew =
+          options.renew ?? (options.readmit !== undefined || options.endReadmission !== undefined);
         return runPublishing(options, (context) =>
           publish(context, { renew, ...absenceIn(context, options), ...readmission(context, options) }),
         );

@@ -2,11 +2,12 @@
 import { existsSync } from 'node:fs';
 import type { Deployment } from '../deployment.ts';
 import { HOSTS, RESTORE_FILE } from '../layout.ts';
+import { type Folder, shortId } from '../lineage/lineage.ts';
 import { publishingCommands } from '../lineage/links.ts';
 
 export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
-export const endReadmissionStep = (deployment: Deployment): string =>
-  `End the readmission: holdfast operator publish --end-readmission --config ${publishingCommands(deployment).config}`;
+export const endReadmissionStep = (folder: Folder): string =>
+  `End the readmission: holdfast operator publish --end-readmission ${shortId(folder)} --config ${publishingCommands(folder.deployment).config}`;
 
 export function installStep({ at, runtime, tls, sites }: Deployment, name: string): string {
   const folder = `${HOSTS}/${name}`;
