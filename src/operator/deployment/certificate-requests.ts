@@ -4,8 +4,9 @@ import { isIPv6 } from 'node:net';
 import { parseCertificateRequest } from '#hsm/provisioning';
 import { loadX509, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
+import { hostOf } from '../clients/https.ts';
 import type { SnapshotNode } from '../snapshot/client.ts';
-import { hasOtherHosts, hostsOf } from './addresses.ts';
+import { formerUrls, hasOtherHosts, hostsOf } from './addresses.ts';
 import type { Site } from './deployment.ts';
 import { CEREMONIES } from './layout.ts';
 import type { Folder } from './lineage/lineage.ts';
@@ -38,6 +39,15 @@ export function sitesWithOutdatedRequest(folder: Folder): Site[] {
   return sites
     .filter((site) => hasOtherHosts(folder, site) || existsSync(keptFile(folder, site.name)))
     .filter((site) => requestedHosts(requestOf(folder, site.name)).join() !== hostsOf(folder, site).join());
+}
+
+/**
+ * A node stays at a former address until its folder is installed. But a name that its certificate has dropped may
+ * belong to a stranger by now, who must not get the snapshot secret.
+ */
+export function possibleUrls(folder: Folder, site: Site): string[] {
+  const kept = [...hostsOf(folder, site), ...requestedHosts(requestOf(folder, site.name))];
+  return [site.url, ...formerUrls(folder, site).filter((url) => kept.includes(hostOf(url)))];
 }
 
 /** @param listeners where the node may be @throws `unreachable` with the cause for each; `configuration` */

@@ -4,6 +4,7 @@ import { fail, HoldfastError } from '#protocol/base';
 import { hostOf } from '../../clients/https.ts';
 import { formerUrls, newlyMoved, requirePublishableUrls } from '../../deployment/addresses.ts';
 import {
+  possibleUrls,
   renewRequest,
   requestedHosts,
   requestOf,
@@ -32,8 +33,7 @@ export async function generateFiles(options: AccessOptions): Promise<void> {
 
 async function getRequest(context: Context, site: Site, { metrics }: AccessOptions): Promise<void> {
   const { deployment } = context;
-  // The node stays at a former address until its folder is installed.
-  const places = [site.url, ...formerUrls(context, site)].map((url) => ({ ...site, url }));
+  const places = possibleUrls(context, site).map((url) => ({ ...site, url }));
   try {
     const listeners = metrics ? listenersAt(deployment, metrics) : await siteNodes(deployment, places);
     await renewRequest(context, site, listeners);
