@@ -211,6 +211,9 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     if (isPinned) await bob.take(second);
     await bob.type('holdfast move');
     const command = `${RETIRE.command} ${first.softHsms}`;
+    await expectRefusal(first, command, 'no recent snapshot');
+    const snapshot = 'rm -f moved.snapshot; holdfast deploy snapshot moved.snapshot';
+    await expect.poll(async () => (await second.try(snapshot)).code, PATIENT).toBe(0);
     let asked = 0;
     const cut = first.try(command, (shown) => {
       if (asked === 2) return undefined;

@@ -58,6 +58,13 @@ export async function snapshotDuties(
   ];
 }
 
+/** The sites whose present spare opens a snapshot that is not overdue. */
+export async function sitesWithRecentSnapshot(endpoints: readonly Endpoint[]): Promise<string[]> {
+  const sinceMs = Date.now() - KINDS.snapshotMs.days * DAY_MS;
+  const sites = (await askAll(endpoints, '/snapshots', siteAges)).flat();
+  return sites.filter(({ snapshotMs }) => snapshotMs > sinceMs).map(({ name }) => name);
+}
+
 async function retentionDuties(endpoints: readonly Endpoint[]): Promise<Duty[]> {
   const reports = await askAll(endpoints, '/snapshot-job', jobReport);
   const overdue = Math.max(0, ...reports.map((report) => report.overdue));

@@ -1,15 +1,20 @@
 /** No edit or order of commands undoes a succession. The ceremonies are real, and no node runs. */
+
+import { once } from 'node:events';
 import { cpSync, createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { RETIREMENT } from '../../../src/operator/ceremony/plans/retirement.ts';
 import { retire } from '../../../src/operator/cli/deploy/retire.ts';
 import { hold, load, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
 import { readLineage } from '../../../src/operator/deployment/lineage/lineage.ts';
 import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/lineage/links.ts';
 import {
@@ -17,10 +22,14 @@ import {
   setOutdatedAside,
 } from '../../../src/operator/deployment/lineage/retirement.ts';
 import { requireCompatible } from '../../../src/operator/deployment/lineage/rules.ts';
+import { isReady } from '../../../src/operator/deployment/site-state.ts';
+import { DAY_MS } from '../../../src/operator/report.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
+
+vi.mock('../../../src/operator/deployment/site-state.ts', { spy: true });
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-lineage-'));
 const at = (path: string) => join(folder, path);
@@ -87,6 +96,7 @@ test('new nodes know both fleets first, then the old nodes, and only then client
     saveSuccessor(old.deployment, { file: deployment.file, fleet: history.fleetId, isKnown });
     expect(await listed()).toEqual([2, 2, isKnown ? 2 : 1]);
   }
+  expect(readFileSync(at('old/hosts/old-0/install.env'), 'utf8')).toContain("stage='1'");
   await expect(loaded('other')).rejects.toThrow('has a successor already');
   await expect(retire({ file: old.deployment.file, abandon: 'unknown' })).rejects.toThrow('is not ready');
 });
@@ -118,6 +128,55 @@ test("whatever is edited or lost, no command drops a fleet or changes a node's e
     writeFileSync(link, linked);
     save(at('new'), contentOf('new'));
   }
+});
+
+/** Gives each site a metrics listener. @returns what these report, for the test to change */
+async function serveCounts(name: string) {
+  const reported = { moved: 0, lostRecords: 0, snapshotMs: 0 };
+  const { sites } = contentOf(name);
+  const { nodes } = (await loaded(name)).history.entry.fleets[0]!;
+  for (const site of sites) {
+    const node = nodes.find((one) => one.name === site.name)!.id;
+    const server = createServer(({ url = '' }, response) => {
+      const pages: Record<string, object> = {
+        '/snapshot/restoreState': {
+          node,
+          votes: true,
+          isNewSuccessor: false,
+          isPending: false,
+          othersAbsent: 0,
+        },
+        '/shares': { nodes: 3, threshold: 2, slots: [], erased: 0, deleted: 0, silent: [], ...reported },
+        '/snapshots': [{ name: site.name, snapshotMs: reported.snapshotMs, drilledMs: 0 }],
+      };
+      response.end(JSON.stringify(pages[url]));
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    site.metrics = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+  writeFileSync(at(`${name}/${SNAPSHOT_SECRET}`), 'a'.repeat(32), { mode: 0o600 });
+  await loaded(name, { sites });
+  return reported;
+}
+
+test('a retirement is refused while the old snapshots may have the last copy of a key', async () => {
+  vi.mocked(isReady).mockResolvedValue(true);
+  onTestFinished(() => void vi.mocked(isReady).mockReset());
+  const old = await serveCounts('old');
+  const successor = await serveCounts('new');
+  const options = { file: at('old/holdfast.yaml'), check: true, lost: ['old-0', 'old-1', 'old-2'] } as const;
+  await expect(retire(options)).rejects.toThrow('know of no key');
+  old.moved = 2;
+  successor.snapshotMs = Date.now() - 3 * DAY_MS;
+  await expect(retire(options)).rejects.toThrow('no recent snapshot');
+  successor.snapshotMs = Date.now();
+  await retire(options);
+  successor.lostRecords = 1;
+  await expect(retire(options)).rejects.toThrow('has lost 1 records');
+  await retire({ ...options, acceptRisk: true });
+  old.moved = 1;
+  await expect(retire(options)).rejects.toThrow('keys that have not moved: 1');
 });
 
 test('a retirement that cannot open its tokens begins again without them', async () => {

@@ -1,7 +1,7 @@
 /** `holdfast deploy retire`: destroys the keys of a fleet that its users have left (docs/operate/new-fleet.md). */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, InvalidArgumentError } from 'commander';
-import { print } from '#platform/output';
+import { print, say } from '#platform/output';
 import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
 import { History } from '../../deployment/history.ts';
@@ -30,6 +30,7 @@ import {
   saveLastCount,
   setOutdatedAside,
 } from '../../deployment/lineage/retirement.ts';
+import { successorRisks } from '../../deployment/lineage/successor-risks.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
@@ -43,6 +44,7 @@ type Left = LastCount['left'];
 export interface RetireOptions extends LoadOptions, HoldOptions, Pick<AccessOptions, 'metrics'> {
   readonly lost?: readonly string[];
   readonly abandon?: Left;
+  readonly acceptRisk?: true;
 }
 
 const PAUSE_MS = 1000;
@@ -51,6 +53,7 @@ export function defineRetire(command: Command): void {
   command
     .option('--abandon <keys>', 'destroy up to this many keys that have not moved, or "unknown"', parseLeft)
     .option('--lost <token...>', 'tokens and spares that are dead, or whose cards are lost')
+    .option('--accept-risk', 'go on although a later fleet lacks a node, records or a recent snapshot')
     .option('--metrics <url...>', METRICS_HELP)
     .action(retire);
 }
@@ -81,6 +84,7 @@ export async function retire(options: RetireOptions): Promise<void> {
   let count = readLastCount(deployment);
   const left = count?.left ?? (await firstCount(context, listeners, excused, options));
   requireAbandoned(left, options.abandon);
+  await requireSafeSuccessors(lineage, options);
   if (options.check) return hold(context, RETIREMENT, parametersFor(left), options);
 
   if (count === undefined) {
@@ -127,6 +131,16 @@ async function requireWorkingSuccessor(lineage: Lineage): Promise<void> {
       'not-allowed',
       `the new fleet ${shortId(newest)} is not ready, or out of reach: run "holdfast doctor" in ${newest.deployment.folder}`,
     );
+}
+
+async function requireSafeSuccessors(lineage: Lineage, { acceptRisk }: RetireOptions): Promise<void> {
+  const risks = await successorRisks(lineage);
+  if (risks.length > 0 && !acceptRisk)
+    fail(
+      'not-allowed',
+      `${risks.join('\n')}\nThe old snapshots may have the last copy of keys that have moved. To give them up, add --accept-risk`,
+    );
+  for (const risk of risks) say(`warning: ${risk}`);
 }
 
 async function firstCount(
