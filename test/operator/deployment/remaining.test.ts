@@ -61,3 +61,11 @@ test('a key that arrives before the nodes stop, or a serving fleet that stops co
   });
   await fc.assert(law, { numRuns: 500 });
 });
+
+test('a count that misses a node holds only if that node is excused', () => {
+  const { id: missed, name } = nodes[0]!;
+  const counts = { nodes: 3, threshold: 2, slots: [0], moved: 1, erased: 0, deleted: 0, silent: [missed] };
+  const answers = nodes.map(({ id }) => ({ node: id, votes: true, isPending: false, counts }));
+  expect(() => remainingOf(listed, answers, [])).toThrow('does not hear all others');
+  expect(remainingOf(listed, answers, [name]).left).toBe(0);
+});
