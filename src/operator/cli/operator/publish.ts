@@ -23,7 +23,8 @@ interface AbsenceOptions {
 
 interface ReadmissionOptions {
   readonly readmit?: readonly string[];
-  readonly endReadmission?: true | string;
+  readonly endReadmission?: true;
+  readonly fleet?: string;
   readonly restore?: string;
 }
 
@@ -44,11 +45,11 @@ const absenceIn = (
 
 const readmission = (
   context: OperatorContext,
-  { readmit, endReadmission, restore }: ReadmissionOptions,
+  { readmit, endReadmission, fleet, restore }: ReadmissionOptions,
 ): PublishOptions => {
   if (restore !== undefined) return { restore: restoreIn(context, restore) };
-  if (endReadmission === true) return { endReadmission: context.fleets.map(({ id }) => id as Id) };
-  if (endReadmission !== undefined) return { endReadmission: [fleetNamed(context, endReadmission)] };
+  if (fleet !== undefined) return { endReadmission: [fleetNamed(context, fleet)] };
+  if (endReadmission) return { endReadmission: context.fleets.map(({ id }) => id as Id) };
   return readmit === undefined ? {} : { readmit: readmit.map((name) => nodeNamed(context, name)) };
 };
 
@@ -85,7 +86,8 @@ export function publishCommands(): readonly Command[] {
         '--readmit <node...>',
         'let these nodes vote again, although they are in quarantine or too few vouch for them; allows up to three extra guesses at each passcode',
       )
-      .option('--end-readmission [fleet]', 'end the effect of an earlier --readmit, by default in all fleets')
+      .option('--end-readmission', 'end the effect of an earlier --readmit')
+      .option('--fleet <id>', 'the fleet whose readmission ends (default: all)')
       .addOption(
         new Option(
           '--restore <file>',
@@ -93,8 +95,9 @@ export function publishCommands(): readonly Command[] {
         ).conflicts(['readmit', 'endReadmission']),
       )
       .action((options: Options & AbsenceOptions & ReadmissionOptions & { renew?: true }) => {
-        const renew =
-          options.renew ?? (options.readmit !== undefined || options.endReadmission !== undefined);
+        if (options.fleet !== undefined && !options.endReadmission)
+          fail('configuration', '--fleet needs --end-readmission');
+        const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
         return runPublishing(options, (context) =>
           publish(context, { renew, ...absenceIn(context, options), ...readmission(context, options) }),
         );

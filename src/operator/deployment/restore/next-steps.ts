@@ -7,7 +7,7 @@ import { publishingCommands } from '../lineage/links.ts';
 
 export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
 export const endReadmissionStep = (folder: Folder): string =>
-  `End the readmission: holdfast operator publish --end-readmission ${shortId(folder)} --config ${publishingCommands(folder.deployment).config}`;
+  `End the readmission: holdfast operator publish --end-readmission --fleet ${shortId(folder)} --config ${publishingCommands(folder.deployment).config}`;
 
 export function installStep({ at, runtime, tls, sites }: Deployment, name: string): string {
   const folder = `${HOSTS}/${name}`;
