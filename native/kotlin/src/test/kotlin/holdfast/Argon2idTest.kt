@@ -1,6 +1,8 @@
 package holdfast
 
 import holdfast.internal.Argon2id
+import kotlinx.coroutines.async
+import kotlinx.coroutines.awaitAll
 import kotlinx.coroutines.runBlocking
 import kotlinx.serialization.json.buildJsonObject
 import kotlinx.serialization.json.put
@@ -40,5 +42,18 @@ class Argon2idTest {
             }
             assertContentEquals(expected, Argon2id.hash(request), "$request")
         }
+    }
+
+    @Test
+    fun `gives half of the heap back before the next hash begins`() = runBlocking {
+        val request = buildJsonObject {
+            put("password", base64.encodeToString(ByteArray(6)))
+            put("salt", base64.encodeToString(ByteArray(16)))
+            put("memoryKiB", 64 * 1024)
+            put("passes", 1)
+            put("parallelism", 4)
+        }
+        val hashes = List(8) { async { Argon2id.hash(request) } }.awaitAll()
+        for (hash in hashes) assertContentEquals(hashes.first(), hash)
     }
 }

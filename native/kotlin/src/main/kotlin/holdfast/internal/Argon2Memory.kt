@@ -65,7 +65,11 @@ internal class Argon2Memory(private val memoryKiB: Int, private val passes: Int,
         return blake2b(TAG_BYTES, words(TAG_BYTES), Pack.longToLittleEndian(block))
     }
 
-    override fun close() = lanes.forEach { it.fill(0) }
+    override fun close() {
+        lanes.forEach { it.fill(0) }
+        // A thread that has just finished its segment may still hold this object when the next hash needs the heap.
+        lanes.fill(LongArray(0))
+    }
 
     /** Section 3.4.1.2: in the first half of the first pass, the references do not depend on the password. */
     private fun addressesOf(slice: Int, lane: Int): LongArray {
