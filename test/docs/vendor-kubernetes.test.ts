@@ -17,7 +17,7 @@ test("a pod opens a Luna's token and an nShield's", { timeout: 3_600_000 }, asyn
   const prepared = await prepareHosts({
     runtime: 'kubernetes',
     image: imageName(release),
-    kubernetes: { mountHsmClient: true },
+    kubernetes: { mountHsmClient: true, siteGuard: true },
   });
   const shell = cluster.terminal(prepared.world.folder);
   await installDoubles(shell, prepared);

@@ -15,7 +15,9 @@ export type Addresses = Pick<Site, 'name' | 'url' | 'peer' | 'metrics'>;
 
 /** What configurations need of a deployment. */
 export interface Fleet extends Pick<Deployment, 'runtime' | 'login' | 'tls' | 'node' | 'profile'> {
-  readonly sites: readonly (Addresses & Pick<Site, 'node' | 'timeoutSeconds' | 'storePin'>)[];
+  readonly sites: readonly (Addresses &
+    Pick<Site, 'node' | 'timeoutSeconds' | 'storePin'> &
+    Partial<Pick<Site, 'kubernetes'>>)[];
 }
 
 const isObject = (value: unknown): value is Json =>
@@ -81,7 +83,7 @@ export function nodeConfig(
     core: { socket: '/run/holdfast/core', dataDir: '/var/lib/holdfast/core' },
     dataDir: '/var/lib/holdfast-server',
     token,
-    ...(site.storePin && { pinStore: pinStoreOf(runtime, site, site.storePin) }),
+    ...(site.storePin && { pinStore: pinStoreOf(runtime, site.storePin, site.kubernetes?.namespace) }),
     ...(site.timeoutSeconds && { tokenTimeoutSeconds: site.timeoutSeconds }),
     public: { port: ports.public, tlsCertificateFile: 'tls.pem' },
     peer: { port: ports.peer },

@@ -17,12 +17,16 @@ export const STORAGE_NOTICES: Readonly<Record<PinProtection, string>> = {
 /** Where a core in Compose has the volume for its PIN. */
 export const PIN_VOLUME = '/var/lib/holdfast-pin';
 /** The core's ClusterRole covers this name in every namespace, and another fleet may have a site of the same name. */
-export const pinSecretOf = ({ kubernetes }: Site): string => `holdfast-pin-${kubernetes.namespace}`;
+export const pinSecretOf = (namespace: string): string => `holdfast-pin-${namespace}`;
 
 /** The block `pinStore` of a node.json. */
-export function pinStoreOf(runtime: Deployment['runtime'], site: Site, protection: PinProtection): object {
+export function pinStoreOf(
+  runtime: Deployment['runtime'],
+  protection: PinProtection,
+  namespace = 'holdfast',
+): object {
   if (runtime === 'compose') return { protection, file: `${PIN_VOLUME}/pin` };
-  if (runtime === 'kubernetes') return { protection, kubernetesSecret: pinSecretOf(site) };
+  if (runtime === 'kubernetes') return { protection, kubernetesSecret: pinSecretOf(namespace) };
   return { protection, socket: '/run/holdfast-pin' };
 }
 

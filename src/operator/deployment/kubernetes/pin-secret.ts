@@ -14,7 +14,7 @@ const CREDENTIALS = [
 ];
 
 function objectsOf({ site, fleet }: ContainerNode): object[] {
-  const name = pinSecretOf(site);
+  const name = pinSecretOf(site.kubernetes.namespace);
   const role = `holdfast-pin-${site.name}-${fleet}`;
   return [
     // Without `data`, so that applying it again keeps what the core has written.
