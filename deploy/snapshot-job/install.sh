@@ -55,6 +55,7 @@ journalctl --sync
 log=$(journalctl --quiet --output=cat --identifier=holdfast-snapshot ${cursor:+"--cursor=$cursor"})
 echo "$log"
 case $log in
+  *'would not restore every key'* | *'It lacks records'*) refuse 'the timer is installed, but there is no whole snapshot yet' ;;
   *'Stored and verified'*) echo "$unit.timer takes a snapshot every day." ;;
   *) refuse "the timer is installed, but there is no snapshot yet: see journalctl -u $unit" ;;
 esac

@@ -6,12 +6,13 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { text as textOf } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { folderTarget } from '../../src/backup/storage/folder.ts';
 import { DAY_MS } from '../../src/operator/report.ts';
 import { infoOf, type SnapshotFacts, type SnapshotInfo } from '../../src/operator/snapshot/job/info.ts';
-import { type Pruned, prune } from '../../src/operator/snapshot/job/prune.ts';
+import { makeRoom, type Pruned, prune } from '../../src/operator/snapshot/job/prune.ts';
 import { exemptions } from '../../src/operator/snapshot/job/retention.ts';
 import { SnapshotStore, type Storage } from '../../src/operator/snapshot/job/store.ts';
 import '../seed.ts';
@@ -31,6 +32,7 @@ const runs = fc.record({
   jobAheadDays: wrongDays,
   kind: fc.constantFrom('whole', 'whole', 'partial', 'empty'),
   isReadmitted: sometimes(fc.constant(true)),
+  isStoreFull: sometimes(fc.constant(true)),
   newSpare: sometimes(fc.constantFrom(...SITES)),
   leftOut: sometimes(fc.constantFrom(...SITES)),
   /** Counts the run's calls of the storage after its listing. */
@@ -116,7 +118,11 @@ class World {
     const storage = intercepted(folderTarget(join(this.#folder, FLEET)), beforeCall, (name) =>
       this.#checkRemoval(name, made),
     );
-    const store = new SnapshotStore(storage, FLEET, async (file) => ({ digest: readFileSync(file, 'utf8') }));
+    const store = new SnapshotStore(storage, FLEET, async (bytes) => ({ digest: await textOf(bytes) }));
+    if (run.isStoreFull) {
+      await makeRoom(store, before, KEEP_DAYS, async () => info.takenMs, info.storedMs);
+      return;
+    }
     const file = join(this.#folder, info.digest);
     writeFileSync(file, info.digest);
     try {
@@ -208,6 +214,19 @@ test("daily runs leave a week's snapshots, and all that is not theirs", async ()
   );
   for (const path of [notes, ...copies.map((copy) => join(copy, 'fleet.snapshot'))])
     expect(existsSync(path), path).toBe(true);
+});
+
+test('a full store loses what has expired by both clocks, except the last and the newest intact whole one', async () => {
+  await using folder = await temporaryFolder();
+  const world = new World(folder.path);
+  for (const kind of ['whole', 'whole', 'whole', 'empty']) await world.run({ afterDays: 1, kind } as Run);
+  const stored = [...world.made];
+  const left = () => stored.filter((made) => existsSync(world.fileOf(made)));
+  writeFileSync(world.fileOf(stored[2]!), 'damaged');
+  await world.run({ afterDays: 0, jobAheadDays: 400, isStoreFull: true } as Run);
+  expect(left()).toEqual(stored);
+  await world.run({ afterDays: 40, isStoreFull: true } as Run);
+  expect(left()).toEqual(stored.slice(1));
 });
 
 test('of two concurrent snapshots, both count as the newest', () => {

@@ -1,5 +1,5 @@
 /** `holdfast snapshots`: the daily job, and the snapshots that it has stored (docs/operate/restore.md). */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command } from 'commander';
@@ -97,10 +97,23 @@ function firstAuthorityEndMs({ at, caFile, loginCaFile }: OpenJob): number | und
   return ends.length === 0 ? undefined : Math.min(...ends);
 }
 
+/** The job's user could not read what root has stored, and so all its later runs would fail. */
+function requireOwnFolder({ location }: OpenJob): void {
+  const owner = existsSync(location) ? statSync(location).uid : 0;
+  if (process.getuid?.() === 0 && owner !== 0)
+    fail(
+      'not-allowed',
+      `${location} belongs to user ${owner}: run this as that user, or run "sh snapshot-job/install.sh"`,
+    );
+}
+
 async function run(job: OpenJob): Promise<void> {
+  requireOwnFolder(job);
   const authorityEndsMs = firstAuthorityEndMs(job);
   const nodes = await connect(job);
-  const { taken, info, deleted, overdue, warnings } = await runJob(job, nodes);
+  const { taken, info, deleted, overdue, warnings } = await runJob(job, nodes, (why) =>
+    say(`warning: ${why}`),
+  );
   await endSnapshot(taken, nodes);
   print(`Stored and verified: ${job.location}/${info.name}`);
   for (const name of deleted) print(`Deleted, because it has expired: ${name}`);

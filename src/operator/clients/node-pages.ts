@@ -3,10 +3,12 @@ import { refusal } from '#hsm/config';
 import { OPERATOR_PATH } from '#node/snapshot';
 import { HttpClient } from '#platform/http';
 import { decodeText } from '#protocol/api';
-import type { Secret } from '#protocol/base';
+import { fail, type Secret } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { tryVerify } from '#protocol/statements';
 import { describe } from '../report.ts';
+
+const ANSWER_MS = 10_000;
 
 export interface TlsEndpoint {
   /** Where clients reach the node. */
@@ -41,7 +43,7 @@ export const errorIn = (text: string) => tryVerify(() => decodeText(errorBody, t
 export async function readPage(
   endpoint: Endpoint,
   path: string,
-  timeoutMs = 10_000,
+  timeoutMs = ANSWER_MS,
 ): Promise<{ status: number; text: string }> {
   const client = clientFor(endpoint, timeoutMs);
   // The URL of a metrics listener may have a password for a proxy in front.
@@ -53,15 +55,22 @@ export async function readPage(
   return { status, text: body.toString() };
 }
 
+/** Asks without the secret: where the routes are closed, a load balancer that ends TLS need not see it. */
+async function hasOperatorRoutes(endpoint: TlsEndpoint): Promise<boolean> {
+  const client = clientFor(endpoint, ANSWER_MS);
+  const { status } = await client.read(pageUrl(endpoint, '/health')).finally(() => client.close());
+  if (status >= 500) fail('unreachable', `status ${status}`);
+  return status !== 404;
+}
+
 /** Snapshots and counts may take minutes, so their timeouts are too long for a host that is off. */
 export async function whyUnusable(endpoint: TlsEndpoint): Promise<string | undefined> {
   const { url } = endpoint;
   try {
+    if (!(await hasOperatorRoutes(endpoint)))
+      return `${url} does not serve ${OPERATOR_PATH}: it needs release 0.6 and "public.operatorRoutes", so install its folder of hosts`;
     const { status, text } = await readPage(endpoint, '/health');
-    if (status === 200) return undefined;
-    return status === 404
-      ? `${url} does not serve ${OPERATOR_PATH}: it needs release 0.6 and "public.operatorRoutes", so install its folder of hosts`
-      : `${url}: ${errorIn(text)?.message ?? `status ${status}`}`;
+    return status === 200 ? undefined : `${url}: ${errorIn(text)?.message ?? `status ${status}`}`;
   } catch (error) {
     return `${url} does not answer: ${describe(error)}`;
   }

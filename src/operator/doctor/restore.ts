@@ -153,7 +153,7 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
         'warning',
         'snapshot',
         'this folder knows of none for the new spares',
-        'Run "holdfast deploy snapshot".',
+        'Run "holdfast deploy snapshot" once, even if the daily job runs.',
       );
   }
 }

@@ -2,7 +2,9 @@
 
 import { createReadStream, existsSync } from 'node:fs';
 import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
+import { fastVerify } from '#platform/openssl';
 import { sync } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
@@ -12,6 +14,7 @@ import {
   nextPartDigest,
   type Snapshot,
   type SnapshotPart,
+  verifySnapshot,
 } from '#protocol/snapshot';
 import { decodeMessage, incarnationOf, type Signed, typeOf } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
@@ -73,6 +76,13 @@ export async function takeSnapshot(
   } finally {
     await rm(folder, { recursive: true });
   }
+}
+
+/** The time that the nodes sign for a snapshot, of which this keeps nothing. @throws if they give none */
+export async function signedTimeMs({ fleet }: EntryFleet, nodes: readonly SnapshotNode[]): Promise<number> {
+  const results = await Promise.allSettled(nodes.map((node) => fetchPart(node, devNull)));
+  const parts = results.flatMap((one) => (one.status === 'fulfilled' ? one.value.part : []));
+  return verifySnapshot(fleet, parts, fastVerify()).takenMs;
 }
 
 async function fetchPart(

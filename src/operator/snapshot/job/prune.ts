@@ -1,7 +1,7 @@
 /** Applies the retention to a store. */
 import { describe } from '../../report.ts';
 import type { SnapshotInfo } from './info.ts';
-import { exemptions, isExpired, isOverdue } from './retention.ts';
+import { exemptions, isExpired, isOverdue, lastOf } from './retention.ts';
 import type { Listing, SnapshotStore } from './store.ts';
 
 export interface Pruned {
@@ -63,6 +63,31 @@ export async function prune(
       pruned.overdue.push(`${name} outlives the retention: ${exempt.get(info) ?? 'a clock is or was wrong'}`);
   }
   return pruned;
+}
+
+/**
+ * Deletes what has expired, without a new snapshot. Otherwise a full store would stay full.
+ * @param askNodesTime is costly
+ * @returns the names of those that it has deleted
+ */
+export async function makeRoom(
+  store: SnapshotStore,
+  before: Listing,
+  keepDays: number,
+  askNodesTime: () => Promise<number>,
+  storedMs = Date.now(),
+): Promise<string[]> {
+  // The last ones carry the sequence number and the incidents.
+  const kept = new Set([...lastOf(before.all), ...before.unfinished]);
+  const expiredAt = (takenMs: number): SnapshotInfo[] =>
+    before.all.filter((info) => !kept.has(info) && isExpired(info, { takenMs, storedMs }, keepDays));
+  if (expiredAt(Number.POSITIVE_INFINITY).length === 0) return [];
+  const expired = expiredAt(await askNodesTime());
+  const { exempt, unreadable } = await verifiedExemptions(store, before);
+  const pruned: Pruned = { deleted: [], overdue: [], warnings: [] };
+  for (const info of expired)
+    if (!exempt.has(info) && !unreadable.has(info)) await remove(store, info.name, pruned);
+  return pruned.deleted;
 }
 
 async function remove(store: SnapshotStore, name: string, pruned: Pruned): Promise<void> {

@@ -10,7 +10,7 @@ const GRADES: Readonly<Record<string, (info: SnapshotInfo) => boolean>> = {
 };
 
 /** Concurrent runs get the same number, and nothing says which of them saw the later state. */
-const lastOf = (infos: readonly SnapshotInfo[]): SnapshotInfo[] =>
+export const lastOf = (infos: readonly SnapshotInfo[]): SnapshotInfo[] =>
   infos.filter((info) => sequenceOf(info) === sequenceOf(infos.at(-1)));
 
 /**
@@ -42,11 +42,13 @@ export function exemptions(stored: readonly SnapshotInfo[]): Map<SnapshotInfo, s
   return reasons;
 }
 
-const agesInDays = (info: SnapshotInfo, newest: SnapshotInfo): number[] =>
+type Times = Pick<SnapshotInfo, 'takenMs' | 'storedMs'>;
+
+const agesInDays = (info: Times, newest: Times): number[] =>
   [newest.takenMs - info.takenMs, newest.storedMs - info.storedMs].map((ms) => ms / DAY_MS);
 
 /** The nodes' clocks and the job's must agree, so that one wrong clock deletes nothing. */
-export const isExpired = (info: SnapshotInfo, newest: SnapshotInfo, keepDays: number): boolean =>
+export const isExpired = (info: Times, newest: Times, keepDays: number): boolean =>
   agesInDays(info, newest).every((days) => days > keepDays);
 
 /**

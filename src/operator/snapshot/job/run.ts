@@ -1,11 +1,12 @@
 /** One run of the snapshot job, up to its reports: take, store, read back, prune. */
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { incarnationOf, keyId } from '#protocol/statements';
+import { describe } from '../../report.ts';
 import type { SnapshotNode } from '../client.ts';
-import { type Taken, takeSnapshot } from '../take.ts';
+import { signedTimeMs, type Taken, takeSnapshot } from '../take.ts';
 import { infoOf, type SnapshotFacts } from './info.ts';
-import { prune } from './prune.ts';
-import type { SnapshotStore } from './store.ts';
+import { makeRoom, prune } from './prune.ts';
+import type { Listing, SnapshotStore } from './store.ts';
 import { withTemporaryFile } from './temporary-file.ts';
 
 export interface Job {
@@ -15,9 +16,27 @@ export interface Job {
   readonly keepDays: number;
 }
 
-/** It deletes nothing unless the new snapshot is stored and verified. */
-export async function runJob({ entry, entryFleet, store, keepDays }: Job, nodes: readonly SnapshotNode[]) {
+/** It deletes nothing while the nodes give no snapshot. */
+export async function runJob(job: Job, nodes: readonly SnapshotNode[], warn: (message: string) => void) {
+  const { entryFleet, store, keepDays } = job;
   const before = await store.list();
+  try {
+    return await storeAndPrune(job, nodes, before);
+  } catch (error) {
+    // Stores have no common error for being full, and the temporary folder may be on the same disk.
+    const askNodesTime = () => signedTimeMs(entryFleet, nodes);
+    const deleted = await makeRoom(store, before, keepDays, askNodesTime).catch(() => []);
+    if (deleted.length === 0) throw error;
+    warn(`${describe(error)}. Trying again, after deleting what has expired: ${deleted.join(' ')}`);
+    return storeAndPrune(job, nodes, await store.list());
+  }
+}
+
+async function storeAndPrune(
+  { entry, entryFleet, store, keepDays }: Job,
+  nodes: readonly SnapshotNode[],
+  before: Listing,
+) {
   const { taken, info } = await withTemporaryFile(async (file) => {
     const readmissions: number[] = [];
     // Asked afterwards, so that no part from after a readmission passes for one from before.

@@ -6,9 +6,8 @@ import { text } from 'node:stream/consumers';
 import { decodeText } from '#protocol/api';
 import { fail, jsonText, utf8 } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
-import { scanSnapshot } from '../file.ts';
+import { scanSnapshotBytes } from '../file.ts';
 import { SNAPSHOT_NAME, type SnapshotInfo, snapshotInfo } from './info.ts';
-import { withTemporaryFile } from './temporary-file.ts';
 
 /** What this needs of backup/storage/target.ts, which has the contract. src/cli connects the two packages. */
 export interface Storage {
@@ -37,7 +36,7 @@ export interface Listing {
 }
 
 /** Checks a whole file. */
-type Scan = (file: string) => Promise<{ readonly digest: string }>;
+type Scan = (bytes: AsyncIterable<Uint8Array>) => Promise<{ readonly digest: string }>;
 
 export class SnapshotStore {
   readonly #storage: Storage;
@@ -45,7 +44,7 @@ export class SnapshotStore {
   readonly #scan: Scan;
 
   /** @param storage the fleet's own folder or prefix */
-  constructor(storage: Storage, fleet: string, scan: Scan = scanSnapshot) {
+  constructor(storage: Storage, fleet: string, scan: Scan = scanSnapshotBytes) {
     this.#storage = storage;
     this.#fleet = fleet;
     this.#scan = scan;
@@ -87,21 +86,29 @@ export class SnapshotStore {
   }
 
   /** @throws unless the new file `out` is the snapshot that the nodes signed */
-  async download({ name, digest }: SnapshotInfo, out: string): Promise<void> {
-    await writeFile(out, this.#storage.subfolder(name).read(SNAPSHOT_FILE, 0, 'uncached'), { mode: 0o600 });
-    if ((await this.#scan(out)).digest !== digest)
-      fail('malformed', `${name} holds another snapshot than its ${INFO_FILE} names`);
+  async download(info: SnapshotInfo, out: string): Promise<void> {
+    await writeFile(out, this.#read(info), { mode: 0o600 });
+    await this.#check(info, chunksOf(out));
   }
 
-  /** @throws as `download` */
+  /** It writes nothing, so it works on a full disk. @throws as `download` */
   async verify(info: SnapshotInfo): Promise<void> {
-    await withTemporaryFile((file) => this.download(info, file));
+    await this.#check(info, this.#read(info));
   }
 
   /** @returns a warning if the store keeps the data */
   async remove(name: string): Promise<string | undefined> {
     const outcome = await this.#storage.remove(name, SNAPSHOT_FILE);
     return outcome && `the bucket keeps ${name} as an old version, until a lifecycle rule expires that`;
+  }
+
+  #read({ name }: SnapshotInfo): AsyncIterable<Uint8Array> {
+    return this.#storage.subfolder(name).read(SNAPSHOT_FILE, 0, 'uncached');
+  }
+
+  async #check({ name, digest }: SnapshotInfo, bytes: AsyncIterable<Uint8Array>): Promise<void> {
+    if ((await this.#scan(bytes)).digest !== digest)
+      fail('malformed', `${name} holds another snapshot than its ${INFO_FILE} names`);
   }
 
   async #readInfo(name: string): Promise<SnapshotInfo | undefined> {
