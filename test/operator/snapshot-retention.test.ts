@@ -13,7 +13,7 @@ import { folderTarget } from '../../src/backup/storage/folder.ts';
 import { DAY_MS } from '../../src/operator/report.ts';
 import { infoOf, type SnapshotFacts, type SnapshotInfo } from '../../src/operator/snapshot/job/info.ts';
 import { makeRoom, type Pruned, prune } from '../../src/operator/snapshot/job/prune.ts';
-import { exemptions } from '../../src/operator/snapshot/job/retention.ts';
+import { exemptions, isOverdue } from '../../src/operator/snapshot/job/retention.ts';
 import { SnapshotStore, type Storage } from '../../src/operator/snapshot/job/store.ts';
 import '../seed.ts';
 
@@ -227,6 +227,23 @@ test('a full store loses what has expired by both clocks, except the last and th
   expect(left()).toEqual(stored);
   await world.run({ afterDays: 40, isStoreFull: true } as Run);
   expect(left()).toEqual(stored.slice(1));
+});
+
+test("a store reads back what it adds, and lists no other fleet's as its own", async () => {
+  await using folder = await temporaryFolder();
+  const store = new SnapshotStore(folderTarget(folder.path), FLEET, async () => ({ digest: 'another' }));
+  const info = infoOf({ ...FACTS, fleet: 'another' }, []);
+  await expect(store.add(info, import.meta.filename)).rejects.toThrow('holds another snapshot');
+  expect(await store.list()).toMatchObject({ all: [], unknown: [info.name] });
+});
+
+test('a snapshot without records is never exempt', () => {
+  expect(exemptions([infoOf({ ...FACTS, records: 0 }, [])]).size).toBe(0);
+});
+
+test('a snapshot from the future needs a person', () => {
+  const ahead = infoOf({ ...FACTS, takenMs: 400 * DAY_MS }, []);
+  expect(isOverdue(ahead, infoOf(FACTS, [ahead]), KEEP_DAYS)).toBe(true);
 });
 
 test('of two concurrent snapshots, both count as the newest', () => {

@@ -148,10 +148,11 @@ test('a snapshot verifies from a store that reuses its buffer', async () => {
   expect((await scanSnapshotBytes(chunks())).parts).toHaveLength(3);
 });
 
-test('a damaged snapshot gives no file', async () => {
+test('a damaged snapshot gives no file, and is not deleted without force', async () => {
   writeFileSync(inStore(stored()[1]!, 'fleet.snapshot'), readFileSync(at('monday')).subarray(0, -9));
   await expect(snapshots(['get', at('tuesday')])).rejects.toThrow('damaged');
   expect(existsSync(at('tuesday'))).toBe(false);
+  await expect(snapshots(['delete', stored()[1]!])).rejects.toThrow('cannot be read');
   await expect(scanSnapshotBytes(folderTarget(at('.')).read('tuesday'))).rejects.toThrow('is missing');
 });
 

@@ -33,3 +33,13 @@ test.each([
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   expect(await snapshotDuties([url])).toMatchObject([{ level: 'ok' }, { level }]);
 });
+
+test('a snapshot past its retention is a warning', async () => {
+  const sites = [{ name: 'node-1', snapshotMs: ago(0), drilledMs: ago(0) }];
+  await using server = createServer(({ url }, response) =>
+    response.end(JSON.stringify(url === '/snapshot-job' ? { overdue: 1 } : sites)),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const duties = await snapshotDuties([`http://127.0.0.1:${(server.address() as AddressInfo).port}`]);
+  expect(duties.at(-1)).toMatchObject({ level: 'warning', what: 'snapshots past their retention: 1' });
+});
