@@ -93,7 +93,8 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     await fleet.installAll();
     await fleet.makeFirstBackup();
     archive.receive(fleet.vault('snapshot-job'));
-    await archive.type('sh snapshot-job/install.sh');
+    // The nodes copy shares for the spares in the background, and the installer wants a whole snapshot.
+    await vi.waitFor(() => archive.type('sh snapshot-job/install.sh'), PATIENT);
 
     await fleet.getOffers();
     await fleet.type(commandsOf('8.')[0]!);
@@ -104,6 +105,24 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     await fleet.publish();
     await fleet.host(1).type(`cd ${fleet.vault()} && ${commandsOf('10.')[2]} && cd`);
     await untilAlertsAre(dueAlerts());
+  });
+
+  test('a new name for a host is certified at once, and restarts nothing', async () => {
+    const host = fleet.host(0);
+    const certificate = () => host.type('cat /etc/holdfast/tls.pem');
+    const before = { processes: await host.invocations(), certificate: await certificate() };
+    fleet.edit(({ sites }) => Object.assign(sites[0], { aliases: ['new.localhost'] }));
+    await fleet.type(commandsOf('9.')[0]!);
+    await fleet.install(0, []);
+    expect(await host.type('openssl req -in /etc/holdfast/tls.csr -text')).toContain('new.localhost');
+    expect(await certificate()).not.toBe(before.certificate);
+    expect(await host.invocations()).toBe(before.processes);
+  });
+
+  test('a host refuses a folder from before a succession', async () => {
+    await fleet.host(0).type('cp /etc/holdfast/stage . && echo 9 >/etc/holdfast/stage');
+    await expect(fleet.install(0, [])).rejects.toThrow('before a fleet was added or retired');
+    await fleet.host(0).type('mv stage /etc/holdfast');
   });
 
   test('a year passes, and only what needs a person raises an alert', () => liveUntil(365));
