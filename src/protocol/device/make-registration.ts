@@ -118,14 +118,17 @@ export function dealAgain(
     generation,
     ownerKey: owner.publicKey,
     publicShares,
-    // A passkey may get another slot.
+    // Encrypted again, because `kept` is bound to its slot, and a passkey may move to another slot.
     kept: sealKept(backupKey, { ...keptFor, slot: slotId(place) }, kept, random),
   });
   const sign: Sign = (bytes) => signWithUnlock(kept.unlock, bytes);
   return { ...sealShares(fleet, spares, dealt, core, sign, random), owner };
 }
 
-/** The nodes with the sealing keys of their successors. One node's false key must not stop all deposits. */
+/**
+ * The nodes, each with the sealing key of its current HSM token. A successor's key that is no valid point is
+ * ignored, because otherwise one lying node could make every deposit fail.
+ */
 function nodesInForce({ nodes }: Fleet, spares: Spares): readonly FleetNode[] {
   return nodes.map((node) => {
     const spare = spares.get(node.id);

@@ -108,7 +108,7 @@ const numberIn = (checked: Uint8Array, index: 0 | 1 | 2): Uint8Array =>
   checked.subarray(2 * POINT + index * SCALAR).subarray(0, SCALAR);
 
 /**
- * Whether `checked` has 162 bytes and its vendor proves to know a and r with B' = a * B + r * G.
+ * Whether `checked` has 162 bytes, and proves that its sender knows a and r with B' = a * B + r * G.
  * @param compute by default in JavaScript. Nodes have OpenSSL do it (src/platform/openssl), because every
  * guess needs it
  */

@@ -1,6 +1,6 @@
 /**
- * The points in a blinded element with its check (checked.ts). Threads of the token read them, and compute
- * nothing.
+ * Cuts the two points out of a blinded element with its check (checked.ts). It needs no curve arithmetic, so the
+ * threads that call the HSM token can use it without loading any.
  */
 
 /** Length of a compressed point. */

@@ -52,12 +52,13 @@ export function verifyNodeStatement<T extends MessageType>(
     return node && followChain(fleet, node, chain, verify);
   };
   const message = verifySigned(type, { bytes, signature }, fleet.id, keyOf, verify);
-  // Attack: a replaced token claims a later epoch than its successor's, so that its votes count again.
+  // The incarnation is the top byte of a sequence. If a replaced token could claim any, it could state a later
+  // epoch than its successor's, and its votes would count again.
   const { started, sequence = started, incarnation } = message as Claims;
   const claimed = sequence === undefined ? incarnation : Number(sequence >> INCARNATION_SHIFT);
   if (claimed !== undefined && claimed !== incarnationOf(signed))
     fail('not-signed', `this ${type} names another incarnation than the one that signed it`);
-  // Links are public, so only a signature shows that a spare has taken over.
+  // Anybody can show a spare's chain. Only a statement that the spare itself signed proves that it has taken over.
   if (chain) noteInForce(fleet, message.signer, incarnationOf(signed));
   return message;
 }

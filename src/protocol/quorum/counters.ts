@@ -34,7 +34,10 @@ export interface Counters {
   readonly guess: bigint;
 }
 
-/** In place of a guess's mark: `tried` is the word of a few other members (resync/merge.ts). */
+/**
+ * Stored in place of a guess's mark if a resynchronisation took `tried` from so few reports that all of them may be
+ * lies (resync/merge.ts).
+ */
 export const UNPROVEN = 1n;
 
 /** Counters of an unknown slot. */
@@ -120,9 +123,9 @@ export function isExhausted(counters: Pick<Counters, 'tried' | 'cleared'>, guess
  * member/next-number.ts decides for which of these numbers the member votes now. A number that a quorum has
  * counted is accepted however far ahead it is.
  *
- * If nobody can guess the secret, numbers that were used are accepted, too. (Attack: a stranger with the
- * login guesses at the recovery code all the time, and each number that the owner takes is used up before it
- * arrives.)
+ * If nobody can guess the secret, numbers that were used are accepted, too. Otherwise a stranger with the login
+ * could keep the owner out by guessing at the recovery code all the time: each number that the owner chooses would
+ * be used up before the owner's request arrives.
  */
 export function mayVote(counters: Counters, attempt: number, guesses: number): boolean {
   return (counters.tried < attempt || !isGuessable(guesses)) && attempt <= counters.cleared + guesses;
@@ -146,8 +149,8 @@ export function mustCount({ tried, cleared }: Counters, attempt: number, guesses
 
 /**
  * Returns the counters with the vote that the record shows. A power cut can take a vote from the token and
- * leave it on the disk. (Attack: the member then votes a second time under one generation, or accepts an
- * objection to a registration that it voted for.)
+ * leave it on the disk. If the member trusted the token alone, it could vote a second time under one generation, or
+ * accept an objection to a registration that it has voted for.
  */
 export function withVote(counters: Counters, { registerVote }: Pick<SlotRecord, 'registerVote'>): Counters {
   if (registerVote === undefined) return counters;

@@ -15,7 +15,7 @@ export const FOR_DEPOSIT = 0xffff_ffff;
 /** The number of the fleet entry that began the readmission; 0 for none. */
 export const eraOf = (generation: number): number => Math.floor(generation / ERA_LENGTH);
 
-/** It goes on from era to era, so that a device can see that a restore has lost a change. */
+/** The serial number keeps counting across eras, so that a device can see that a restore has lost a change. */
 export const serialOf = (generation: number): number => generation % ERA_LENGTH;
 
 /** Moves a generation up to an era, unless it is there or beyond. */

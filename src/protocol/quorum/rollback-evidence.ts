@@ -81,8 +81,8 @@ export function helloNonce(random: Uint8Array): Uint8Array {
 
 /**
  * Returns the nonce that the answer to a hello names. It covers the statements that go with the answer.
- * (Attack: a server drops the vote that shows a rollback, and the answer still vouches.) Hellos of release
- * 0.2 have a plain nonce, and expect it back.
+ * Otherwise a hostile server could remove the vote that proves a rollback, and the answer would still vouch for the
+ * token. Hellos of release 0.2 have a plain nonce, and expect it back.
  */
 export function answerNonce(nonce: Uint8Array, memory: readonly Signed[]): Uint8Array {
   if (!startsWith(nonce, BINDS_MEMORY)) return nonce;

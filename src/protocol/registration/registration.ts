@@ -9,7 +9,7 @@
  *           | u8 kdf | u32 memory KiB | u32 passes | u8 parallelism | bytes salt
  *           | u8 count, count x 33 public share K_i | bytes encrypted secret | bytes kept (kept-keys.ts) | bytes credential
  *   share   = u8 sealing suite | 33 ephemeral key | 152 wrapped key        (AES-KWP of a 138-byte PKCS#8)
- *           | 0 | 32 share hash        (replaces shares of other nodes once all nodes have theirs)
+ *           | 0 | 32 share hash        (a share that was erased, or that the sender left out)
  *   suite   = 1 aes-cbc | 2 x963       (seal.ts)
  *   share hash = SHA-256( [2 for x963] | ephemeral key | wrapped key )
  *   digest  = SHA-256( u8 length | "holdfast/v1/registration-digest" | 32 SHA-256(core) | n x 32 share hash )
@@ -102,8 +102,8 @@ const CONTEXT = domainTag('holdfast/v1/share');
 const shareForm = choice('dropped', ...SEALING_SUITES);
 
 /**
- * The hash covers the suite. (Attack: a coordinator changes the suite of another node's share, and the digest
- * stays the same. The share never opens.) The format gives `aes-cbc` no mark.
+ * The hash covers the sealing suite. Otherwise a coordinator could change the suite of another node's share without
+ * changing the digest, and that share would never open. For `aes-cbc` the format adds no byte.
  */
 function shareHash(share: Share): Id {
   if ('hash' in share) return share.hash;

@@ -11,7 +11,7 @@ import { LruCache } from '../base/lru-cache.ts';
 import { bytes, choice, domainTag, id, struct, text } from '../statements/field.ts';
 import { hash } from '../statements/signed.ts';
 
-/** Never reorder. */
+/** The position in this list is the encoded value, on which slot ids depend. Never reorder it. */
 const kind = choice('passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history');
 export type WayKind = ReturnType<(typeof kind)['read']>;
 
@@ -100,7 +100,7 @@ export function accountId(namespace: string, issuer: string, subject: string): I
 const slotIds = new LruCache<string, Id>(1024);
 
 export function slotId(address: SlotAddress): Id {
-  // Only the tenant can have a space, so no two addresses have the same name.
+  // Only the last part, the tenant, can contain a space. So no two addresses have the same cache key.
   const name = `${address.account} ${address.way.kind} ${address.way.name.join()} ${address.tenant}`;
   return slotIds.get(name, () => tagged('holdfast/v1/slot', slotAddress.write(address)));
 }

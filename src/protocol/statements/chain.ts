@@ -8,7 +8,7 @@
  *
  * An honest token signs another link only after a quorum has withdrawn its spare (quorum/withdrawal.ts). So a
  * chain that leaves the known keys is refused, however long it is.
- * (Attack: somebody with a retired token's PIN starts a second chain, and outranks the real successor.)
+ * Otherwise somebody with a retired token's PIN could sign a second, longer chain, and outrank the real successor.
  */
 import { concatBytes, equalBytes, type Id, toBase64url } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';

@@ -54,9 +54,11 @@ export function verifySigned<T extends MessageType>(
   verify: Verify,
 ): Message<T> {
   const message = decodeMessage(type, bytes);
-  // Attack: replay a statement of another fleet. Two fleets may share an operator, or even nodes.
+  // Two fleets may share an operator, or even nodes. Without this check, anybody could replay a statement of one
+  // fleet in the other.
   if (message.fleet !== fleet) fail('wrong-fleet', `expected a ${type} of this fleet`);
-  // Attack: a server adds a chain to a stored statement, which earlier clients then cannot parse.
+  // The signature does not cover the chain. A hostile server could add one to a stored statement, and clients of
+  // earlier releases could then no longer parse that statement.
   if (chain !== undefined) fail('malformed', `this ${type} must have no chain`);
   const key = keyOf(message.signer);
   if (key === undefined) fail('not-signed', `the signer of this ${type} is not authorised here`);

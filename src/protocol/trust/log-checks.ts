@@ -62,8 +62,8 @@ export function checkCosignature(
 }
 
 /**
- * @returns the times of different cosigners, the latest first, but those from the future last. (Attack:
- *   one cosigner dates its cosignature ahead, and nobody can register although enough others cosigned.)
+ * @returns the times of different cosigners, the latest first, but those from the future last. Otherwise one
+ *   cosigner could date its cosignature ahead, and nobody could register although enough others have cosigned.
  */
 export function checkThirdParties(
   { checkpoint }: Included,
@@ -127,9 +127,9 @@ export function checkLogConsistency(
 }
 
 /**
- * Every needed party has cosigned recently, and the entry is the last leaf of what they cosigned. (Attacks on
- * one condition alone: serve long-replaced keys with a proof that never expires, or an old entry with a fresh
- * proof of its old place.)
+ * Checks that every needed party has cosigned recently, and that the entry is the last leaf of what they cosigned.
+ * Without the first check, a node could serve long-replaced keys with their old proof for ever. Without the second,
+ * it could serve them with a fresh proof, because an old entry stays in the log.
  */
 export function checkFreshness(
   { checkpoint, newer }: Included,

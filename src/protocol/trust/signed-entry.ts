@@ -155,7 +155,10 @@ export function isSignedByNode(
   );
 }
 
-/** (Attack: the operator names a successor of its own, or calls a token destroyed that it has kept.) */
+/**
+ * Verifies that each token of the node was certified by its predecessor, and that each destroyed token signed so
+ * itself. Otherwise the operator could name a successor of its own, or keep a token and list it as destroyed.
+ */
 function verifyTokens(fleet: EntryFleet, node: EntryNode, verify: Verify): void {
   const { tokens, destroyed = [] } = successionOf(fleet, node) ?? {};
   if (tokens === undefined) return;

@@ -38,7 +38,8 @@ export function* activate(
   }
   // The digest does not cover the sealed shares, only their hashes. (Attack: a coordinator cuts the shares
   // off an activation. If members accepted it, neither the old nor the new passcode would work.)
-  // A member in quarantine cannot end it before it has every generation that a reporter has (resync/merge.ts).
+  // A member in quarantine accepts it even without its share, because it cannot finish resynchronising until it has
+  // every generation that the others report (resync/merge.ts).
   const mayLack = sharesGone || typeof state.membership === 'object';
   if (generation > counters.active && lacksShare(member, registration) && !mayLack) {
     return refuse(
@@ -60,8 +61,9 @@ export function* activate(
     ? storedStatement(member, 'node/activation-ack', record?.activationAck, { slot, generation, digest })
     : undefined;
   const known = stored?.digest === digest ? record : undefined;
-  // A sender can only add sealed shares: members that heal need all, and a copy needs its own. (Attack: a
-  // coordinator or a feed leaves out some, and the sender's is the only whole record in the end.)
+  // Merge the sealed shares, and never drop a stored one: members that heal need theirs from this record, and a
+  // copy for a spare is useless without its share. Otherwise a hostile node could send everybody the registration
+  // with shares left out, until it alone has the whole record.
   let merged = registration;
   if (known && stored) merged = known.erased ? stored : addShares(stored, registration, member.fleet);
   // No copy outlives the erasure of the shares.
@@ -70,7 +72,8 @@ export function* activate(
   const active = { standing, ...(copies && { copies }) };
   if (storedAck !== undefined && known !== undefined) {
     if (merged === stored && copies === known.copies) return storedAck;
-    // A successor may have waited for just this copy.
+    // If the share did not open last time, go on and try again: a successor may just have received the copy that it
+    // needs.
     if (decodeMessage('node/activation-ack', storedAck.bytes).opened) {
       yield* perform('save', { slot, record: { ...known, ...active } });
       return storedAck;
@@ -102,7 +105,8 @@ function* supersede(
   const { slot, generation, digest } = registration;
   const { counters } = state;
   yield* recordVotes(active.standing.votes);
-  // A token without room for a new slot could never catch up, so let it refuse first.
+  // If the token has no room for a new slot, this commit fails before the record is saved. Otherwise the store
+  // would keep a registration that the token can never count.
   if (counters.voted === 0 && !state.hasRoom)
     yield* perform('commit', { slot, counters: afterVote(counters, generation) });
   const opened = yield* opens(member, state, active, registration);
@@ -111,7 +115,7 @@ function* supersede(
   yield* perform('save', { slot, record, event: { kind, generation, digest, attempt: 0 } });
   const sequence = yield* perform('commit', { slot, counters: afterActivation(counters, generation) });
   const ack = yield* acknowledge(member, registration, opened, { counters, sequence });
-  // The driver adds to a record that it saves with an event.
+  // Load the record again, because the driver added to it when it saved the event.
   const saved = yield* perform('load', { slot });
   yield* perform('save', { slot, record: { ...(saved.record ?? record), activationAck: ack } });
   return ack;
@@ -187,7 +191,10 @@ function supersedingRecord(state: SlotState, registration: Registration, active:
   };
 }
 
-/** Signs the acknowledgement. With the counters before the activation, the depositor sees others' guesses. */
+/**
+ * Signs the acknowledgement. It includes the counters from before the activation, so that the depositor can see
+ * whether somebody guessed at the old registration.
+ */
 function acknowledge(
   member: Member,
   { slot, generation, digest }: Registration,

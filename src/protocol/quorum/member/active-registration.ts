@@ -32,7 +32,8 @@ export function activeRegistrationFor(
   const registration = activeRegistration(member, state);
   const { active } = state.counters;
   const isBehind = active < requested.generation;
-  // An empty slot is only behind, if the request names a generation.
+  // If the request names a generation and the slot is empty here, this member may have missed the activation. So it
+  // reports that it is behind, and not that nothing is registered.
   if (isRefusal(registration) && !(isBehind && registration.refused === 'not-found')) return registration;
   if (isBehind || isRefusal(registration))
     return refuse('unknown-generation', 'that generation is not in force here yet', { active });

@@ -130,7 +130,8 @@ export function* answerAttempt(member: Member, request: MemberRequest & { op: 'a
   const state = yield* perform('load', { slot });
   const registration = guessableRegistration(member, state, guess);
   if (isRefusal(registration)) return registration;
-  // Votes cannot be withdrawn, so only this lets the owner object until the very answer.
+  // Check again, because votes cannot be withdrawn: the owner may have cancelled a recovery by contacts since the
+  // members voted for it.
   const waiting = yield* awaitObjection(member, state, registration, request.element);
   if (waiting !== undefined) return waiting;
   const { counters, record } = state;
@@ -177,7 +178,8 @@ function guessableRegistration(
   if (registration.core.tombstone) return refuse('not-found', 'what was registered here is deleted');
   if (lacksConfirmation(member, state, registration, requested.attempt))
     return refuse('unknown-generation', 'the store lacks the last success that the token counts');
-  // (Attack: somebody who obtained the value that a passkey returns asks for an answer without the passkey.)
+  // Otherwise somebody with the login and a passkey's leaked value could send it as a guess, and would get the key
+  // without the authenticator.
   const { way } = registration.core.place;
   if (way.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
   return isDataSlot(way) ? refuse('not-allowed', 'this slot is no recovery method') : registration;
@@ -185,8 +187,9 @@ function guessableRegistration(
 
 /**
  * Makes a guess at the contacts wait as a replacement does (docs/spec/protocol.md, "Recovery contacts"). The
- * announcement names the blinded element. (Attack: a thief lets the time pass first, and asks the contacts
- * when the owner has stopped looking.) Its generation is the next, so it ends with this registration.
+ * announcement names the blinded element, which only somebody with the contacts' codes can make. Otherwise a thief
+ * could let the waiting time pass first, and ask the contacts when the owner has stopped looking. The announcement
+ * is stored under the next generation, so that a new registration removes it.
  */
 function* awaitObjection(
   member: Member,
@@ -200,7 +203,8 @@ function* awaitObjection(
   const account = { current, others: [], open: [], isLost: false };
   const request = { slot, generation: generation + 1, digest: hash(element) };
   const record = { place: core.place, ...state.record };
-  // The caller would save the record as it was before the announcement, so even a wait of 0 takes two requests.
+  // The request that makes the announcement is always refused, even if the waiting time is 0. If the caller went
+  // on, it would save the record that it loaded earlier, and so overwrite the announcement.
   const isKnown = record.announcements?.some(({ digest }) => digest === request.digest);
   const refusal = yield* checkCoolingOff(member, state, record, account, request);
   return refusal ?? (isKnown ? undefined : refuse('cooling-off', 'it is announced', { secondsLeft: 0 }));
@@ -209,8 +213,8 @@ function* awaitObjection(
 /**
  * Tells whether an attempt needs a success that only the token knows of, and not the registration's record.
  * The token names only the generation, and with a vote of a compromised or old token two registrations can
- * have a certificate for it. (Attack: a server shows the thief's for a success, and then the owner's for ten
- * guesses.)
+ * have a certificate for it. A hostile server could then load the thief's registration to confirm a success, and
+ * switch to the owner's, at which the thief would have ten new guesses each time.
  */
 function lacksConfirmation(
   member: Member,

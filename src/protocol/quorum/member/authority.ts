@@ -152,8 +152,8 @@ export function isApproved(
 const ACTIVATION_SECONDS = 3600;
 
 /**
- * Returns the owner keys that the account has after this registration, if the key that approves it goes with
- * it: the owner hands the account over to another backup key.
+ * If this registration removes the very owner key that approves it, the owner is handing the account over to
+ * another backup key. Returns the owner keys that the account has afterwards; undefined in all other cases.
  */
 export function successorKeys(
   member: Member,
@@ -161,7 +161,8 @@ export function successorKeys(
   next: Registration,
   approval: Signed | undefined,
 ): readonly Uint8Array[] | undefined {
-  // A rotation looks for a thief's votes itself, and must be able to begin again (docs/spec/rotation.md).
+  // A rotation is exempt. Its client checks for a thief's votes itself, and needs the old owner key to start over
+  // if it is interrupted (docs/spec/rotation.md).
   if (isFromRotation(next)) return undefined;
   const approver = ownersOf(account).find((key) => isApproved(member, [key], next, approval));
   const after = ownersAfter(account, next);
@@ -169,10 +170,10 @@ export function successorKeys(
 }
 
 /**
- * Returns how long an owner key must wait that has handed the account over, at this member. (Attack: the old
- * backup key was stolen, and the owner replaces it. Between the votes and the activation the thief gets votes
- * for another registration, and activates it later.) It still approves what names the new key: the
- * owner's device deals again if another device took its number.
+ * Returns for how long this member still refuses approvals by an owner key that has handed the account over. The
+ * owner may be replacing a stolen backup key. Without the wait, the thief could use it to collect votes before the
+ * owner's activation, and activate them later. The old key may still approve registrations that name the new key,
+ * because the owner's device must deposit again if another device took its generation.
  */
 export function handoverLeftMs(
   member: Member,
@@ -195,14 +196,15 @@ export function hasKey(keys: readonly Uint8Array[], wanted: Uint8Array): boolean
 
 /**
  * Tells whether only the owner key may put this registration in force: that of a passkey, of contacts or of
- * secrets. (Attack: one login fills the tokens, whose entries are never freed.) A person who lost every key
- * can still announce its deletion, even if it only has votes and is not in force, or its record may be lost.
+ * secrets. Otherwise a login alone could occupy all these slots in the tokens, whose entries are never freed. A
+ * person who lost every key can still announce the deletion of such a registration, even if it only has votes and
+ * is not in force, or its record may be lost.
  */
 export function needsOwnerKey(
   { core: { place, tombstone }, slot }: Registration,
   { current: registration, open, isLost }: Account,
 ): boolean {
-  // The owner would not see an announcement there.
+  // The slot of the earlier keys allows no announced change at all, because the owner would not see it there.
   if (!givesAuthority(place)) return true;
   const isKnown =
     registration !== undefined || isLost || open.some(({ way }) => slotId({ ...place, way }) === slot);

@@ -69,15 +69,16 @@ function* learnAttempt(member: Member, { votes }: Certified): Machine<void> {
   const voters = votes.map(({ bytes }) => decodeMessage('node/attempt-vote', bytes));
   const sinceRestart = yield* areFromLatestEpochs(member, voters);
   // Remember the votes first, whether or not the attempt counts here: rule 1 of rollback.ts needs them.
-  // (Attack: this member's store is empty, and its token's counters are ahead. If it stopped at those, it
-  // would vouch for a token that was rolled back to before these votes.)
+  // A member that has lost its store may have counted this attempt already. If it skipped the votes for that
+  // reason, it would later vouch for a token that was rolled back to before them.
   yield* recordVotes(votes);
   const state = yield* perform('load', { slot: certified.slot });
   const registration = activeRegistrationFor(member, state, certified);
   if (isRefusal(registration)) return;
   const { slot, attempt } = certified;
   const { counters, record } = state;
-  // Beyond its own budget the member lacks a confirmation, which will bring the number as well.
+  // A number beyond the allowed guesses means that this member has missed a success. It must learn that
+  // confirmation first.
   if (attempt > counters.cleared + registration.core.policy.guesses) return;
   if (mustCount(counters, attempt, registration.core.policy.guesses))
     yield* perform('commit', { slot, counters: afterCount(counters, attempt) });

@@ -35,9 +35,9 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
   const endsLock = acks !== undefined && contradicts(record?.lock, attempt);
   let { sequence } = state;
   if (counters.cleared < attempt) {
-    // Law 8: this member signed a lock statement, which promises that it accepts no confirmation. A member
-    // that acknowledged this success never states a lock with these counters, and every lock's certificate
-    // needs at least one of those members. So the promise has become pointless.
+    // Law 8: a member that has signed a lock statement accepts no confirmation, unless a quorum has acknowledged
+    // it. A lock's certificate would need one member of that quorum, and none of them states a lock with these
+    // counters any more. So this member's statement can no longer lead to an erasure.
     if (counters.locked && acks === undefined) {
       return refuse(
         'locked',
@@ -65,9 +65,9 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
 }
 
 /**
- * Tells whether a lock's certificate denies this success. Acknowledgements of a quorum end such a lock,
- * although only a member that lies, or was rolled back, can have made both. (Attack: it acknowledges the
- * owner's last guess and states the lock, too. Members that saw the lock first would erase their shares.)
+ * Tells whether a lock's certificate omits this success. If a quorum has acknowledged the success, the lock is
+ * dropped. Both exist only if a member lied or was rolled back: it acknowledged the owner's last guess, and also
+ * stated the lock. If the lock stayed, the members that saw it first would erase the owner's shares.
  */
 function contradicts([first]: readonly Signed[] = [], attempt: number): boolean {
   return first !== undefined && decodeMessage('node/lock-statement', first.bytes).cleared < attempt;
@@ -78,8 +78,9 @@ function withoutLock({ lock: _lock, grace: _grace, erased: _erased, ...rest }: S
 }
 
 /**
- * The old tokens may have answered ten guesses since such a success, so the readmission must raise the count
- * again. (Attack: a server keeps a confirmation from after the snapshot, and replays it in the restored fleet.)
+ * Tells whether a success is from before the fleet was restored. The old tokens may have answered ten guesses
+ * since, so the readmission must raise the count again. Otherwise a hostile server could keep a confirmation that
+ * the snapshot lacks, and replay it in the restored fleet to refill the guesses.
  */
 function isFromBeforeRestore({ restore }: Member, votes: readonly Signed[]): boolean {
   return restore !== undefined && sideOfRestore(restore, { votes }, 'node/attempt-vote') === 'before';

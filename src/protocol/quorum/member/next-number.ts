@@ -4,9 +4,9 @@
  * and for every larger step, the client must show statuses of n-q+1 members that have counted the previous
  * number. At most n-q members lie, so at least one honest member has counted it.
  *
- * (Attacks: with a stolen login, one attempt with number 10 uses up all guesses at once and avoids every
- * delay. With a login and one node, a thief spreads votes over the members until no number is left that a
- * quorum would accept.)
+ * Without this rule, a thief with the login could send one attempt with number 10, which would use up all guesses
+ * at once and avoid every delay. A thief who also has one node could spread votes over the members, until no number
+ * is left that a quorum would accept.
  *
  * A recovery code has more numbers than anybody can use up, so there a member follows a client by a limited
  * step.

@@ -67,8 +67,9 @@ export function inCurrentEra({ readmission }: Member, { way }: SlotAddress, vote
 
 /**
  * Tells whether a guess must wait until the others know that this member has used the readmission of the passcode's
- * era. (Attack: its host withholds the entry while it counts ten guesses, rolls it back, and shows the entry. That
- * excuses the rollback, and raises no count.)
+ * era. Otherwise the member's host could withhold the fleet entry while the member counts ten guesses, roll the
+ * token back, and then deliver the entry. The readmission would let the token vote again, and would not raise the
+ * count of a passcode of its own era. So the attacker would get ten more guesses.
  */
 export function awaitsReadmission(
   { readmission }: Member,

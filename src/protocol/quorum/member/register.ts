@@ -128,8 +128,8 @@ export function* voteForRegistration(
 }
 
 /**
- * Tells whether the tenant may begin no further account. (Attack: a tenant's account service invents people,
- * until the tokens have no room for the accounts of other tenants. Their entries are never freed.)
+ * Tells whether the tenant has reached its limit of accounts. Entries in the tokens are never freed. So without a
+ * limit, one tenant's account service could invent users until no room is left for other tenants.
  */
 function* isTenantFull({ accountsMax }: Member, { core: { place } }: Registration): Machine<boolean> {
   if (accountsMax === undefined || place.way.kind !== 'passcode') return false;

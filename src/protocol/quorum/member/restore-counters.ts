@@ -1,8 +1,8 @@
 /**
  * Restores counters that a member's token lost and its record still proves. A power cut can take the latest
  * commits from a token, and an operator can let a node start again without counters. The others send a member
- * only what its record lacks, so the token must catch up from the record. (Attack: no owner is in force at
- * this member, so it votes at once for a thief's registration.)
+ * only what its record lacks, so the token must catch up from the record. Otherwise the account would look empty to
+ * this member, and it would vote at once for a thief's registration.
  */
 
 import type { Registration } from '../../registration/registration.ts';

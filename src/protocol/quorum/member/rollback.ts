@@ -47,8 +47,8 @@ export function* recordVotes(votes: readonly Signed[]): Machine<void> {
  * stays. Members exchange these statements with every hello, so one with an empty store has them before it
  * vouches.
  *
- * Only a member's own signature is evidence about it. (Attack: one lying member names a false number at each
- * hello, and all other members are quarantined for good.)
+ * Only a member's own signature is evidence about it. Otherwise one lying member could claim a false sequence in
+ * each answer to a hello, and so put every member that restarts into quarantine.
  */
 export function* mergeEvidence(member: Member, statements: readonly Signed[]): Machine<void> {
   const newer: Evidence[] = [];
@@ -67,8 +67,9 @@ export function* mergeEvidence(member: Member, statements: readonly Signed[]): M
 }
 
 /**
- * Tells whether the same token stated a later readmission in an earlier hello, which must then stay. (Attack: roll
- * a token back to before its readmission, and start it until its epoch is the latest. It would be excused again.)
+ * Tells whether a remembered hello of the same token states a later readmission than this one. That hello must not
+ * be replaced. Otherwise a host could roll its token back to before the readmission, and restart it until its epoch
+ * is the latest. The others would forget that it has used the readmission, and it could use it again.
  */
 function hasForgottenReadmission(hello: Signed, memory: readonly Signed[]): boolean {
   const { signer, readmitted } = decodeMessage('node/hello', hello.bytes);

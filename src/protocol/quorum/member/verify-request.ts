@@ -12,8 +12,8 @@ import { hash, verifySigned } from '../../statements/signed.ts';
 import type { Member, SignedRequest } from '../requests.ts';
 
 /**
- * Maximum time for which a request is valid. An access token is valid for many requests, but a single request only for
- * its use.
+ * Maximum time for which a signed request is valid. It can be much shorter than the life of an access token,
+ * because the client signs each request just before it sends it.
  */
 const REQUEST_LIFETIME_MAX_SECONDS = 300;
 

@@ -24,8 +24,8 @@ export function isFenced(
 }
 
 /**
- * Tells whether `tried` rests on reports that may all be lies. (Attack: one liar among three members reports
- * that all guesses are used up, and the two state a lock.)
+ * Tells whether `tried` rests on reports that may all be lies. The member then states no lock. Otherwise, in a
+ * fleet of three, one liar could report that all guesses are used up, and certify a lock together with this member.
  */
 export function isUnproven({ counters, record }: SlotState): boolean {
   const certified = storedAttempt(record);

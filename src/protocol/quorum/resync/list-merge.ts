@@ -60,14 +60,17 @@ export class ListMerge {
     return this.#cursors.length >= weakQuorum(this.#fleet);
   }
 
-  /** Of the longest list. Its last page counts as full until it is fetched. */
+  /** How many entries of the longest list are unread. Its last page counts as full until it is fetched. */
   get entriesLeft(): number {
     const leftIn = ({ page: { head, entries }, at }: Cursor): number =>
       (head.pages - head.page - 1) * PAGE_ENTRIES + entries.length - at;
     return Math.max(...this.#cursors.map(leftIn));
   }
 
-  /** The pages that are read, and not the last of their lists. `take` waits until each is turned. */
+  /**
+   * The pages that are read to their end, and have a next page. `take` returns nothing until `turnPage` has
+   * replaced each.
+   */
   get pagesToTurn(): Page[] {
     return this.#cursors.filter(needsPage).map(({ page }) => page);
   }

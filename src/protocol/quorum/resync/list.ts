@@ -130,8 +130,8 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array {
 
 /**
  * Verifies the next page of a member's list.
- * @param before the page before it, if there is one. (Attack: a server mixes the pages of two lists, so that
- *   a slot is in neither.)
+ * @param before the previous page, if there is one. Both must belong to the same list. Otherwise a hostile server
+ *   could combine pages of two lists so that a slot is on none, and the member would not raise its counters.
  * @returns undefined if it is not that page
  */
 export function verifyPage(

@@ -51,9 +51,10 @@ const highest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, re
 const byPosition = (a: Position, b: Position): number => a.active - b.active || a.tried - b.tried;
 
 /**
- * Nobody keeps a proof of votes that led to no registration. An honest member follows a client by one step,
- * so the member follows a lone report no further. A generation beyond that may get a second certificate, as
- * it may by a vote that was held back.
+ * Limits a reported `voted` or floor. Votes that led to no registration leave no proof, so a liar could report any
+ * number, and use up the slot's generations. The member therefore goes only as far beyond the supported number as
+ * it would follow a client. If a higher report was true, a generation may get a second certificate, which law 1
+ * tolerates (docs/spec/resync.md, "Why law 1 holds").
  */
 const withinStep = (reported: number, supported: number): number =>
   Math.min(reported, supported + GENERATION_STEP);
@@ -74,7 +75,7 @@ export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
         all(({ fences }) => fences[i] ?? 0),
       ),
     ),
-    // The (n-q+1)-th highest, because a readmission takes guesses away.
+    // A readmission takes guesses away from owners, so it counts only if more members report it than may lie.
     readmitted: highest(
       fleet,
       all(({ readmitted }) => readmitted),
@@ -83,8 +84,9 @@ export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
 }
 
 /**
- * Finds the reporters of a fence that is needed and has no support. (Attack: a liar fences an honest member
- * for all epochs to come.) A fence is the epoch of a start, so that start supports it, and so does its member.
+ * Finds the members that report a fence which this member would have to adopt, and which nothing supports. A liar
+ * could otherwise report a huge epoch, and this member would refuse an honest member's votes for ever. A fence is
+ * supported by n-q+1 reports, by a known start of the fenced member, or by that member's own report.
  */
 export function* unsupportedFences(
   { fleet, self }: Pick<Member, 'fleet' | 'self'>,
@@ -106,7 +108,10 @@ export function* unsupportedFences(
   return found;
 }
 
-/** Leaves out lists that are far longer than the others. (Attack: a liar's list never ends.) */
+/**
+ * Leaves out lists that are far longer than the others. Otherwise a liar could keep the member in quarantine by
+ * sending pages without end.
+ */
 export function plausible<L extends { readonly head: Head }>(fleet: Fleet, lists: readonly L[]): L[] {
   const { pages } = mergeHeads(
     fleet,
@@ -129,7 +134,8 @@ export function mergeSlot(
   const { active, tried } = covering(fleet, entries, (a, b) => byPosition(b, a));
   return {
     ...position,
-    // What the member's own floor covers needs no entry, which would look like an open vote.
+    // If the floor that this member will adopt covers the bound, do not raise the slot's `voted` to it. A `voted`
+    // above `active` would look as if somebody held votes for a registration there.
     voted:
       bound <= lowest(fleet, floors)
         ? lowest(
@@ -212,8 +218,8 @@ export function* withSupport(
 }
 
 /**
- * An honest member counts a guess before it knows whether a quorum will. So one number beyond all support
- * is taken too: a server may hide that it was answered.
+ * Tells whether the target is at most one attempt beyond what is proven. That one is allowed, because an honest
+ * reporter counts a guess before it has a certificate, and a hostile server may hide that the guess was answered.
  */
 function isWithinSupport(counters: Counters, target: Target): boolean {
   const own = { ...counters, tried: counters.tried - (counters.guess === UNPROVEN ? 1 : 0) };
@@ -237,7 +243,8 @@ export function* raiseSlot(target: Target, readmitted: number): Machine<boolean>
   const counters = afterResync(state.counters, target);
   if (counters !== state.counters) yield* perform('commit', { slot, counters });
   const { record } = state;
-  // Otherwise this member would cut the guesses again that a success has refilled since.
+  // Note that the reported count already includes the readmission. Otherwise this member would raise it again, and
+  // take away guesses that a success has refilled since.
   const raised = readmitted > 0 && { raised: { entry: readmitted, generation, tried, skipped } };
   if ((raised || shown) && record !== undefined && generation > 0 && counters.active === generation)
     yield* perform('save', { slot, record: { ...record, ...raised, ...(shown && { shown }) } });
