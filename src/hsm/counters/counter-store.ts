@@ -106,7 +106,7 @@ export class CounterStore {
   readonly #backend: Backend;
   readonly #found: Pick<CounterState, 'foundSequence' | 'vouchedSequence' | 'tornFound'>;
   readonly #keys = new LruCache<Id, Uint8Array>(KEYS_CACHED);
-  /** By the member for which each is taken. */
+  /** The running censuses (census.ts), by the id of the member that asked for a list of counters. */
   readonly #censuses = new Map<Id, Census>();
   #status: NodeStatus;
   /**
@@ -179,7 +179,8 @@ export class CounterStore {
           alarm('a counter must never go back', { counter: backwards });
         if (!staged.has(name)) this.#backend.reserve(key, reserved);
         const sequence = this.#next(BigInt(counted.length));
-        // A new entry holds nothing from before a census, and its slot may be behind the caller's listing.
+        // A slot that is created during a census counts as listed. It has no earlier counts to report, and the
+        // listing may have passed its position already, so it would look like a slot that the server left out.
         if (before.voted === 0) for (const census of this.#censuses.values()) census.list(key);
         staged.set(name, counters);
         counted.push({ key, counters, sequence });

@@ -66,7 +66,10 @@ export function decrease(from: Counters, to: Counters): keyof Counters | undefin
   return from.locked && !to.locked && to.cleared === from.cleared ? 'locked' : undefined;
 }
 
-/** Whether a commit makes a slot empty again. Only a token in quarantine takes that: its counts are not believed. */
+/**
+ * Whether a commit makes a slot empty again. The store allows that only in quarantine, when nobody relies on the
+ * token's counts.
+ */
 export const isReset = (counters: Counters): boolean => encodeCounters(counters).every((byte) => byte === 0);
 
 /** The page of a key. The pages divide the hash space into equal parts. */

@@ -91,7 +91,7 @@ export function formatOf(session: Session): ObjectFormat {
  * @throws `token-unsuitable` naming the calls that it refuses
  */
 export function probeObjectFormat(session: Session): ObjectFormat {
-  // One error does not show that there are no data objects.
+  // Try twice, so that one transient error is not mistaken for a token without data objects.
   const asData = refusalOf(session, DATA_OBJECTS) && refusalOf(session, DATA_OBJECTS);
   if (asData === undefined) return DATA_OBJECTS;
   const asKey = refusalOf(session, KEY_OBJECTS);

@@ -3,7 +3,8 @@
  * store replaces the owner object. The first process looks for its own owner object after every write, before
  * it tells the caller, and then refuses for good (`alarm`). PKCS#11 has no locks to do this with.
  *
- * Only another process's owner object proves a takeover. An own object that does not answer proves nothing.
+ * Only another process's owner object proves a takeover. If this process merely cannot read its own, the HSM may be
+ * failing, so it reports `token-unavailable`.
  */
 import { randomBytes } from 'node:crypto';
 import { alarm, equalBytes, fail } from '#protocol/base';

@@ -1,8 +1,8 @@
 /**
  * Long-lived keys: finds them by label and reads them back (hsm/provisioning/new-key.ts creates them). A key
  * is accepted only if the HSM itself says that it was made inside (CKA_LOCAL), never left
- * (CKA_NEVER_EXTRACTABLE) and cannot be read (CKA_SENSITIVE). (Attack: somebody puts their own key under our
- * label before the ceremony.)
+ * (CKA_NEVER_EXTRACTABLE) and cannot be read (CKA_SENSITIVE). Otherwise somebody could import a key that they know
+ * under our label before the ceremony, and the node would use it.
  */
 
 import { compress } from '#platform/openssl';

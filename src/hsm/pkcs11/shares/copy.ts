@@ -31,7 +31,7 @@ export function copyShare(
   next: CopyBinding,
 ): Uint8Array | undefined {
   try {
-    // A share that opens through its copy opens without it too, because the key is the same.
+    // No need to open the share first: `wrapAndTry` opens it through the new copy, which holds the same key.
     return wrapAndTry(session, sealing, suite, call, next);
   } catch (error) {
     // If the share opens, the failure is not the fault of the client who sealed it.
@@ -59,7 +59,8 @@ function wrapAndTry(
       );
     },
   );
-  // Both ends agree on one key, so this token can try its copy. The spare is offline until it is too late.
+  // Test the copy now, because the spare is offline until this token is lost. Both tokens derive the same transport
+  // key, so this one can open the copy as the spare would.
   const copied = { ...call, copy: { ...next, wrapped }, peer: 'to' } as const;
   if (wrapped.length !== COPY_BYTES || !opens(session, sealing, suite, copied))
     fail('token-unsuitable', 'the share does not open through what C_WrapKey returns');

@@ -224,10 +224,10 @@ function protect(session: Session, key: Handle, isExtractable: boolean): void {
 }
 
 /**
- * Runs a call that depends on bytes that a client chose. HSMs return CKR_GENERAL_ERROR for invalid bytes, and
- * also if they are broken, and some at random. So this reads the sealing key afterwards, and tries once more,
- * to tell the cases apart. (Attack: one registration with a share of zero makes the token look broken, and
- * nobody is served.)
+ * Runs a call that depends on bytes that a client chose. HSMs return CKR_GENERAL_ERROR for invalid bytes, and also
+ * if they are broken, and some at random. So this reads the sealing key afterwards, and tries once more, to tell
+ * the cases apart. Otherwise a client could register an invalid share, such as zero, and the node would take its
+ * token for broken and serve nobody.
  */
 function chosenByClient<T>(
   session: Session,
