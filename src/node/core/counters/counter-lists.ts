@@ -27,7 +27,10 @@ import { reservedSlots } from './token-limits.ts';
 const SLOTS_PER_STEP = 32;
 /** How long a list is kept after the last request for it. */
 const KEPT_MS = 600_000;
-/** After a list, a member waits this many times as long for the next. (Attack: it asks without end.) */
+/**
+ * A member must wait this many times as long as its last list took before it gets another. Otherwise a hostile
+ * member could keep this token busy with lists.
+ */
 const PAUSE_FACTOR = 3;
 
 interface Job {
@@ -111,7 +114,8 @@ export class CounterLists {
     await limits.raise({ floor: 0, fences: new Map([[signer, epochOf(started)]]) });
     syncToken?.();
     await token.counters.beginCensus(signer);
-    // A machine that began before the fence may still count an old vote.
+    // Wait for the requests that began before the fence. They may still accept an old vote of that member, and the
+    // list must include what they count.
     await locks.drain();
     await token.counters.list(signer, reservedSlots(fleet));
     const list = new ListWriter(hello);

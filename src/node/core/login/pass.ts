@@ -42,8 +42,8 @@ export interface Issuer {
   readonly subjectClaim?: string;
   /**
    * The applications for which its access tokens are accepted (`azp`, `client_id` of RFC 9068, or Okta's `cid`).
-   * Empty for all. (Attack: another application of the same account service asks for passes for this
-   * audience.)
+   * Empty for all. The list keeps out other applications of the same account service, which could ask it for access
+   * tokens with this audience.
    */
   readonly clients: readonly string[];
   /** How people must have signed in: for each claim, the values of which an access token needs one. */
@@ -53,13 +53,13 @@ export interface Issuer {
   /** Finds the public key of an access token. */
   readonly keys: JWTVerifyGetKey;
   /**
-   * The maximum remaining lifetime of an access token. (Attack: somebody steals an access token that never
-   * expires.)
+   * The maximum remaining lifetime of an access token. It limits for how long a stolen one is useful, whatever
+   * expiry the account service has set.
    */
   readonly lifeMaxMs: number;
 }
 
-/** Only public-key signatures. With HMAC on this list, a node could make passes for other nodes. */
+/** Only public-key signatures. With HMAC on this list, a node could forge access tokens for other nodes. */
 const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
 
 /**

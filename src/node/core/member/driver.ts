@@ -175,7 +175,10 @@ export class Driver {
     });
   }
 
-  /** Fills the caches with one message to the store and one to the token. The machine meets any error again. */
+  /**
+   * Fills the caches with one message to the store and one to the token. Errors are ignored here, because the
+   * machine gets them when it loads the slot.
+   */
   async #prefetch(slots: readonly Id[]): Promise<void> {
     const { store, token } = this.#parts;
     await Promise.allSettled(slots.flatMap((slot) => [store.load(slot), token.counters.read(slot)]));

@@ -54,8 +54,8 @@ const TOKEN_WAIT_MAX_MS = 2_500;
 /** Counters that an inventory reads in one message, so that people's requests reach the token in between. */
 const READS_AT_ONCE = 32;
 /**
- * The feed of a member that heals repeats what its peers have told it. They pause after each page that brings
- * nothing, so short pages put most of that reading off until the member votes.
+ * The page size of this member's feed while it heals. The feed then only repeats what the peers have sent. They
+ * pause after each page with nothing new, so short pages postpone most of that reading until the member votes.
  */
 const HEALING_PAGE = 10;
 
@@ -71,8 +71,8 @@ export class MemberService implements MemberPort {
   readonly #onHello: (hello: Message<'node/hello'>) => void;
 
   /**
-   * @param askOthers learns what the other members know of a slot, and returns how many answered
-   * @param greeted called with the hello of a member that started
+   * @param pull learns what the other members know of a slot, and returns how many answered
+   * @param onHello called with the hello of a member that started
    */
   constructor(
     parts: MemberParts,
@@ -201,7 +201,8 @@ export class MemberService implements MemberPort {
   }
 
   async changes(after: number, limit: number, brief = false): Promise<ChangePage> {
-    // A refusal would hold up a peer that heals, whose list this member needs.
+    // A member that missed a restore must not spread its records. It sends an empty page and no refusal, which
+    // would block a peer that heals. This member needs that peer's list of counters to resynchronise.
     if (this.#driver.absence.isReturning) return { changes: [], next: after, head: after };
     const size = brief && this.#driver.isHealing ? Math.min(limit, HEALING_PAGE) : limit;
     const page = await this.#parts.store.changesAfter(after, size, brief);

@@ -40,12 +40,16 @@ function callsFor(parts: ShareHolder, { registration, copies }: HeldShare): read
   const incarnation = incarnationOf(parts);
   if (incarnation === 0) return [direct];
   const mine = copiesIn(copies).filter((copy) => copy.node === self && copy.recipient === incarnation);
-  // The digest must be this registration's, whatever the copy says: only that binds it.
+  // Use this registration's digest, and not the one that the copy states. The digest enters the key that unwraps
+  // the copy, so a copy that was made for another registration does not open.
   const { digest } = registration;
   return [...mine.slice(0, COPIES_TRIED).map((copy) => ({ ...direct, copy: { ...copy, digest } })), direct];
 }
 
-/** The predecessor's and the depositor's. A depositor could list more, to keep the token busy. */
+/**
+ * One copy from the previous token, and one from the depositor. A hostile depositor could list more, to keep the
+ * token busy.
+ */
 const COPIES_TRIED = 2;
 
 export async function openShare(parts: ShareHolder, held: HeldShare): Promise<boolean> {
@@ -64,7 +68,7 @@ export async function evaluateShare(
     try {
       return await parts.token.evaluate(sealed, context, element, copy);
     } catch (error) {
-      // With a copy, `malformed` is a point of its depositor.
+      // `malformed` can mean that the depositor put an invalid point into this copy. The next way may still work.
       const mayTryNext = copy !== undefined && error instanceof HoldfastError;
       if (!(mayTryNext && ['share-refused', 'malformed'].includes(error.code))) throw error;
     }

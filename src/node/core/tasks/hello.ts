@@ -48,19 +48,23 @@ export function helloSender(
     const nonce = helloNonce(options.random(32));
     const hello = await driver.run([], (member) => signStatement(member, 'node/hello', { ...fields, nonce }));
     const asking = { self, hello, memory: await store.memory(), answers: options.answers, isOwn };
-    // Attack: the server has this member answer its own hello, and vouch for itself.
+    // A hostile server could pass the hello back to this member. Drop that answer, so that it cannot vouch for itself.
     const answers = (await server.greet(hello, asking.memory)).filter(({ node }) => node !== self);
     const timeouts = { startMs: 0, lingerMs: 0, limitMs: 0 };
     const verdict = replay(machines.rejoin(fleet, verify, asking, timeouts), answers);
     const present = fleet.nodes.length - 1 - (options.readmission()?.othersAbsent ?? 0);
-    // With `above`, they know this epoch from a start that the token has forgotten.
+    // A verdict with `above` means that the others know this epoch or a later one from a start that the token has
+    // forgotten. They have not kept this hello then, so it has announced nothing.
     if (!('above' in verdict) && verdict.newSince.size >= Math.min(weakQuorum(fleet), present))
       driver.announcedReadmission = Math.max(driver.announcedReadmission, first.readmitted);
     return verdict;
   };
 }
 
-/** Once the others know that a token has recorded a readmission, that entry excuses no rollback of it any more. */
+/**
+ * Tells the others that this token has recorded a readmission. After that, a host that rolls the token back cannot
+ * use the same fleet entry to have it vote again.
+ */
 export function readmissionAnnouncer(
   parts: MemberParts,
   driver: Driver,

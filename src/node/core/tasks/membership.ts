@@ -76,7 +76,10 @@ export class MembershipTasks {
     return isPending && readmission?.entry === own?.entry ? undefined : readmission;
   }
 
-  /** After a rollback the operator must ask for it. A token that has missed a restore is under no suspicion. */
+  /**
+   * Returns the resynchronisation, if this node may run one. After a rollback on an ordinary host, the operator
+   * must ask for it. A token that has only missed a restore was not rolled back, and needs no permission.
+   */
   resync(): Resync | undefined {
     if (this.#parts.resync || this.#driver.absence.isReturning)
       this.#resync ??= new Resync(this.#parts, this.#driver, this.#options.random);
@@ -114,7 +117,8 @@ export class MembershipTasks {
   async #announceReadmission(votes: boolean): Promise<boolean> {
     const [{ token, tokenClass, allowUnverified }, driver] = [this.#parts, this.#driver];
     const { readmitted } = token.counters;
-    // A device is not rolled back, and the host of an appliance counts its rollbacks itself.
+    // These need no announcement: a token of class `device` is not rolled back with its disk, and in TPM custody
+    // the host itself records and limits rollbacks.
     if (tokenClass === 'device' || allowUnverified !== undefined) driver.announcedReadmission = readmitted;
     if (votes && driver.announcedReadmission < readmitted) await this.#announce();
     return driver.announcedReadmission >= readmitted;

@@ -26,7 +26,7 @@ export interface RejoinTaskOptions extends HelloOptions {
   readonly allowUnverified?: (() => Promise<boolean>) | undefined;
 }
 
-/** An unverified start is scarce, so wait this many turns for members that are only starting. */
+/** A host allows only a few unverified starts. So first wait this many turns for members that are still starting. */
 const PATIENCE = 20;
 
 export function firstMembership(tokenClass: 'device' | 'host', quarantined: boolean): Membership {
@@ -59,8 +59,9 @@ export function rejoinTask(
     started = await token.counters.restart(above);
   };
   /**
-   * Syncs before the first vote. A repeated vote commits nothing, so after a power cut it would look
-   * forgotten.
+   * Records that the others vouch for the token, and syncs that before the first vote. Otherwise a power cut could
+   * undo the record. A vote that was repeated meanwhile would then look forgotten, and put the member in
+   * quarantine.
    */
   const vouch = async () => {
     await token.counters.vouch();
@@ -99,10 +100,12 @@ export function rejoinTask(
     const resync = options.resync?.();
     if (resync === undefined) return options.intervalMs;
     isResynced ||= await resync.turn(helloFields(), stop);
-    // A returning token may have dropped counts that no anchor covers.
+    // A token that missed a restore gets no unverified start. It may have reset slots, so it can lack more than the
+    // three guesses that the anchor allows for.
     isResynced ||= !absence.isReturning && (await startsUnverified(resync));
     if (!isResynced) return options.intervalMs;
-    // First, or after a crash the votes that this token had forgotten would quarantine it again.
+    // Vouch before the quarantine ends. In the other order, after a crash in between, the next start would find the
+    // forgotten votes again, and put the token back in quarantine.
     await token.counters.vouch();
     await token.counters.endQuarantine();
     if (hasBegunReturn) await token.counters.readmit(resync.readmitted, false);
@@ -116,7 +119,8 @@ export function rejoinTask(
     driver.membership = 'none';
     await token.counters.quarantine();
     await driver.locks.drain();
-    // The reporters' fences must cover what it has voted for since its start.
+    // Begin a new epoch. The reporters fence only earlier epochs, and must also refuse the votes that this token
+    // has given since its start.
     await restart(token.counters.sequence);
     hasBegunReturn = true;
     logEvent('restore-missed', { entry: absence.missedEntry });
@@ -140,8 +144,8 @@ export function rejoinTask(
     // Take in what the others remember before this member vouches for anybody, because its own store may have
     // lost it.
     await driver.run([], (member) => mergeEvidence(member, verdict.memory));
-    // The token may have forgotten a readmission that it used. (Attack: somebody rolls it back to before
-    // that, and it is excused again and again.)
+    // Take from the others which readmission this token has used. Otherwise a host could roll the token back to
+    // before it again and again, and the same fleet entry would readmit it each time.
     await token.counters.readmit(verdict.readmitted, false);
     // The others have not kept this hello, so they do not know of this start yet.
     if (verdict.readmitted > fields.readmitted) return 0;
@@ -174,7 +178,8 @@ export function rejoinTask(
       await token.counters.quarantine();
       logEvent('rolled-back', { found: `${found}`, vote: `${verdict.vote.sequence}` });
     }
-    // Otherwise others would refuse its votes, even on new generations (rule 2).
+    // Move above the epoch that the others know. Otherwise they would refuse this member's votes, even on new
+    // generations (rule 2).
     if ('above' in verdict && verdict.above !== undefined) {
       await restart(verdict.above);
       driver.startLostMs = clock();

@@ -47,7 +47,10 @@ export class Resync {
   /** Why there is no list of a peer. */
   readonly obstacles = new Map<Id, Obstacle>();
   readonly progress: RepairProgress;
-  /** The reporters' readmission. A returning token records it last, so that after a crash it returns again. */
+  /**
+   * The readmission that the reporters have recorded. A token that missed a restore records it only at the very
+   * end, so that after a crash it still sees that it missed the restore, and starts over.
+   */
   readmitted = 0;
   readonly #parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
   readonly #driver: Driver;
@@ -113,7 +116,8 @@ export class Resync {
     await this.#driver.limits.raise({ floor, fences: byNode.set(self, epochOf(request.started)) });
     this.readmitted = Math.max(readmitted, missedEntry);
     if (!isReturning) await token.counters.readmit(this.readmitted, false);
-    // A machine that began before does not know the floor.
+    // Wait for the requests in progress. They began without the new floor, and could vote below it once the
+    // quarantine ends.
     await this.#driver.locks.drain();
     return true;
   }
@@ -164,7 +168,8 @@ export class Resync {
         return named;
       }
       const raising = slots.map(raise);
-      // No slot may be dropped after a later run has raised it.
+      // Wait for all slots, even if one fails. Otherwise work left over from this run could drop a slot that the
+      // next run has already raised.
       await Promise.allSettled(raising);
       await Promise.all(raising);
       await Promise.all(
