@@ -72,7 +72,7 @@ export class Agent {
   #held: HeldPin | undefined;
   /** Why a seal or the token did not open in this boot. */
   #problem: Problem | undefined;
-  /** Whether no card can replace what did not open. The host then changes nothing. */
+  /** Whether a seal or token failed to open, and custodians cannot help. The host then changes nothing. */
   #isLost = false;
   #isOpen = false;
   /** Whether the node was ready in this boot, and all earlier seals have ended. */
@@ -113,7 +113,7 @@ export class Agent {
       const stored = this.#read('settings');
       if (stored !== undefined)
         await this.#use(this.#permitted(parseSettings(v.parse(filesSchema, JSON.parse(stored)))));
-      // A spare has no node that could get ready.
+      // A spare runs no node. So its upgrade settles as soon as its token answers.
       else if (this.#custody.state?.images)
         await this.#custody.use((token) => token.describe()).then(() => this.#settle());
     } catch (error) {
@@ -157,7 +157,10 @@ export class Agent {
     writeAtomically(this.#path(RENEWAL), '');
   }
 
-  /** One request at a time, and none that could overwrite a seal which may open again. */
+  /**
+   * Runs requests one at a time. A `lost` host refuses them: they could overwrite a seal that may still open at a
+   * later boot.
+   */
   #request<T>(work: () => Promise<T>): Promise<T> {
     return this.#inTurn(async () =>
       this.#isLost
@@ -210,7 +213,8 @@ export class Agent {
       const before = this.#settings?.files ?? {};
       const changed = Object.keys({ ...before, ...files }).filter((name) => before[name] !== files[name]);
       writeAtomically(this.#path('settings'), JSON.stringify(files));
-      // Attack: the issuer's keys are in a file with such a name, and quotes show other keys than the core has read.
+      // File names are not enough. The operator could keep an issuer's keys in a file that matches RELOADED.
+      // Without a restart, quotes would then show other keys than the core uses.
       const isSame =
         settings.terms === this.#settings?.terms && settings.login.digest === this.#settings.login.digest;
       if (isSame && changed.every((name) => RELOADED.test(name))) {
@@ -265,7 +269,7 @@ export class Agent {
 
   async #takeToken(taking: Taking, approval: string): Promise<void> {
     const settings = this.#settings;
-    // A seal that opens under other firmware, or on a newer disk, would end with this.
+    // The seal may still open under other firmware, or from a newer disk. Taking a token would invalidate it for good.
     if (settings?.custody && !this.#custody.state)
       fail('not-allowed', 'the TPM may still hold the PIN of this token');
     await this.#readSlot(taking.slot);
@@ -308,17 +312,18 @@ export class Agent {
       if (state) this.#custody.check(staging);
       if (measurementOf(pcrs) !== measurement)
         fail('release-refused', 'the signature is for another image', { got: measurementOf(pcrs) });
-      // Attack: the operator goes back to an image with a known flaw, whose signature is still good.
+      // Signatures do not expire. Without this check, the operator could go back to an image with a known flaw.
       if (serial <= this.#machine.serial)
         fail(
           'release-refused',
           `image ${serial} is not newer than image ${this.#machine.serial}, which runs`,
         );
-      // The other partition has the only image that is known to work.
+      // Staging overwrites the other partition, which now has the only image that is known to work.
       if (this.#isOnTrial)
         fail('not-allowed', 'the running image is on trial itself, until its node is ready');
       await this.#machine.stageImage(kernel, root);
-      // Before the seal: an image that has the PIN and is not on trial would end the old one's, and not replace it.
+      // Mark the trial before sealing for the new image. If that image got the PIN without the mark, it would
+      // invalidate the old image's seal, but leave the old image as the one that the firmware boots.
       writeAtomically(this.#path('trial'), measurement);
       if (state) await this.#custody.apply(staging);
       else if (this.#held && this.settings.sealPin)

@@ -9,12 +9,12 @@ export interface AnchorState {
   /** For how long the agent has run, over all boots. Nobody can set this clock. */
   readonly ranMs: number;
   readonly unverifiedStarts: number;
-  /** The last of them. */
+  /** The latest unverified starts. */
   readonly unverified: readonly { readonly ranMs: number; readonly at: string }[];
   /** The running times of the last unclean starts, and of all resets. Release 0.4 kept neither. */
   readonly unclean?: readonly number[];
   readonly resets?: readonly number[];
-  /** Those of all extra starts. */
+  /** The running times of all extra starts. */
   readonly extra?: readonly number[];
 }
 
@@ -23,7 +23,10 @@ export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts:
 const DAY_MS = 86_400_000;
 const LISTED_MAX = 48;
 
-/** An approval of the witness must be used within the hour of law 3, of which a nonce takes ten minutes. */
+/**
+ * Law 3 of docs/spec/custody.md lets an approval of the witness count for an hour. Its nonce may have used ten
+ * minutes of that.
+ */
 const GRANT_MS = 50 * 60_000;
 
 export type Allowance = keyof typeof ALLOWANCES;
@@ -56,7 +59,10 @@ function requireAllowed(what: Allowance, state: AnchorState, ranMs: number): voi
     );
 }
 
-/** An extra start that the witness has approved. A core asks for its two parts in either order. */
+/**
+ * An extra start that the witness has approved. It covers one unclean start and one unverified start, for which the
+ * core may ask in either order.
+ */
 interface Grant {
   readonly number: number;
   readonly untilMs: number;
@@ -92,7 +98,10 @@ export class Anchor implements AnchorPort {
     }));
   }
 
-  /** It counts only if it is used. @throws `rate-limited`; `not-allowed` for an approval that was used before */
+  /**
+   * Permits one extra start. It counts against the allowance only when the core uses it.
+   * @throws `rate-limited`; `not-allowed` for an approval that was used before
+   */
   grant(number: number): Promise<unknown> {
     return this.#change((state, ranMs) => {
       if (number !== (state.extra?.length ?? 0) + 1)
@@ -107,7 +116,10 @@ export class Anchor implements AnchorPort {
     });
   }
 
-  /** It always writes, which ends any other anchor that the operator has kept. */
+  /**
+   * Returns the anchor and the last clean stop, and clears that stop. It writes even if nothing changes, which
+   * invalidates any other anchor file that the operator has kept.
+   */
   async start(): ReturnType<AnchorPort['start']> {
     let found = NO_ANCHOR;
     await this.#change((state) => {

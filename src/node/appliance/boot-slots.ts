@@ -34,7 +34,10 @@ export async function stageImage(kernel: Buffer, root: AsyncIterable<Uint8Array>
   await efibootmgr('--bootnext', ENTRY);
 }
 
-/** A power cut can tear the file at the default path, so the entry comes first while that is written. */
+/**
+ * Makes the staged kernel the default. A power cut can tear the file at the default path. So the staged kernel's
+ * boot entry comes first in the boot order while that file is written.
+ */
 export async function commitImage(): Promise<void> {
   const order = /^BootOrder: (.+)$/m.exec(String(await efibootmgr()))?.[1]?.split(',') ?? [];
   await efibootmgr('--bootorder', [...new Set([ENTRY, ...order])].join(','));

@@ -30,7 +30,10 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
     replaceWitness: callWith(v.list(v.text(4096), 0, 32), (statements) =>
       custody.apply({ kind: 'replace-witness', statements }),
     ),
-    /** In two steps: the state stops being the image's own before the new firmware can read it. */
+    /**
+     * Seals twice, so that the state stops being the image's own before the new firmware can read it. Otherwise the
+     * operator could cut the power midway, read the secrets under the new firmware, and go on with an own state.
+     */
     admitFirmware: callWith(
       v.strictObject({ firmware: firmwareDigests, proof: waitProofSchema }),
       async (given) => {
@@ -38,7 +41,10 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
         await custody.apply({ kind: 'stage-firmware' });
       },
     ),
-    /** Ends an update either way. The token must work under the firmware that stays. */
+    /**
+     * Finishes or cancels a firmware update: only the running firmware stays. First checks that the token works
+     * under it.
+     */
     settleFirmware: callWith(v.string(), async (firmware) => {
       await custody.readContents();
       await custody.apply({ kind: 'settle-firmware', firmware: toId(firmware) });
@@ -47,7 +53,7 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
       await custody.apply({ kind: 'extra-start', ...given });
       await anchor.grant(given.number);
     }),
-    /** Only counts and the receipt leave the token's process. */
+    /** Tests that this token can open a snapshot. Only counts and the receipt leave the token's process. */
     drill: callWith(
       v.strictObject({ lines: v.array(v.string()), isFirst: v.boolean() }),
       ({ lines, isFirst }) => custody.use((token) => token.drillSnapshot(lines, isFirst)),
@@ -72,8 +78,9 @@ async function proveTakeover(custody: Custody, succession: string): Promise<Take
 }
 
 /**
- * It may be cut short and repeated. The signature is given out last, because an old disk brings the keys back for as
- * long as the TPM has the PIN.
+ * Stops a replaced host, and destroys its keys if its successor lacks no share. It may be cut short and repeated.
+ * The signature is given out only after the secrets are erased. Until then, the operator could bring the keys back
+ * from an old disk.
  * @returns the signature over `node/destroyed`; undefined if the host has only stopped
  */
 async function retire(custody: Custody, succession: string, takeover: Takeover): Promise<string | undefined> {

@@ -1,6 +1,6 @@
 /**
- * The shell of custody/machine.ts: it seals the machine's states, and works the token. Each change ends the earlier
- * seals before anybody hears of it. So no old disk undoes one.
+ * Performs the I/O for custody/machine.ts: it seals the machine's states, and calls the HSM token. Each change
+ * invalidates the earlier seals before it is reported, so the operator cannot undo it by restoring an old disk.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { NODE_KEYS, resolveLocation } from '#hsm/config';
@@ -84,7 +84,7 @@ export class Custody {
     return this.state && !this.state.pending ? statementOf(this.state) : undefined;
   }
 
-  /** At a boot. */
+  /** Loads the state that was unsealed at this boot. */
   async restore(opened: OpenedPin): Promise<void> {
     const { log } = this.#ports.machine;
     const sealed = await this.#store.load(opened, ({ message }) =>
@@ -109,7 +109,8 @@ export class Custody {
         this.#host = next;
       });
     } finally {
-      // Also if the disk has failed. Not in turn, because a core that stops has its counters sealed.
+      // Stop the node even if sealing failed. Do it outside the queue: a core that stops has its counters sealed
+      // through `apply`, which would deadlock.
       if (stops) await this.#ports.onStopped();
     }
     if (stops || event.kind === 'bind') this.#updateCopy();
@@ -147,7 +148,10 @@ export class Custody {
     this.#token = undefined;
   }
 
-  /** Seals new PINs for a token, together with the old ones, which must work. `open` then gives them to it. */
+  /**
+   * Checks that the token's old PINs work, and seals them together with new ones. `open` then sets the new PINs in
+   * the token.
+   */
   async take(taking: Taking, approval: string): Promise<void> {
     if (this.state !== undefined) return void this.requireApproval(approval);
     if (this.#ports.tpm.imageKey === undefined) fail('configuration', 'this TPM cannot make keys for HMAC');
@@ -224,7 +228,7 @@ export class Custody {
     return new TokenCopy(folder, tokens, this.required.diskKey);
   }
 
-  /** From when the keys are complete until they are to be destroyed. */
+  /** A token on the disk has a second copy from when it is bound until its keys are to be destroyed. */
   get #keepsCopy(): boolean {
     const { slot, bound, isRetired, isRedundant } = this.required;
     return slot.storage === 'disk' && bound !== undefined && !isRetired && !isRedundant;

@@ -56,7 +56,10 @@ const TCG_AT_TPM_MANUFACTURER = '2.23.133.2.1';
 /** Google's newer certificates have neither, and name the virtual machine in this extension. */
 const GCE_INSTANCE_INFO = '1.3.6.1.4.1.11129.2.1.21';
 
-/** (Attack: the operator has the private key of another certificate under a vendor's root, such as a web server's.) */
+/**
+ * Tells whether a certificate is for a TPM's endorsement key. A vendor's root may also certify other keys, such as
+ * a web server's. An operator who has such a private key could otherwise pose as a TPM.
+ */
 function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certificate): boolean {
   if (ca) return false;
   if (extendedKeyUsage !== undefined) return extendedKeyUsage.includes(TCG_KP_EK_CERTIFICATE);
@@ -86,7 +89,10 @@ export function isEndorsed(certificate: string, makers: string, options?: PathOp
   );
 }
 
-/** Enough for a host that people enrol. Release 0.4 let them certify its key themselves, in any form. */
+/**
+ * Checks only the path to a vendor's root, and not the certificate's purpose. That is enough for a host that people
+ * enrol, because release 0.4 let them certify its key themselves, in any form.
+ */
 export function hasVendorRoot(
   certificate: string,
   makers: string,
@@ -96,7 +102,7 @@ export function hasVendorRoot(
     (der) => tryVerify(() => parseCertificate(der)) ?? [],
   );
   const authorities = [...certificatesIn(makers), ...kept].filter(({ ca }) => ca);
-  // No dates: a TPM outlives its certificate, and a transcript must verify for good.
+  // Validity dates are not checked: a TPM outlives its certificate, and a transcript must verify for good.
   const issuersOf = (below: X509Certificate): X509Certificate[] =>
     authorities.filter((one) => below.checkIssued(one) && below.verify(one.publicKey));
   // All paths count, because vendors cross-sign. The loop also visits what it adds.

@@ -14,7 +14,10 @@ export const TOKEN_FOLDER = '/run/token';
 export const PORTS = { public: 8443, peer: 8444, agent: 8445, metrics: 9464 } as const;
 export const USERS = { core: 900, server: 901, group: 900 } as const;
 
-/** What can load code into the core. It is in the image, and so measured. */
+/**
+ * The settings that can load code into the core. They are part of the measured image, so the operator cannot change
+ * them.
+ */
 export const moduleSchema = v.strictObject({
   module: v.string(),
   initString: v.optional(v.string()),

@@ -43,7 +43,7 @@ const IEEE = 'ieee-p1363';
 const text = (bytesMax: number) => v.strictObject({ text: v.text(bytesMax) });
 const custodyCall = v.strictObject({ name: v.text(32), argument: v.optional(v.unknown()) });
 const tokenCall = v.strictObject({ ...custodyCall.entries, approval: v.text(64) });
-/** A proof of a wait has every entry since the listing. */
+/** Large, because the proof for the gate contains every fleet entry since the change was listed. */
 const CALL_BYTES_MAX = 16 * MIB;
 const installation = v.strictObject({
   files: filesSchema,
@@ -123,7 +123,7 @@ export async function createListener(
 function enrolmentRoutes(tpm: Tpm): Record<string, Route> {
   let endorsement: TpmCertificates | undefined;
   let isBusy = false;
-  /** Anybody may ask, so these get a small part of the TPM's time. */
+  /** Anybody may call these routes. So they run one at a time, with a pause, and strangers cannot keep the TPM busy. */
   const limited = async <T>(use: () => Promise<T>): Promise<T> => {
     if (isBusy) fail('rate-limited', 'the TPM is answering another challenge');
     isBusy = true;
@@ -166,7 +166,8 @@ function operatorRoutes(agent: Agent, controls: Controls): Record<string, Route>
       const { name, argument } = await bodyOf(request, custodyCall, CALL_BYTES_MAX);
       return { result: await agent.ask(name, argument) };
     },
-    // Two old bundles cannot show that the image has not been withdrawn since.
+    // Release 0.4 proved the wait here with two bundles. Those cannot show that the witness has not withdrawn the
+    // image since, so the route only refuses.
     'POST /v1/waited': () =>
       fail(
         'release-refused',

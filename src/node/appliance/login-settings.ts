@@ -4,7 +4,7 @@ import { utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 import type { TenantConfig } from '../core/config/tenants.ts';
 
-/** A statement has 32 KiB, of which nonces may take 17. */
+/** A quote's statement has at most 32 KiB, of which its nonces may take 17 KiB. */
 const SUMMARY_LENGTH_MAX = 8 * 1024;
 
 /** @param files the settings' texts by their names */

@@ -20,9 +20,12 @@ import { Tpm } from './tpm.ts';
 
 const RETRY_MS = 15 * 60_000;
 const POLL_MS = 2_000;
-/** Lets the answer to a request leave. */
+/** The delay before a restart or power-off, so that the answer to that request is sent first. */
 const ANSWER_MS = 500;
-/** The power button makes it. If it exists when the agent ends, the machine powers off and does not restart. */
+/**
+ * Pressing the power button creates this file. If it exists when the agent exits, the machine powers off and does
+ * not restart.
+ */
 const POWER_OFF_FILE = '/run/power-off';
 const CLEAR_SCREEN = '\x1b[H\x1b[2J';
 const [TPM_FOLDER, STATE_FOLDER] = ['/run/tpm', '/var/lib/appliance'];
@@ -68,7 +71,7 @@ const { server, quotes, anchor } = await createListener(agent, tpm, {
     setTimeout(() => writeFileSync(POWER_OFF_FILE, ''), ANSWER_MS);
   },
 });
-// Before the boot, which starts the core. Only the owner of a socket may write to it.
+// Listen before `agent.boot` starts the core. The core's user owns the socket, so the server cannot connect.
 await once(createServer(anchor).listen(ANCHOR_SOCKET), 'listening');
 chownSync(ANCHOR_SOCKET, USERS.core, USERS.group);
 await agent.boot();
@@ -91,7 +94,7 @@ setInterval(() => {
   services.log('screen', lines.join('; '));
 }, POLL_MS);
 
-/** A core that stops tells its anchor, so that the next start does not count as one after a crash. */
+/** Stops the node first. The core then records a clean stop, and the next start does not count as unclean. */
 async function exitCleanly(repair?: 'heal' | 'resync'): Promise<void> {
   await services.stopNode();
   if (repair !== undefined) services.requestRepair(repair, agent.settings);

@@ -3,7 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { HttpClient } from '#platform/http';
 import type { NodeEvent } from './agent.ts';
 
-/** It goes on after the first time, so that the agent tries again what has failed. */
+/** Keeps reporting `ready` once a minute, so that the agent retries if it failed to settle an upgrade or a seal. */
 export async function watchReadiness(
   port: number,
   report: (event: NodeEvent) => void,

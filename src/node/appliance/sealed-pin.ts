@@ -45,7 +45,7 @@ export class SealedPin {
     this.#folder = folder;
   }
 
-  /** Of all seals on the disk. One of release 0.4 has none, nor has one that cannot be read. */
+  /** The labels of all seals on the disk. Undefined for a seal of release 0.4, and for an unreadable one. */
   get labels(): (Label | undefined)[] {
     return this.#files().map(labelOf);
   }
@@ -64,24 +64,26 @@ export class SealedPin {
     return { ...newest.held, isCommitted, isMirrored };
   }
 
-  /** Seals for this image, or for the next one, and ends no other seal. */
+  /** Seals for this image, or for the next one. All other seals stay valid. */
   async keep(held: HeldPin, imagePcrs?: Uint8Array, programs?: readonly Id[]): Promise<void> {
     const { boot } = this.#tpm;
     await this.#write({ held, targets: [imagePcrs ? { ...boot, imagePcrs, programs } : boot] });
   }
 
-  /** Ends all earlier seals, of any image. @param held undefined to keep no PIN */
+  /** Invalidates all earlier seals, of any image. @param held undefined to keep no PIN */
   revokeOthers(held: HeldPin | undefined): Promise<void> {
     const sealing = held && { held, targets: [this.#tpm.boot] };
     return this.replace(sealing, sealing);
   }
 
   /**
-   * Ends all seals but those of `next`. That takes two steps of the counter, because a change that was cut short may
-   * have left a seal that outlasts one. The first step keeps `current`, so its commit mark has ended before `next` exists.
+   * Invalidates all seals but those of `next`. That takes two steps of the TPM's counter, because an interrupted
+   * change may have left a seal that survives one step. The first step seals `current` again, and so invalidates
+   * its commit mark before any seal of `next` exists. A boot in between therefore sees that a change is unfinished.
    */
   async replace(current: Sealing | undefined, next: Sealing | undefined): Promise<void> {
-    // A state with a target that cannot be predicted could never be committed, so it must not reach the disk.
+    // Throws if a target's PCRs cannot be predicted. Check that before any write, because a boot could never finish
+    // such a change.
     for (const target of next?.targets ?? []) pcrsOf(target);
     await this.#tpm.raiseCounter('secrets', await this.#write(current));
     const limit = await this.#write(next);
@@ -119,7 +121,8 @@ export class SealedPin {
   async #write(sealing: Sealing | undefined): Promise<bigint> {
     const limit = (await this.#tpm.readCounter('secrets')) + 1n;
     if (sealing === undefined) return limit;
-    // What runs comes first, because after a failed change its only good seal may be in another target's file.
+    // Seal for the running firmware and image first. After a failed change, their only valid seal may be in the
+    // file that another target is about to overwrite.
     const running = sealing.targets.filter((target) => pcrsOf(target).equals(pcrsOf(this.#tpm.boot)));
     for (const target of new Set([...running, ...sealing.targets])) {
       // Each copy is sealed by itself, so that one error on the TPM's bus cannot spoil both.
@@ -138,7 +141,10 @@ export class SealedPin {
     return encodeSeal(held, key, sealed, { isCustody: held.terms === 'custody', firmware, events });
   }
 
-  /** Under the image's key. (Attack: another system marks a forged state, whose boot then leaves the real one alive.) */
+  /**
+   * The commit mark: an HMAC under the key that only this image gets. A boot with a marked state does not raise the
+   * counter. So if the operator could mark a forged state, they could boot it and still keep the real one valid.
+   */
   #markOf({ held, limit }: Copy): string | undefined {
     const { imageKey } = this.#tpm;
     return (

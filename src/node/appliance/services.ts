@@ -45,7 +45,7 @@ export class Services {
   constructor(image: Image, measurement: Id) {
     this.#image = image;
     this.#measurement = measurement;
-    // Whatever modes the operator has left on the disk.
+    // Set owners and modes at each boot, because the operator can change them on the disk.
     ownFolder(CORE_FOLDER, USERS.core, 0o700);
     ownFolder(SERVER_FOLDER, USERS.server, 0o700);
     ownFolder('/run/holdfast', USERS.core, 0o750);
@@ -86,12 +86,15 @@ export class Services {
     ownTokenFolder();
   }
 
-  /** As the core's user, so that it can read the token's files. */
+  /** Opens the token as the core's user, so that the core can read the files that it creates. */
   token(slot: Slot, pin: string): CeremonyToken {
     return tokenIn(moduleFor(this.#image, slot.storage), slot, pin, { uid: USERS.core, gid: USERS.group });
   }
 
-  /** Never over tokens that are there: that would roll their counters back. */
+  /**
+   * Installs the files of SoftHSM tokens. It skips a token that exists, because overwriting would roll its counters
+   * back.
+   */
   addTokens(files: Readonly<Record<string, string>>): void {
     const [tokens, staged] = [join(CORE_FOLDER, 'tokens'), join(CORE_FOLDER, 'tokens.new')];
     ownFolder(tokens, USERS.core, 0o700);

@@ -20,7 +20,10 @@ export type SettingsFiles = v.Output<typeof filesSchema>;
 const applianceSchema = v.strictObject({
   /** Where custodians and the operator reach the agent. */
   url: v.httpsUrl(255),
-  /** Custodians show it. (Attack: strangers give shares of wrong PINs, until the token locks itself.) */
+  /**
+   * A password that custodians send with their shares. Without it, strangers could send shares of wrong PINs until
+   * the HSM token locks itself.
+   */
   ticket: v.nonEmptyText(255),
   sealPin: v.boolean(),
   /** How often the node's token was replaced. */
@@ -42,13 +45,13 @@ export interface Settings extends v.Output<typeof applianceSchema> {
   /** The names on the custodians' cards. */
   readonly cards: { readonly ceremony: string; readonly token: string };
   /**
-   * The digest of all that says whom the core believes, and who gets the PIN. Custodians compare it with their
-   * own copy. If it changes, they must come again.
+   * The digest of the sealed policy: all settings that decide whom the core trusts, and who gets the PIN.
+   * Custodians compare it with their own copy. If it changes, they must give their shares again.
    */
   readonly terms: Id;
 }
 
-/** What stays the same when a host is enrolled again. */
+/** The fleet entry without its `host` members, so that it stays the same when a host is enrolled again. */
 export const withoutHosts = ({ line }: FleetEntry): string =>
   JSON.stringify(JSON.parse(line), (key, value) => (key === 'host' ? undefined : value));
 
@@ -64,7 +67,8 @@ export function parseSettings(files: SettingsFiles): Settings {
     json('node.json'),
     'node.json',
   );
-  // Attack: database.passwordFile names the token's files, or the memory of a process.
+  // Allow no paths. Otherwise the operator could point a setting such as database.passwordFile at the token's files
+  // or a process's memory, and have the node send the content to a server of theirs.
   const config = JSON.parse(text('node.json'), (key, value) => {
     if (key.endsWith('File') && typeof value === 'string' && !FILE_NAME.test(value))
       fail('configuration', `node.json: ${key}: expected the name of a file beside it, without a folder`);

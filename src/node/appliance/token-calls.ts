@@ -23,7 +23,7 @@ const key = v.pipe(
   v.picklist(Object.values(NODE_KEYS).map(({ label }) => label)),
   v.transform((label) => Object.values(NODE_KEYS).find((spec) => spec.label === label) as KeySpec),
 );
-/** In the first ceremony, only the spare's quote. */
+/** A spare of the first ceremony needs only its quote. A later one also needs the proof for the gate. */
 const acceptance = v.union([
   v.pipe(
     v.string(),
@@ -75,7 +75,10 @@ export function tokenCalls(custody: Custody) {
       custody.apply({ kind: 'bind', binding, contents: await custody.readContents() }),
     ),
     approve: callWith(v.nonEmptyText(64), (approval) => custody.apply({ kind: 'approve', approval })),
-    /** No TLS handshake begins as a certificate request does. */
+    /**
+     * Signs a certificate request with the TLS key. What a TLS 1.3 handshake signs never begins with a DER
+     * SEQUENCE, so the operator cannot use this call to pose as the node to its peers.
+     */
     signRequest: callWith(v.string(), async (text) => {
       if (fromBase64url(text)[0] !== DER_SEQUENCE) fail('not-allowed', 'this is no certificate request');
       return toBase64url(await custody.use((token) => token.sign(NODE_KEYS.tls, fromBase64url(text))));
@@ -89,7 +92,10 @@ export function tokenCalls(custody: Custody) {
         return toBase64url(await makeCredential(spare, secret));
       },
     ),
-    /** The seal decides, and not the token's mark, because the disk's blocks can be put back. */
+    /**
+     * The sealed state decides whether this token has a spare already. The mark in the token cannot, because the
+     * operator could remove it by restoring old blocks of the disk.
+     */
     acceptSpare: callWith(acceptance, (given) =>
       after({ kind: 'accept-spare', ...given }, async (token) => {
         if ((await token.readSpareMark()) === undefined)

@@ -8,7 +8,10 @@ import { runTool } from './tool.ts';
 
 /** deploy/appliance/init.sh makes the link. */
 const PARTITION = '/run/disk/4';
-/** The rest of the partition is for tags and their journal. The most pages that a token takes are half of this. */
+/**
+ * The usable size: twice what a token's counter pages can take. The rest of the partition holds the tags and their
+ * journal.
+ */
 const BYTES = 96 << 20;
 const [TAGS, PLAIN] = ['/dev/mapper/tags', '/dev/mapper/token'];
 const CIPHER = 'capi:authenc(hmac(sha256),xts(aes))-plain64';
@@ -21,7 +24,7 @@ const create = (name: string, target: string) =>
 /** @param key 96 bytes in hex @param isNew whether to erase the partition */
 export async function openTokenDisk(key: string, isNew: boolean): Promise<void> {
   if (existsSync(PLAIN) && !isNew) return;
-  // What an attempt that failed has left.
+  // Remove the devices that an earlier attempt has left.
   if (existsSync(TAGS))
     await run('sh', ['-c', `umount ${TOKEN_FOLDER}; dmsetup remove token; dmsetup remove tags`]);
   // dm-integrity formats a device whose first block is zero.
@@ -29,7 +32,7 @@ export async function openTokenDisk(key: string, isNew: boolean): Promise<void> 
   await create('tags', `integrity ${PARTITION} 0 32 J 1 block_size:4096`);
   await create('token', `crypt ${CIPHER} ${key} 0 ${TAGS} 0 2 integrity:32:aead sector_size:4096`);
   if (isNew) {
-    // A block that was never written has no valid tag.
+    // Write every block once. One that was never written has no valid tag, and reading it would fail.
     writeFileSync(PLAIN, Buffer.alloc(BYTES), { flag: 'r+', flush: true });
     await run('/sbin/mke2fs', ['-q', '-t', 'ext4', '-b', '4096', '-m', '0', '-E', 'nodiscard', PLAIN]);
   }

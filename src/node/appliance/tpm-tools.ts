@@ -5,13 +5,13 @@ export type Tpm2 = (args: readonly string[], input?: Uint8Array) => Promise<Buff
 
 export const nvHandle = (index: number): string => `0x${index.toString(16)}`;
 
-/** Only this list says that an index is absent. A read that fails may be a time-out. */
+/** Lists the defined NV indices. Use it to tell whether one is absent, because a failed read may be only a time-out. */
 export async function nvIndices(tpm2: Tpm2): Promise<number[]> {
   const listed = String(await tpm2(['getcap', 'handles-nv-index']));
   return (listed.match(/0x[\da-f]+/gi) ?? []).map(Number);
 }
 
-/** The last two with their bits for the first session, and for the first parameter. */
+/** The last two codes include the bits by which the TPM blames the first session and the first parameter. */
 const RESPONSE_CODES = { TPM_RC_POLICY: 0x126, TPM_RC_POLICY_FAIL: 0x99d, TPM_RC_INTEGRITY: 0x1df } as const;
 
 /** The tools print a code after the function that got it: "Esys_Unseal(0x99D)". */

@@ -34,10 +34,13 @@ export interface Sealed {
 }
 
 const QUOTED = [...FIRMWARE_PCRS, ...IMAGE_PCRS];
-/** Zero until the agent has tried to unseal. So a secret opens once in a boot. */
+/**
+ * Seals demand that this PCR is zero, and the agent extends it after unsealing. So no program can unseal later in
+ * the same boot.
+ */
 const ONCE_PCR = 15;
 const POLICY_PCRS = [...QUOTED, ONCE_PCR];
-/** Those that the firmware must leave alone. */
+/** The PCRs that the firmware must not extend. */
 export const AGENT_PCRS = [...IMAGE_PCRS.filter((pcr) => pcr !== BOOT_PCR), ONCE_PCR];
 const bank = (pcrs: readonly number[]): string => `sha256:${pcrs.join(',')}`;
 
@@ -51,7 +54,7 @@ const TRIES = 3;
 /** Holds while the quoted PCRs have these values, until `endUnsealing`. */
 const policyOf = (pcrs: Uint8Array): Buffer => policyPcr(POLICY_PCRS, Buffer.concat([pcrs, ZERO_DIGEST]));
 
-/** Tells the answers that no retry changes from errors that may pass. */
+/** Turns the TPM's final refusals into `Unopened`, which is not retried. Other errors may be temporary. */
 function explainUnsealing(error: unknown): never {
   if (hasResponseCode(error, 'TPM_RC_POLICY')) throw new Unopened('old-disk', 'the TPM has ended this seal');
   if (hasResponseCode(error, 'TPM_RC_POLICY_FAIL'))
@@ -65,9 +68,9 @@ export class Tpm {
   readonly #folder: string;
   readonly #tpm2: Tpm2;
   readonly #inTurn = oneAtATime();
-  /** A TPM may take a minute to derive one. */
+  /** The algorithms whose endorsement key is derived already. A TPM may take a minute for each. */
   readonly #endorsementKeys = new Set<string>();
-  /** Those whose Name was checked in this boot. */
+  /** The counters whose Name was checked in this boot. */
   readonly #counters = new Set<Counter>();
   #hasEndedUnsealing = false;
   readonly #eventLog: Buffer | undefined;
@@ -143,7 +146,10 @@ export class Tpm {
     return this.#retrying(() => this.#readCounter(counter));
   }
 
-  /** One step, to `value`. A step that timed out may have happened, so each try reads first. */
+  /**
+   * Increments the counter to `value`. A command that timed out may still have run, so each try reads the counter
+   * first.
+   */
   raiseCounter(counter: Counter, value: bigint): Promise<void> {
     return this.#retrying(async () => {
       const found = await this.#readCounter(counter);
@@ -200,16 +206,20 @@ export class Tpm {
     const isOurs = async (): Promise<boolean> =>
       (await this.#run(`nvreadpublic ${handle}`)).includes(counterName(counter).toString('hex'));
     if ((await nvIndices(this.#tpm2)).includes(COUNTERS[counter])) {
-      // Twice, because deleting our own counter would end its seal.
+      // Ask twice. If one garbled answer made the agent delete the real counter, its seal would never open again.
       if ((await isOurs()) || (await isOurs())) return;
-      // Attack: an ordinary index stands in for the counter, and no seal ever expires.
+      // Remove any other kind of index. The operator could have defined a writable one here, and could set it back
+      // to make old seals valid again.
       await this.#run(`nvundefine ${handle}`);
     }
     await this.#run(`nvdefine ${handle} -s ${COUNTER_BYTES} -a ${COUNTER_ATTRIBUTES}`);
     await this.#run(`nvincrement ${handle}`);
   }
 
-  /** A primary key follows from its template, so none that lacks the policy is the same. */
+  /**
+   * The TPM derives a primary key from its template, which includes the PCR policy. So another system cannot get
+   * this key: with the policy it may not use the key, and without it the key is a different one.
+   */
   async #deriveImageKey(): Promise<Buffer> {
     this.#write('policy', policyOf(this.pcrs));
     await this.#run(

@@ -29,7 +29,10 @@ const CHARACTERS_MIN = 10;
 /** AES-256-XTS and HMAC-SHA-256. */
 const DISK_KEY_BYTES = 96;
 
-/** (Attack: an alphabet that repeats one character makes the PIN predictable.) */
+/**
+ * Removes duplicates from the PIN's alphabet. The operator chooses it, and could make the PIN predictable by
+ * repeating one character many times.
+ */
 function pinFormatOf({ storage, pins }: Slot): Slot['pins'] {
   if (storage === 'disk' || pins === undefined) return undefined;
   return { length: pins.length, characters: [...new Set(pins.characters)].join('') };

@@ -87,7 +87,8 @@ export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosit
   const cosigned = proof.checkpoints.map(({ text, consistency }) => {
     const note = parseNote(text);
     const checkpoint = parseCheckpoint(note.text);
-    // Attack: the change waits in another log that these cosigners sign, where nobody looks for it.
+    // Cosigners sign other logs too. Without this check, operator and witness could let the change wait in one
+    // where nobody looks for it.
     refuseUnless(checkpoint.origin === policy.origin, 'otherLog');
     refuseUnless(checkpoint.size > firstIndex, 'beforeListing');
     refuseUnless(extendsTree(head, checkpoint, consistency), 'otherHistory');
@@ -97,7 +98,10 @@ export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosit
   return { size: head.size, hash: toBase64url(head.root), rootVersion: root.version };
 }
 
-/** Checks that the witness approves the change now. (Attack: show the log as it was before the change was withdrawn.) */
+/**
+ * Checks that the witness approves the change now: it must have signed the log's head with this host's nonce.
+ * Otherwise the operator could show the log as it was before the change was withdrawn.
+ */
 export function openApproval(
   { terms, policy, position, nonce }: Gate,
   change: Change,
@@ -113,7 +117,8 @@ export function openApproval(
 }
 
 /**
- * The operator owns a host's network, so only the sealed cosigners can tell that the witness is gone.
+ * The operator controls a host's network, and could make the witness look unreachable. So the host believes only
+ * the sealed cosigners that the witness is gone.
  * @returns the policy with the standby as the witness
  */
 export function replaceWitness(

@@ -46,7 +46,7 @@ export interface Host extends BootTarget {
   /** The image that has passed the gate. */
   readonly admitted?: Expiring | undefined;
   readonly admittedFirmware?: Firmware | undefined;
-  /** Its value is the secret that only that TPM can decrypt. */
+  /** The challenge to a spare's TPM. Its value is the secret that only that TPM can decrypt. */
   readonly challenge?: (Endorsement & Expiring) | undefined;
 }
 
@@ -55,7 +55,10 @@ interface Expiring {
   readonly untilMs: number;
 }
 
-/** (Attack: get the witness's signature, withdraw the change, and use it when nobody looks any more.) */
+/**
+ * How long a nonce is valid. Without a limit, the operator could get the witness's signature, let the change be
+ * withdrawn, and use the signature when nobody watches any more.
+ */
 export const NONCE_MS = 10 * 60_000;
 /** Long enough to upload an image. */
 export const ADMISSION_MS = 50 * 60_000;
@@ -118,7 +121,7 @@ export const sealedOf = ({ sealed }: Host): CustodyState =>
 export function transition(host: Host, event: Event, nowMs: number): Host {
   if (event.kind === 'take') {
     refuseUnless(host.sealed === undefined, 'occupied');
-    // Now, because a token that has its new PINs must not be left unbound.
+    // Check the policy before the PINs change. A refusal after that would leave the token with new PINs, and unbound.
     if (event.terms?.policy) requireUsable(event.terms.policy);
     return { ...host, sealed: firstState(event) };
   }
@@ -138,7 +141,7 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
     case 'approve':
       return { approval: event.approval };
     case 'create':
-      // Attack: custodians make new counters.
+      // Otherwise operator and custodians could create empty counters in a bound token, and so refill all guesses.
       refuseUnless(sealed.bound === undefined, 'complete');
       return {};
     case 'bind':
@@ -191,7 +194,8 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
     case 'stop':
       return sealed.bound ? { ...stop(sealed), isRetired: true } : {};
     case 'destroy-data':
-      // Attack: destroy the counters, and have the node begin them again.
+      // Otherwise operator and custodians could destroy the counters of a node that still runs, and it would count
+      // all guesses from zero.
       refuseUnless(sealed.bound === undefined || sealed.isStopped === true, 'notStopped');
       return {};
   }
@@ -248,7 +252,8 @@ function serve(sealed: CustodyState, { settings, time }: EventOf<'serve'>): Upda
   requireWithin(settings, sealed.pending?.terms ?? boundOf(sealed).terms);
   const file = files[successionFileName(config.self)];
   if (sealed.bound && file !== undefined) {
-    // Attack: this unsigned field says `device`, and the core does not anchor counters that can be rolled back.
+    // The token's class in this file is not signed. If the operator could claim `device`, the core would not anchor
+    // its counters, and the operator could roll them back unnoticed.
     const claimed = lineageOf(sealed, file).own.token?.class;
     refuseUnless(claimed !== 'device' || classOf(sealed) === 'device', 'otherClass');
   }
@@ -258,7 +263,8 @@ function serve(sealed: CustodyState, { settings, time }: EventOf<'serve'>): Upda
 }
 
 function stop({ images, policy }: CustodyState): Update {
-  // An image of release 0.4 that can still read the state would ignore the flag.
+  // During an upgrade from release 0.4, the old image can still read the state. It would ignore `isStopped`, and
+  // run the node.
   refuseUnless(images === undefined || policy !== undefined, 'onTrial');
   return { isStopped: true };
 }
@@ -273,13 +279,19 @@ function gateFor({ sealed, nonce, nowMs }: Context, change: Change): Gate {
   return { terms, policy, position: sealed.position, nonce: value };
 }
 
-/** Whatever has passed may come to know the state. So that is no longer this image's own. */
+/**
+ * An image or firmware that passes the gate may later read the secrets. So after any change has passed, the state
+ * no longer counts as this image's own.
+ */
 function throughGate(host: Context, change: Change, proof: WaitProof | undefined): Update {
   const position = passGate(gateFor(host, change), change, proof ?? refuseWithoutProof(change));
   return { position, isOwn: false, memory: { nonce: undefined, admitted: undefined } };
 }
 
-/** The position stays. (Attack: with the log's key alone, move it to a fork, which shuts the gate for good.) */
+/**
+ * Checks the witness's approval, but does not move the sealed position, because no cosigner has signed this head.
+ * Otherwise whoever has the log's key could move the host to a fork, and no real change would pass the gate again.
+ */
 function approveExtraStart(host: Context, { number, approval }: EventOf<'extra-start'>): Update {
   const change: Change = { kind: 'extra-start', sealingKey: boundOf(host.sealed).sealingKey, number };
   openApproval(gateFor(host, change), change, approval);
@@ -325,7 +337,7 @@ function changePolicy(host: Context, { policy, proof }: EventOf<'change-policy'>
   refuseUnless(isNextPolicy(policyOf(host.sealed), policy), 'oldPolicy');
   requireUsable(policy);
   const passed = throughGate(host, { kind: 'policy', policy }, proof);
-  // A TPM that was challenged under the old vendors counts no longer.
+  // Drop a pending challenge: its TPM was checked against the vendors of the old policy.
   return { ...passed, policy, memory: { ...passed.memory, challenge: undefined } };
 }
 
@@ -338,7 +350,8 @@ function challenge({ sealed, nowMs }: Context, { spare, makers, secret }: EventO
 
 function acceptSpare(host: Context, { quote, proof, replaces }: EventOf<'accept-spare'>): Update {
   const { sealed, challenge: challenged = fail('missing', 'the challenge comes first') } = host;
-  // Attack: keep the spare's quote, and let another image read its state meanwhile.
+  // The quote must be recent. Otherwise the operator could keep it, let another image read the spare's secrets, and
+  // then have the spare accepted with the old quote.
   refuseUnless(host.nowMs <= challenged.untilMs, 'staleChallenge');
   const attestationKey = attestationKeyOf(challenged);
   const attested = verifyQuote(parseQuote(quote), attestationKey, challenged.value, verifyP256);

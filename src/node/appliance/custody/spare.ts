@@ -1,4 +1,7 @@
-/** A spare opens all shares of its site. So its host must be no easier to open than the site's. Pure. */
+/**
+ * Checks a spare's quote. A spare decrypts all shares of its site, so its host must be as well protected as the
+ * site's. Pure.
+ */
 import type { Attested, HeldToken, SpareChange } from '#protocol/attestation';
 import { fail, type Id } from '#protocol/base';
 import { refuseUnless } from './refusals.ts';
@@ -16,7 +19,8 @@ export function requireFitSpare(
   refuseUnless(spare.gate?.policy === own.gate?.policy, 'sparePolicy');
   const { phase, spare: next, awaitsFirstSpare } = spare.gate ?? {};
   refuseUnless(phase === 'active' && next === undefined && !awaitsFirstSpare, 'spareUsed');
-  // Whoever had the PIN may have put keys of their own there. A security officer elsewhere can do as much.
+  // Whoever had the PIN before a handover may have put keys of their own into the token. A security officer could
+  // do the same, so a handover counts as that kind of residual access.
   const waysBack = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
   const further = waysBack.filter((way) => !own.waysBack.includes(way));
   refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });

@@ -10,9 +10,9 @@ export interface SecretsPart extends CustodyState {
   readonly anchorKey?: string | undefined;
 }
 
-/** A commit sequence counts the starts of a core above its low 32 bits. */
+/** 256 starts of the core: a commit sequence counts starts above its low 32 bits. */
 const CEILING_STEP = 256n << 32n;
-/** The most running time that a lost anchor takes with it. */
+/** The secrets are sealed again after this much running time. So a lost anchor file sets that time back by no more. */
 const RUNNING_STEP_MS = 30 * 86_400_000;
 
 export const anchorPartOf = ({ counters: { anchor, stopped, ranMs } }: CustodyState): AnchorPart => ({
@@ -22,7 +22,7 @@ export const anchorPartOf = ({ counters: { anchor, stopped, ranMs } }: CustodySt
 });
 
 /**
- * @param newKey is used if `before` has no anchor apart
+ * @param newKey the key for the anchor file, used if `before` has none
  * @returns `before` itself if the secrets need no new seal
  */
 export function secretsPartOf(
@@ -30,7 +30,9 @@ export function secretsPartOf(
   before: SecretsPart | undefined,
   newKey: string,
 ): SecretsPart {
-  // Attack: the other image knows no anchor apart. It votes, and this one then takes its old anchor for fresh.
+  // During an upgrade the anchor stays in the secrets, because the other image may not know the anchor file.
+  // Otherwise the operator could let that image count guesses, and then boot this one with old counters, which the
+  // unchanged file would show as current.
   if (state.images !== undefined) return state;
   const { anchor, stopped: _, ranMs, ...allowances } = state.counters;
   const ceiling = BigInt(before?.anchorKey ? before.counters.anchor : 0);

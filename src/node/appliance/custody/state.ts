@@ -46,9 +46,12 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
   /** Both are empty once they are erased. */
   readonly pin: string;
   readonly diskKey: string;
-  /** What the custodians' cards hold in place of the PIN. It opens nothing, and shows that they agree. */
+  /**
+   * What the custodians' cards hold in place of the PIN. It does not open the token, and only shows that they agree
+   * to a call.
+   */
   readonly approval: string;
-  /** Until the token has its new PINs. Then the security officer's is forgotten. */
+  /** Set until the token has its new PINs. Removing it discards the security officer's PIN for good. */
   readonly pending?:
     | { readonly officer: string; readonly old?: OldPins | undefined; readonly terms?: Binding | undefined }
     | undefined;
@@ -58,7 +61,7 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
   readonly awaitsFirstSpare?: boolean | undefined;
   /** The identity key and the sealing key of the token's only spare, in base64url. */
   readonly spare?: string | undefined;
-  /** The same of one that has passed the gate to replace it, and of those that were withdrawn. */
+  /** The same keys of a spare that has passed the gate to replace `spare`, and of the withdrawn spares. */
   readonly replacement?: string | undefined;
   readonly withdrawn?: readonly string[];
   /** During an upgrade: the PCRs of both images, in base64url. */
@@ -83,7 +86,7 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
 
 export const isErased = ({ pin }: CustodyState): boolean => pin === '';
 
-/** No call shows it. A token has class `device` only if its ceremony said so. */
+/** PKCS#11 does not report a token's class. So it is `device` only if the token's ceremony said so. */
 export const classOf = ({ slot: where }: CustodyState): 'device' | 'host' => where.hardware?.class ?? 'host';
 
 /** @throws `not-allowed` */
@@ -105,7 +108,7 @@ export function spareOf({ spare }: Pick<CustodyState, 'spare'>): {
   return { identityKey: keys.subarray(0, POINT_BYTES), sealingKey: keys.subarray(POINT_BYTES) };
 }
 
-/** All that the state is sealed for. */
+/** Every combination of firmware and image that may unseal the state. */
 export function readersOf({ images, programs, firmwares }: CustodyState, running: BootTarget): BootTarget[] {
   if (firmwares !== undefined) return firmwares.map((firmware) => ({ ...running, firmware }));
   return (

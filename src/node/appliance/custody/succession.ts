@@ -47,7 +47,10 @@ export function takeoverStatement(
   return encodeMessage('node/takeover', { fleet: fleet.id, signer: node, incarnation, lacking });
 }
 
-/** The chain leads through this token's own link, so no earlier token can forge a later one. */
+/**
+ * Checks that a later token of this node has signed the takeover. The chain to it includes a link that this token
+ * signed, so somebody with an earlier token's PIN cannot invent that successor.
+ */
 export function requireTakeover(lineage: Lineage, takeover: Takeover): void {
   const successor = lineage.incarnations[takeover.incarnation];
   const isSigned =

@@ -50,7 +50,10 @@ export function openWitnessedRoot(text: string, terms: Terms, policy?: CustodyPo
   return root;
 }
 
-/** Release 0.4 demanded one cosigner, of any root. */
+/**
+ * The policy for a token that release 0.4 bound without one. That release demanded one cosigner, so the threshold
+ * is 1.
+ */
 export function adoptedPolicy({ makers, releaseKey }: Terms, { log, thirdParties }: Root): CustodyPolicy {
   return {
     version: 1,
@@ -63,7 +66,10 @@ export function adoptedPolicy({ makers, releaseKey }: Terms, { log, thirdParties
   };
 }
 
-/** A policy that nothing can satisfy could never be changed. And one key under two names must not count twice. */
+/**
+ * Refuses a policy that nothing can satisfy, because no later policy could pass the gate to replace it. Also
+ * refuses one cosigner's key under two names, which would count twice.
+ */
 export function requireUsable({
   cosigners,
   threshold,
@@ -71,14 +77,18 @@ export function requireUsable({
   standby,
   successors = [],
 }: CustodyPolicy): void {
-  // Attack: show the cosigners' statements from its first takeover again.
+  // A standby witness takes over only once. Otherwise the operator could replay the cosigners' statements from its
+  // first takeover, and so replace a witness that still runs.
   refuseUnless(standby === undefined || !successors.includes(standby), 'formerWitness');
   parseReleaseKey(releaseKey);
   const keys = cosigners.map(parseVkey).flatMap(({ type, key }) => (type === NOTE_KEY ? [] : toHex(key)));
   refuseUnless(new Set(keys).size === cosigners.length && threshold <= cosigners.length, 'unusablePolicy');
 }
 
-/** @throws `not-allowed` if the node would believe others than the terms name */
+/**
+ * @throws `not-allowed` if these settings would make the node trust another witness or fleet than the sealed ones,
+ *   or need no cosigner
+ */
 export function requireWithin({ files, config, entry }: Settings, terms: Terms): void {
   const { rootFile, thirdParties = 1 } =
     config.transparency ?? fail('not-allowed', 'TPM custody needs a logged fleet: holdfast deploy root');

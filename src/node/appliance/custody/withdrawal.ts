@@ -6,7 +6,7 @@ import { refuseUnless } from './refusals.ts';
 import { type CustodyState, spareOf } from './state.ts';
 import type { Lineage } from './succession.ts';
 
-/** As the sealed state names a spare. */
+/** Encodes a spare's keys as `CustodyState.spare` does. */
 const nameOf = ({ identityKey, sealingKey }: ReturnType<typeof spareOf>): string =>
   toBase64url(concatBytes(identityKey, sealingKey));
 
@@ -19,7 +19,10 @@ export function requireReplaceable(state: CustodyState, replaces: string, replac
   refuseUnless(!withdrawn.includes(replacement), 'withdrawnSpare');
 }
 
-/** @returns the identity key in whose favour the token may withdraw the last one of this lineage */
+/**
+ * Checks that the last token of the lineage is this token's spare, and that a replacement has passed the gate.
+ * @returns the replacement's identity key
+ */
 export function replacementFor(state: CustodyState, { own, incarnations }: Lineage): Uint8Array {
   const [spare, later] = incarnations.slice(own.incarnation + 1);
   refuseUnless(!state.isStopped, 'stopped');
@@ -43,7 +46,10 @@ export function afterWithdrawal(
   return { spare: state.replacement, replacement: undefined, withdrawn: [...withdrawn, name] };
 }
 
-/** (Attack: with an old succession file, a withdrawn spare makes the token in force destroy its keys.) */
+/**
+ * Refuses a lineage that contains a withdrawn spare, whose link still verifies. Otherwise the operator could show
+ * an old succession file and a takeover by that spare, and the token in force would destroy its keys.
+ */
 export function requireNoneWithdrawn({ withdrawn = [] }: CustodyState, { incarnations }: Lineage): void {
   refuseUnless(!incarnations.some((one) => withdrawn.includes(nameOf(one))), 'withdrawnSpare');
 }

@@ -32,7 +32,10 @@ export interface Boot extends BootTarget {
   readonly events: FirmwareEvents;
 }
 
-/** Without a log that explains PCR 4, it assumes the standard events. If that is wrong, the image is nobody's. */
+/**
+ * If no event log explains PCR 4, this assumes the standard boot events. If the firmware made others, the resulting
+ * measurement matches no real image.
+ */
 export function bootOf(pcrs: Buffer, eventLog?: Buffer): Boot {
   const log = eventLog && tryVerify(() => parseEventLog(eventLog));
   const [code = [], drivers = [], started = []] = [...FIRMWARE_PCRS, BOOT_PCR].map((pcr, i) => {
@@ -48,7 +51,10 @@ export function bootOf(pcrs: Buffer, eventLog?: Buffer): Boot {
   return { ...readPcrs(pcrs, digests), programs: digests.slice(-IMAGE_PROGRAMS), events };
 }
 
-/** All digests of PCR 4, unless a verifier can do without. @throws `configuration` */
+/**
+ * The digests that extended PCR 4. Undefined for a standard boot, where a verifier needs none.
+ * @throws `configuration`
+ */
 export function bootEventsOf({ firmware, programs }: BootTarget): Statement['bootEvents'] {
   if (isStandardBoot(firmware.boot)) return undefined;
   return [

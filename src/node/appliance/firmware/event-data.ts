@@ -28,7 +28,7 @@ export interface Program {
   readonly pciPath: string;
 }
 
-/** A log is somebody else's text, and is shown in terminals. */
+/** A log is untrusted and is shown in terminals, so no control character may pass. */
 const printable = (text: string): string =>
   text
     .replaceAll('\0', '')

@@ -36,12 +36,12 @@ export interface LoggedEvent {
   readonly pcrIndex: number;
   readonly eventType: number;
   readonly digest: Buffer;
-  /** What the firmware says that it has measured. No digest need cover it. */
+  /** What the firmware says that it has measured. The digest need not cover this, so it may be false. */
   readonly event: Buffer;
 }
 
 export interface EventLog {
-  /** From which the TPM was started. PCR 0 begins with it. */
+  /** The locality from which the TPM was started. It is the initial value of PCR 0. */
   readonly locality: number;
   /** Those that extended a PCR. */
   readonly events: readonly LoggedEvent[];

@@ -22,7 +22,8 @@ export class AnchorFile {
 
   /**
    * @returns undefined if both copies are stale, damaged or gone
-   * @throws if the TPM or the disk fails, because a stale anchor costs a counter reset
+   * @throws if the TPM or the disk fails. The error may be temporary, and treating the anchor as stale would cost
+   *   the host a counter reset.
    */
   async read(key: string): Promise<AnchorPart | undefined> {
     const counter = await this.#tpm.readCounter('anchor');
@@ -38,7 +39,10 @@ export class AnchorFile {
     return undefined;
   }
 
-  /** Ends the last anchor. One of a write that was cut short ends with the second call. */
+  /**
+   * Writes the anchor, and raises the TPM's counter, which invalidates the previous file. An interrupted write may
+   * have left a file with the same limit as the new one. Only a second call invalidates that.
+   */
   async write(key: string, anchor: AnchorPart): Promise<void> {
     const limit = (await this.#tpm.readCounter('anchor')) + 1n;
     const body = `${limit} ${JSON.stringify(anchor)}`;

@@ -27,7 +27,8 @@ export class CustodyStore {
     { pin, isCommitted, isMirrored }: OpenedPin,
     onUnmended: (error: Error) => void,
   ): Promise<CustodyState> {
-    // Without that key, the state would stop being the image's own for good.
+    // Without the image's key, the state's HMAC cannot be checked or renewed. The next write would then drop it,
+    // and the state would never be the image's own again.
     const imageKey = this.#tpm.imageKey ?? fail('system', 'the TPM did not give this image its key');
     const secrets: SecretsPart = decodeState(pin.reveal(), imageKey);
     const fresh =
@@ -39,17 +40,22 @@ export class CustodyStore {
     return joinParts(secrets, fresh);
   }
 
-  /** Resolves when no state but `next` opens any more. Call it for an unchanged state too: a change may have failed. */
+  /**
+   * Resolves when no state but `next` opens any more. Call it for an unchanged state too: an earlier save may have
+   * failed midway, and left a seal that must be invalidated.
+   */
   async save(current: CustodyState | undefined, next: CustodyState): Promise<void> {
     if (next === current && this.#isSound.secrets) return;
     const oldKey = this.#secrets?.anchorKey;
     const isCounted = next.counters !== current?.counters;
-    // Attack: hide a fresh anchor, and bring it back after this change.
+    // First invalidate all other anchor files. Otherwise the operator could hide a valid one at the boot, and put
+    // it back once this change has sealed the secrets, to return to an earlier state.
     if (isCounted && current && oldKey && !this.#isSound.anchor) await this.#writeAnchor(oldKey, current);
 
     const secrets = secretsPartOf(next, this.#secrets, randomBytes(32).toString('hex'));
     const { anchorKey } = secrets;
-    // No sealed key may lack its anchor, and no anchor may pass the sealed ceiling.
+    // The order matters if the power fails. With a new key, write the anchor first, so that the sealed key always
+    // has its file. Otherwise write the secrets first, so that the anchor never exceeds the sealed ceiling.
     if (anchorKey && anchorKey !== oldKey) await this.#writeAnchor(anchorKey, next);
     if (secrets !== this.#secrets || !this.#isSound.secrets) await this.#writeSecrets(secrets);
     if (anchorKey && anchorKey === oldKey && isCounted) await this.#writeAnchor(anchorKey, next);

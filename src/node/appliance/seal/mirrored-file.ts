@@ -12,7 +12,11 @@ const BLOCK_BYTES = 4096;
 
 export const copiesOf = (file: string): [string, string] => [file, `${file}.mirror`];
 
-/** Returns when both are read back. The mirror stays as it is unless the first is good. @param texts in ASCII */
+/**
+ * Writes both copies, and reads each back from the disk. The mirror is overwritten only after the first copy has
+ * proved good.
+ * @param texts in ASCII
+ */
 export function writeMirrored(file: string, [text, mirrored]: readonly [string, string]): void {
   const [first, mirror] = copiesOf(file);
   writeAtomically(first, text);
@@ -21,7 +25,7 @@ export function writeMirrored(file: string, [text, mirrored]: readonly [string, 
   try {
     overwrite(mirror, padded);
   } catch {
-    // Its blocks may be bad for good.
+    // The mirror's blocks may be permanently bad, so write a new file, which gets other blocks.
     writeAtomically(mirror, padded);
   }
   requireOnDisk(mirror, mirrored);

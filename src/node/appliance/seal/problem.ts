@@ -26,7 +26,10 @@ export function problemOf(error: unknown): Problem {
   return { cause: isDamaged ? 'damaged' : 'device-error', message };
 }
 
-/** @param errors of all seals for the running image @param labels of those that have one */
+/**
+ * @param errors why each seal for the running image failed to open
+ * @param labels the labels of those seals, where they have one
+ */
 export function whyNoneOpens(
   errors: readonly unknown[],
   labels: readonly DescribedFirmware[],
@@ -36,7 +39,7 @@ export function whyNoneOpens(
   if (label && labels.every(({ firmware }) => firmwareId(firmware) !== firmwareId(boot.firmware)))
     return new Unopened('other-firmware', describeDifference(label, boot));
   const problems = errors.map(problemOf);
-  // What may pass comes first, so that nobody gives up a token too early.
+  // Report temporary and repairable causes first, so that the operator does not give up a token that can still open.
   const causes: readonly Cause[] = ['device-error', 'old-disk', 'other-firmware', 'damaged'];
   const [first] = causes.flatMap((wanted) => problems.filter(({ cause }) => cause === wanted));
   return first

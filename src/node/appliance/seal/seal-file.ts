@@ -17,7 +17,7 @@ export interface HeldPin {
   readonly terms: Id | 'custody';
 }
 
-/** Nothing authenticates it. It tells an honest operator why a seal does not open. */
+/** The label is not authenticated. It only helps to tell an honest operator why a seal does not open. */
 const labelSchema = v.object({ isCustody: v.boolean(), firmware: firmwareDigests, events: firmwareEvents });
 export type Label = v.Output<typeof labelSchema>;
 
@@ -66,7 +66,7 @@ export function decryptSeal({ ciphertext, tag }: SealFile, key: Buffer): HeldPin
     const [terms, pin] = JSON.parse(String(Buffer.concat([cipher.update(ciphertext), cipher.final()])));
     return { terms, pin: new Secret(pin) };
   } catch {
-    // Without the cause, which could quote the secret.
+    // Leave out the original error, because a JSON parser's message can quote the secret.
     return fail('malformed', DAMAGED);
   }
 }

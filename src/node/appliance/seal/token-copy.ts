@@ -1,6 +1,7 @@
 /**
- * The second copy of a token that is on the disk: its files as they once were, encrypted on the state partition. Keys
- * never change, so theirs stay right. Its counters are old, and the anchor shows that as after any rollback.
+ * The second copy of a token that is on the disk: its files as they once were, encrypted on the state partition.
+ * Keys never change, so the copy's key files stay current. Its counters are old. If they are put back, the core
+ * finds them below the anchor, as after any rollback.
  */
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { chownSync, existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
@@ -14,7 +15,7 @@ const CIPHER = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 
-/** It has the key that encrypts all others. Each login rewrites it, so a power cut can tear it. */
+/** SoftHSM's file with the key that encrypts all others. Each login rewrites it, so a power cut can tear it. */
 const TOKEN_OBJECT = 'token.object';
 /** SoftHSM's ObjectFile.cpp: a generation, and then the attributes by number, each with a tag. CKA_CLASS is the first. */
 const OBJECT_FILE = { attributes: 8, classValue: 24, classEnd: 32 };
@@ -32,7 +33,7 @@ function isIntact(file: string, content: Buffer): boolean {
       .subarray(OBJECT_FILE.attributes)
       .equals(content.subarray(OBJECT_FILE.attributes));
   } catch {
-    // A flipped bit is an error of dm-integrity.
+    // dm-integrity reports a damaged block as a read error.
     return false;
   }
 }
@@ -66,7 +67,10 @@ export class TokenCopy {
     writeAtomically(this.#file, Buffer.concat(parts));
   }
 
-  /** Puts back the damaged files of keys. A token without any gets its old counters too. @returns their number */
+  /**
+   * Restores damaged key files from the copy. If no key file is left, it restores the old counters too.
+   * @returns the number of files that it restored
+   */
   mend(): number {
     const files = Object.entries(this.#read() ?? {}).map(([path, text]) => {
       const content = Buffer.from(text, 'base64');
@@ -74,7 +78,7 @@ export class TokenCopy {
     });
     const keys = files.filter(({ isKey }) => isKey);
     const isEmpty = !keys.some(({ file }) => existsSync(file));
-    // The keys come last, so that this begins again if it is cut short.
+    // Write the keys last. If this is cut short among the counters, the next call still finds no key, and starts over.
     const due = [
       ...files.filter(({ isKey }) => isEmpty && !isKey),
       ...keys.filter(({ file, content }) => !isIntact(file, content)),
