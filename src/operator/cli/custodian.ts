@@ -42,7 +42,8 @@ async function nodeHasPin(): Promise<boolean> {
   try {
     const { metrics } = propertiesOf(readJson('/etc/holdfast/node.json'));
     const { host, port } = propertiesOf(metrics);
-    const url = `http://${String(host).includes(':') ? `[${host}]` : host}:${port}/ready`;
+    if (typeof host !== 'string') return false;
+    const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/ready`;
     const { body } = await new HttpClient({ timeoutMs: 2_000 }).read(url, {});
     return JSON.parse(body.toString()).token === true;
   } catch {

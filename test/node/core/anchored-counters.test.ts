@@ -1,10 +1,12 @@
 /** The limits of counters that are bound to a TPM. test/simulation/laws-appliances.test.ts has the attacks. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { TokenCounters } from '../../../src/hsm/pkcs11/token.ts';
 import { Anchor, type AnchorState, NO_ANCHOR } from '../../../src/node/appliance/anchor.ts';
 import { anchorCounters } from '../../../src/node/core/counters/anchored-counters.ts';
 import { limitDevice } from '../../../src/node/core/counters/device-counters.ts';
+import { recordReadmission } from '../../../src/node/core/counters/readmission.ts';
 import { RESTORE_SLOTS } from '../../../src/node/core/counters/token-limits.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { type Counters, NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
@@ -221,4 +223,12 @@ test('counters that are vouched for never leave the start of their anchor', asyn
   const { counters } = await host().boot();
   await counters.vouch();
   await expect(counters.restart(9n << 32n)).rejects.toEqual(refused('not-allowed', 'restart the node'));
+});
+
+test('a voting member records the readmission of another in its token', async () => {
+  const { it, boot } = host();
+  const { counters } = await boot();
+  await counters.vouch();
+  await recordReadmission({ entry: 3, self: false, othersAbsent: 0 }, counters, true, () => undefined);
+  expect(it.readmitted).toBe(3);
 });

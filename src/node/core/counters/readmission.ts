@@ -57,13 +57,13 @@ export function isAbsentIn(entry: FleetEntry | undefined, node: Id): boolean {
  */
 export async function recordReadmission(
   readmission: Readmission | undefined,
-  { readmitted, readmit }: Pick<TokenCounters, 'readmitted' | 'readmit'>,
+  counters: Pick<TokenCounters, 'readmitted' | 'readmit'>,
   votes: boolean,
   logEvent: LogEvent,
 ): Promise<boolean> {
-  if (readmission === undefined || readmission.entry <= readmitted) return true;
+  if (readmission === undefined || readmission.entry <= counters.readmitted) return true;
   if (readmission.self && !votes) return false;
-  await readmit(readmission.entry, readmission.self);
+  await counters.readmit(readmission.entry, readmission.self);
   logEvent('readmission', { entry: readmission.entry });
   return true;
 }
