@@ -341,6 +341,12 @@ test.each(['token-full', 'timeout'] as const)(
   },
 );
 
+test('a token that is still full reads on without backing off', async () => {
+  const long = (after: number) => ({ changes: changesFrom(after, 3), next: after + 3, head: 300 });
+  const { turn } = reading(long, () => 'token-full');
+  for (const _ of [1, 2, 3]) expect(await turn()).toBeLessThanOrEqual(INTERVAL_MS);
+});
+
 test('a node sets aside only so many slots, and then repeats the page', async () => {
   const endless = (after: number) => ({ changes: changesFrom(after, 100), next: after + 100, head: 1e9 });
   const { turn } = reading(endless, () => 'alarm');

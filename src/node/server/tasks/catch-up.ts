@@ -175,13 +175,13 @@ export function catchUpTask(
   };
 
   const pauseAfter = (
-    { learnt, refused, noRoom }: Record<Outcome, number>,
+    { learnt, refused }: Record<Outcome, number>,
     page: ChangePage,
     cursor: number,
   ): number => {
     const hasMore = page.next < page.head;
     if (learnt === 0 || !hasMore) releaseBacklog();
-    if (learnt === 0 && refused + noRoom > 0) return pause(false);
+    if (learnt === 0 && refused > 0) return pause(false);
     if (!hasMore) return pause(true);
     if (page.next <= cursor) return pause(false);
     if (learnt > 0) return 0;
