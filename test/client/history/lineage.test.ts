@@ -118,6 +118,20 @@ it('lets near copies go before the rival that alone has the earlier messages', a
   expect(await site.restored(id)).toEqual(contentOf(FULL));
 });
 
+it('counts a rival in full if it alone has a large database', async () => {
+  const phone = new Site().device({ device: 'first' });
+  const album = photos(4, 200_000);
+  const { id } = await phone.backup([database(40), ...album]);
+  await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow();
+  const fewer = album.slice(1);
+  await phone.backup([database(60, 'second'), ...fewer]);
+  await expect(phone.open({ signal: AbortSignal.abort() })).rejects.toThrow();
+  const { rivals } = await phone.backup([database(61, 'third'), ...fewer.slice(1)]);
+  expect(rivals).toHaveLength(2);
+  await phone.prune({ keep: 1, keepRivals: 1 });
+  expect(await phone.list()).toMatchObject([{ isDefault: true }, { id }]);
+});
+
 it('deletes a snapshot and a history only if a fleet confirms the key, and goes on afterwards', async () => {
   const { site, phone, id } = await begin();
   const second = await phone.backup([...FULL, photo(99)]);

@@ -6,7 +6,7 @@ import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from '
 export type Verdict = 'continues' | 'resembles' | 'differs';
 
 /** No day's messages change nearly every chunk of so large a database. */
-const LARGE_DATABASE_BYTES = 256 << 10;
+export const LARGE_DATABASE_BYTES = 256 << 10;
 const NEARLY_ALL = 0.9;
 
 /** A source, compared with the new snapshot. */

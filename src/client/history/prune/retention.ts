@@ -1,7 +1,7 @@
 /** Chooses the snapshots that a prune removes. */
 import type { Catalogue, Entry } from '../catalogue.ts';
 import { differenceOf } from '../lineage/difference.ts';
-import { losesMost } from '../lineage/verdict.ts';
+import { LARGE_DATABASE_BYTES, losesMost } from '../lineage/verdict.ts';
 import type { Collector, Removal } from './collector.ts';
 
 export async function chooseRemoval(
@@ -61,15 +61,17 @@ export async function chooseRemoval(
   for (const entry of rivals) {
     const next = nextOfDevice(entry, remaining);
     const sharedBytes = next && (await isGood(next)) ? await bytesInCommon(entry, next, read) : 0;
-    sized.push({ entry, ownBytes: (entry.record?.content.bytes ?? 0) - sharedBytes });
+    const bytes = entry.record?.content.bytes ?? 0;
+    const isNearCopy = bytes - sharedBytes < LARGE_DATABASE_BYTES;
+    sized.push({ entry, bytes: isNearCopy ? bytes - sharedBytes : bytes });
   }
   return { floor, expired, deleted: byWorth(catalogue, sized).slice(keepRivals) };
 }
 
 interface SizedRival {
   readonly entry: Entry;
-  /** Without those that its device's next snapshot has too. A rival that was kept only in doubt has few. */
-  readonly ownBytes: number;
+  /** Of a near copy, as doubt about a small database leaves it, only those that its device's next snapshot lacks. */
+  readonly bytes: number;
 }
 
 /** @param entries the newest first */
@@ -98,7 +100,7 @@ function byWorth({ ancestry }: Catalogue, rivals: readonly SizedRival[]): string
     return record?.content.lineage?.isDefault ? 'formerDefault' : 'other';
   };
   return [...rivals]
-    .sort((first, second) => second.ownBytes - first.ownBytes)
+    .sort((first, second) => second.bytes - first.bytes)
     .map(({ entry }) => ({ id: entry.id, rank: counts[kindOf(entry)]++ }))
     .sort((first, second) => first.rank - second.rank)
     .map(({ id }) => id);
