@@ -3,6 +3,7 @@
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
 import { type ConnectOptions, connect } from '../front/connect.ts';
 import type { Vault } from '../front/vault.ts';
+import { closable } from './closable-storage.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
 import { absolutePath } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
@@ -37,7 +38,12 @@ export async function connectMobile(
   const limits = options.patienceMs !== undefined && {
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
   };
-  const vault = await connect({ ...limits, storage: textsIn(files, `${root}/vault`), ...native, ...options });
+  const storage = closable(textsIn(files, `${root}/vault`));
+  const vault = await connect({ ...limits, storage, ...native, ...options }).catch(async (error: unknown) => {
+    // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
+    await storage.close();
+    throw error;
+  });
   return Object.assign(vault, {
     openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, root, history),
   });

@@ -1,5 +1,6 @@
 /** Handles, callbacks and arguments of the embedded interface. */
 import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { Phone } from './phone.ts';
@@ -136,4 +137,17 @@ it('refuses a handle that is in use', async () => {
   await host.call('close', { target: 7 });
   expect(await calls[1]).toBe('malformed');
   expect(await calls[0]).toBe('aborted');
+});
+
+it('touches no file after a connect that was ended at once', async () => {
+  const phone = new Phone();
+  const profile = JSON.stringify(phone.fleet.optionsFor('alice').profile);
+  const login = (_: unknown, signal: AbortSignal) => once(signal, 'abort');
+  const args = { profile, folder: phone.home, login };
+  const connecting = codeOf(phone.host.call('holdfast.connect', { handle: 7, args }));
+  await phone.host.call('close', { target: 7 });
+  expect(await connecting).toBe('aborted');
+  phone.fails = vi.fn(() => false as const);
+  await sleep(500);
+  expect(phone.fails).not.toHaveBeenCalled();
 });
