@@ -66,7 +66,7 @@ const rule = (name, comment, from, to) => ({ name, comment, severity: 'error', f
 
 const src = { path: '^src/' };
 const browser = {
-  path: folders(['protocol', 'client', 'platform/look', 'transparency/(audit|evidence)', '\\w+/web']),
+  path: folders(['protocol', 'client', 'platform/web-ui', 'transparency/(audit|evidence)', '\\w+/web']),
   pathNot: folders(['client/node', 'client/history/node']),
 };
 const launcher =
@@ -144,7 +144,7 @@ export default {
     rule('browser-no-node', 'this code runs in browsers', browser, { dependencyTypes: ['core'] }),
     rule('browser-no-node-code', 'this code runs in browsers', browser, {
       path: folders(['client/node', 'client/history/node', 'platform', 'hsm']),
-      pathNot: '^src/platform/(look/|exports/look[.]ts$)',
+      pathNot: '^src/platform/(web-ui/|exports/web-ui[.]ts$)',
     }),
     rule(
       'browser-no-node-package',

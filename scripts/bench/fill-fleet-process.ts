@@ -14,7 +14,7 @@ import { Secret } from '../../src/protocol/base/secret.ts';
 import { activeFleet, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import type { Fleet } from '../../src/protocol/fleet/fleet.ts';
 import { NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
-import { appendEvent } from '../../src/protocol/quorum/member/history.ts';
+import { appendEvent } from '../../src/protocol/quorum/member/slot-events.ts';
 import { registrationOf, verifyProvenRegistration } from '../../src/protocol/quorum/proofs.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { parseRegistration, type Registration } from '../../src/protocol/registration/registration.ts';

@@ -20,7 +20,7 @@ import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { encodePoint, GENERATOR } from '../../src/protocol/oprf/point.ts';
 import { NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
-import { appendEvent, guessEvent } from '../../src/protocol/quorum/member/history.ts';
+import { appendEvent, guessEvent } from '../../src/protocol/quorum/member/slot-events.ts';
 import type { SlotRecord } from '../../src/protocol/quorum/record.ts';
 import { slotId } from '../../src/protocol/registration/slot.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';

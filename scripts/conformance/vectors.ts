@@ -2,6 +2,8 @@
  * All vectors, by the names of their files in `conformance/`. The command writes them, and a test compares
  * them.
  */
+
+import { passes } from './access-tokens.ts';
 import { answers } from './answers.ts';
 import { bundles } from './bundles.ts';
 import type { Vectors } from './cases.ts';
@@ -12,7 +14,6 @@ import { ids } from './ids.ts';
 import { keys } from './keys.ts';
 import { numbers } from './numbers.ts';
 import { elements, oprf, scalars } from './oprf.ts';
-import { passes } from './passes.ts';
 import { passkeys } from './passkeys.ts';
 import { locks, standings } from './proofs.ts';
 import { registrations } from './registrations.ts';

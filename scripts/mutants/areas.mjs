@@ -22,14 +22,14 @@ const AREAS = {
   },
   'client-state': {
     mutate: [
-      'src/client/{memo-store,versioned-json,kept-registration}.ts',
-      'src/protocol/codec/memo.ts',
-      'src/client/fleet-keys/{known-store,learn,compare-bundles}.ts',
+      'src/client/device-state/{pending-store,trust-store,versioned-json,kept-registration}.ts',
+      'src/protocol/codec/pending-operations.ts',
+      'src/client/fleet-keys/{learn,compare-bundles}.ts',
     ],
     tests: ['test/client/{versioned-json,kept-registration,learn,saved-state}.test.ts'],
   },
   'fleet-snapshots': {
-    mutate: ['src/node/core/snapshot/*.ts', '!src/node/core/snapshot/api.ts'],
+    mutate: ['src/node/core/fleet-snapshots/*.ts', '!src/node/core/fleet-snapshots/api.ts'],
     tests: ['test/node/snapshot/rules/*.test.ts', 'test/node/snapshot/deferred-records.test.ts'],
   },
   restore: {

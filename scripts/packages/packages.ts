@@ -105,7 +105,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       'src/platform/tls/ssl.cc',
       'src/platform/openssl/proven.c',
       'src/hsm/pkcs11/attributes.c',
-      ...['tokens', 'elements', 'page', 'parts'].map((name) => `src/platform/look/${name}.css`),
+      ...['tokens', 'elements', 'page', 'status'].map((name) => `src/platform/web-ui/${name}.css`),
     ],
     hasPages: true,
     engines: '^24.24.0 || >=26.15.0',

@@ -15,7 +15,7 @@ export function buildVerifyPage(project: string): string {
   const { verifyPage } = require(
     join(project, 'src/transparency/web/skeleton.ts'),
   ) as typeof import('../../src/transparency/web/skeleton.ts');
-  return onePage(project, 'src/transparency/web/main.ts', [LOOK], verifyPage);
+  return onePage(project, 'src/transparency/web/main.ts', [STYLESHEET], verifyPage);
 }
 
 /** Builds the operator's status page. */
@@ -26,12 +26,12 @@ export function buildFleetPage(project: string): string {
   return onePage(
     project,
     'src/operator/web/main.ts',
-    ['node_modules/uplot/dist/uPlot.min.css', LOOK],
+    ['node_modules/uplot/dist/uPlot.min.css', STYLESHEET],
     fleetPage,
   );
 }
 
-const LOOK = 'src/platform/look/look.css';
+const STYLESHEET = 'src/platform/web-ui/styles.css';
 
 type Skeleton = (script: string, digest: string, style: string) => string;
 

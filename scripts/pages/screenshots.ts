@@ -34,7 +34,7 @@ const dev = (...args: readonly string[]) =>
 
 /** Opens each page in the state that its picture shows. */
 const PAGES: Readonly<Record<string, (page: Page, evidence: string) => Promise<unknown>>> = {
-  look: (page) => page.goto(`file://${PROJECT}/src/platform/look/specimen.html`),
+  'style-guide': (page) => page.goto(`file://${PROJECT}/src/platform/web-ui/style-guide.html`),
   evidence: (page, evidence) => page.goto(`${evidence}/index.html`),
   'verify-begin': (page) => page.goto(`file://${work}/verify.html`),
   'verify-development': async (page, evidence) => {

@@ -1,4 +1,3 @@
-import { pendingAnnouncements } from '../../src/client/announced.ts';
 import {
   type Deposited,
   generateRecoveryCode,
@@ -13,6 +12,7 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
+import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
@@ -23,7 +23,7 @@ import type { Cluster } from './cluster.ts';
 import { drain, forge, hidingLocks } from './greedy-thief.ts';
 import type { History, Line } from './history.ts';
 import { GREEDY, isThiefs, type Persona } from './personas.ts';
-import { recordingMemos } from './recording-memos.ts';
+import { recordingMemos } from './recording-store.ts';
 
 const QUORUM = 3;
 /** People give up after this time and start again, which interrupts many operations. */

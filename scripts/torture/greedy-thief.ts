@@ -3,8 +3,8 @@
  * the limit, and at a lock. So only a client that was tampered with shows whether the nodes stop, too.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Fetch } from '../../src/client/fleet-http.ts';
 import { type MemoStore, PASSCODE, type PasskeyClient, type Recovered } from '../../src/client/index.ts';
+import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { blindInput, type Input } from '../../src/protocol/device/open-secret.ts';
 import { DELAYS_MS } from './cluster.ts';

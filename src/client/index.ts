@@ -59,34 +59,66 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
-export { type Cancellation, cancelChanges, type PendingChange, pendingChanges } from './announced.ts';
-export { checkPlatform } from './check-platform.ts';
-export { type ClientKey, clientKeyOf, generateClientKey } from './client-key.ts';
-export { countGuesses, type GuessCounts } from './count-guesses.ts';
-export { findFleet } from './find-fleet.ts';
-export type { Fetch, FetchResponse } from './fleet-http.ts';
+export { type MemoStore, memoryMemos, parseMemo, spellMemo } from './device-state/pending-store.ts';
+export type { Stores } from './device-state/stores.ts';
 export {
   type Known,
   type KnownStore,
   memoryKnown,
   parseKnown,
   spellKnown,
-} from './fleet-keys/known-store.ts';
+} from './device-state/trust-store.ts';
+export type { TextStorage } from './device-state/versioned-json.ts';
 export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
-export type { Key, VaultPolicy } from './front/account.ts';
-export { AccountManager } from './front/account-manager.ts';
-export type { CancelOptions, CancelResult, SkippedChange } from './front/announcements.ts';
-export { type ConnectOptions, connect, type LoginRequest } from './front/connect.ts';
-export type { ContactRules, Contacts, RecoveredByContacts } from './front/contacts.ts';
-export type { DeleteOptions, Deletion } from './front/delete.ts';
-export type { AccountHealth, KeyAccess } from './front/health.ts';
-export type { Interrupted } from './front/interrupted.ts';
-export type { AccountItem } from './front/items.ts';
-export type { Moved } from './front/move.ts';
-export type { MovePlan } from './front/move-plan.ts';
-export type { Overview, RecoveryMethod } from './front/overview.ts';
-export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './front/profile.ts';
-export { nextReminder, type Reminder } from './front/reminders.ts';
+export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './fleet-keys/profile.ts';
+export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';
+export { countGuesses, type GuessCounts } from './low-level/count-guesses.ts';
+export { findFleet } from './low-level/find-fleet.ts';
+export {
+  type ClientOptions,
+  DEFAULT_POLICY,
+  type DepositOptions,
+  type RecoverOptions,
+  type RemoveOptions,
+  type SessionOptions,
+} from './low-level/options.ts';
+export {
+  type Cancellation,
+  cancelChanges,
+  type PendingChange,
+  pendingChanges,
+} from './low-level/pending-changes.ts';
+export { VaultClient } from './low-level/vault-client.ts';
+export { canonicalPasscode } from './passcode/canonical.ts';
+export { passcodeInputs } from './passcode/encoding.ts';
+export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
+export { nextReminder, type Reminder } from './passcode/reminders.ts';
+export { guessesNeeded } from './passcode/strength.ts';
+export { type JsonAuthenticators, jsonAuthenticators } from './passkeys/json-authenticators.ts';
+export {
+  type ActiveWay,
+  type NewPasskey,
+  type Passkey,
+  PasskeyClient,
+  type PasskeyOptions,
+} from './passkeys/passkey-client.ts';
+export type { Authenticators } from './passkeys/webauthn.ts';
+export type { Fetch, FetchResponse } from './transport/fleet-http.ts';
+export { isRetryable } from './transport/retryable.ts';
+export type { Key, VaultPolicy } from './vault/account/account.ts';
+export { AccountManager } from './vault/account/account-manager.ts';
+export type { CancelOptions, CancelResult, SkippedChange } from './vault/account/announcements.ts';
+export type { DeleteOptions, Deletion } from './vault/account/delete.ts';
+export type { AccountHealth, KeyAccess } from './vault/account/health.ts';
+export type { AccountItem } from './vault/account/items.ts';
+export type { Overview, RecoveryMethod } from './vault/account/overview.ts';
+export type { Resumed } from './vault/account/resume.ts';
+export { checkPlatform } from './vault/check-platform.ts';
+export { type ConnectOptions, connect, type LoginRequest } from './vault/connect.ts';
+export type { ContactRules, Contacts, RecoveredByContacts } from './vault/contacts.ts';
+export type { Interrupted } from './vault/interrupted.ts';
+export type { Moved } from './vault/move/move.ts';
+export type { MovePlan } from './vault/move/move-plan.ts';
 export type {
   CallOptions,
   CodeOptions,
@@ -99,33 +131,6 @@ export type {
   StoreOptions,
   VaultStatus,
   WithKey,
-} from './front/results.ts';
-export type { Resumed } from './front/resume.ts';
-export type { Rotated } from './front/rotate.ts';
-export type { Stores } from './front/stores.ts';
-export { generateKey, Vault } from './front/vault.ts';
-export { type JsonAuthenticators, jsonAuthenticators } from './json-authenticators.ts';
-export { type MemoStore, memoryMemos, parseMemo, spellMemo } from './memo-store.ts';
-export {
-  type ClientOptions,
-  DEFAULT_POLICY,
-  type DepositOptions,
-  type RecoverOptions,
-  type RemoveOptions,
-  type SessionOptions,
-} from './options.ts';
-export { canonicalPasscode } from './passcode/canonical.ts';
-export { passcodeInputs } from './passcode/encoding.ts';
-export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
-export { guessesNeeded } from './passcode/strength.ts';
-export {
-  type ActiveWay,
-  type NewPasskey,
-  type Passkey,
-  PasskeyClient,
-  type PasskeyOptions,
-} from './passkeys.ts';
-export { isRetryable } from './retryable.ts';
-export { VaultClient } from './vault-client.ts';
-export type { TextStorage } from './versioned-json.ts';
-export type { Authenticators } from './webauthn.ts';
+} from './vault/results.ts';
+export type { Rotated } from './vault/rotation/rotate.ts';
+export { generateKey, Vault } from './vault/vault.ts';

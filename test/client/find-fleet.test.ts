@@ -3,10 +3,10 @@
  * account. The test holds the nodes' keys, and answers for them.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { generateClientKey } from '../../src/client/client-key.ts';
-import { findFleet } from '../../src/client/find-fleet.ts';
-import type { Fetch } from '../../src/client/fleet-http.ts';
-import { memoryMemos } from '../../src/client/memo-store.ts';
+import { memoryMemos } from '../../src/client/device-state/pending-store.ts';
+import { generateClientKey } from '../../src/client/login/client-key.ts';
+import { findFleet } from '../../src/client/low-level/find-fleet.ts';
+import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { type Id, NO_ID, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parse } from '../../src/protocol/base/schema.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';

@@ -1,10 +1,10 @@
 /** A device tells a lost record from a healthy one, and brings back what it has seen, whichever stores go back. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { loadReconciled } from '../../src/client/conflicts.ts';
-import { saveKept } from '../../src/client/kept-registration.ts';
-import { type MemoStore, memoryMemos } from '../../src/client/memo-store.ts';
-import { statusWithRepair } from '../../src/client/read-slot.ts';
+import { saveKept } from '../../src/client/device-state/kept-registration.ts';
+import { type MemoStore, memoryMemos } from '../../src/client/device-state/pending-store.ts';
+import { loadReconciled } from '../../src/client/fleet-restore/conflicts.ts';
+import { statusWithRepair } from '../../src/client/low-level/read-slot.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
 import { fetchStatus } from '../../src/protocol/quorum/client/status.ts';

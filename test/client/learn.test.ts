@@ -3,11 +3,11 @@
  * the bundle.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Fetch } from '../../src/client/fleet-http.ts';
-import type { Known, KnownStore } from '../../src/client/fleet-keys/known-store.ts';
-import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
+import type { Known, KnownStore } from '../../src/client/device-state/trust-store.ts';
+import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
 import { type LearnOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
 import { fetchWith } from '../../src/client/node/index.ts';
+import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { DAY_MS, goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 import { type BundleServer, serveBundle } from './nodes.ts';
 

@@ -1,7 +1,7 @@
 /** A client loads ML-DSA-44 only for a bundle that needs it, and believes no such cosignature without it. */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
-import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
+import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';

@@ -1,8 +1,19 @@
 /** What a device keeps between runs: it reads back whole, and shares do not outlive their registration there. */
 import { expect, test } from 'vitest';
-import { keepDeposited, keepSeen, loadKept, saveKept } from '../../src/client/kept-registration.ts';
-import { type MemoStore, memoryMemos, memosIn, parseMemo, spellMemo } from '../../src/client/memo-store.ts';
-import { memoryTexts } from '../../src/client/versioned-json.ts';
+import {
+  keepDeposited,
+  keepSeen,
+  loadKept,
+  saveKept,
+} from '../../src/client/device-state/kept-registration.ts';
+import {
+  type MemoStore,
+  memoryMemos,
+  memosIn,
+  parseMemo,
+  spellMemo,
+} from '../../src/client/device-state/pending-store.ts';
+import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
 import { utf8 } from '../../src/protocol/base/bytes.ts';
 import type { Fleet } from '../../src/protocol/fleet/fleet.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';

@@ -1,9 +1,9 @@
 /** A call of every method of `Vault` and `Vault.account`, and what holds after it, for vault-faults.test.ts. */
 import './fast-signatures.ts';
 import { expect } from 'vitest';
-import { reconciledMemoOf } from '../../src/client/conflicts.ts';
+import { memosIn } from '../../src/client/device-state/pending-store.ts';
+import { reconciledMemoOf } from '../../src/client/fleet-restore/conflicts.ts';
 import { type AccountManager, generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
-import { memosIn } from '../../src/client/memo-store.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';

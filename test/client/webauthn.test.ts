@@ -1,9 +1,9 @@
 /** Which passkeys are made, and what a browser's refusal to ask one is called. */
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { createPasskey } from '../../src/client/create-passkey.ts';
-import { jsonAuthenticators } from '../../src/client/json-authenticators.ts';
-import { type Authenticators, getAssertion } from '../../src/client/webauthn.ts';
+import { createPasskey } from '../../src/client/passkeys/create-passkey.ts';
+import { jsonAuthenticators } from '../../src/client/passkeys/json-authenticators.ts';
+import { type Authenticators, getAssertion } from '../../src/client/passkeys/webauthn.ts';
 import { refused } from '../refusal.ts';
 import { type Forged, SoftwareAuthenticator } from './authenticator.ts';
 import { reactNativePasskeys } from './react-native/passkeys.ts';

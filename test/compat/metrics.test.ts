@@ -1,10 +1,10 @@
 /** Metrics under their old names have the values of today's. */
 
 import { expect, test } from 'vitest';
-import { Admission } from '../../src/node/server/admission.ts';
 import type { TokenHealth } from '../../src/node/server/http/ports.ts';
-import { addOldNodeMetrics } from '../../src/node/server/old-metrics.ts';
-import { createMetrics } from '../../src/node/server/request-metrics.ts';
+import { addOldNodeMetrics } from '../../src/node/server/monitoring/old-metrics.ts';
+import { createMetrics } from '../../src/node/server/monitoring/request-metrics.ts';
+import { Admission } from '../../src/node/server/overload/admission.ts';
 import { processRegistry } from '../../src/platform/http/metrics.ts';
 
 test('holdfast_device_failing follows holdfast_hsm_failing', async () => {

@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { takeoverOf } from '../../src/protocol/trust/standby.ts';
+import { takeoverOf } from '../../src/protocol/trust/standby-witness.ts';
 import type * as Verifier from '../../src/protocol/trust/verify.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import {

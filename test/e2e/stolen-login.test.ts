@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pendingAnnouncements } from '../../src/client/announced.ts';
 import {
   normalisePasscode,
   PASSCODE,
@@ -12,6 +11,7 @@ import {
   Secret,
   UNLIMITED_GUESSES,
 } from '../../src/client/index.ts';
+import { pendingAnnouncements } from '../../src/client/low-level/pending-changes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';

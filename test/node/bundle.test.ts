@@ -1,10 +1,10 @@
 /**
  * A node judges each bundle of its peers once, and one peer's failure does not stop it from asking the next
- * (src/node/server/tasks/bundle.ts).
+ * (src/node/server/replication/bundle.ts).
  */
 import { afterEach, expect, it } from 'vitest';
 import type { Loop } from '../../src/node/core/tasks/loop.ts';
-import { startBundleTask } from '../../src/node/server/tasks/bundle.ts';
+import { startBundleTask } from '../../src/node/server/replication/bundle.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Code, HoldfastError } from '../../src/protocol/base/errors.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import type { MemberPort } from '../../src/node/core/member/ports.ts';
 import { systemTimer } from '../../src/node/core/timers.ts';
-import { type MemberAccess, runConversation } from '../../src/node/server/conversation.ts';
+import { type MemberAccess, runConversation } from '../../src/node/server/coordinator/conversation.ts';
 import { type Id, utf8 } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { gather } from '../../src/protocol/quorum/coordinator/gather.ts';

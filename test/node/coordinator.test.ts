@@ -1,4 +1,4 @@
-/** What a node carries for clients, and for which of them (src/node/server/coordinator.ts). */
+/** What a node carries for clients, and for which of them (src/node/server/coordinator/coordinator.ts). */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { registrationOf } from '../../src/protocol/quorum/proofs.ts';

@@ -10,8 +10,8 @@ import { MissingRecords } from '../../src/node/core/counters/missing-records.ts'
 import { TokenLimits } from '../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../src/node/core/fleet/incarnation.ts';
 import { takeoverTask } from '../../src/node/core/tasks/takeover.ts';
-import { exportCopies, serveCopies } from '../../src/node/server/copies-export.ts';
-import { KnownSpares } from '../../src/node/server/spares.ts';
+import { exportCopies, serveCopies } from '../../src/node/server/fleet-snapshots/copies-export.ts';
+import { KnownSpares } from '../../src/node/server/replication/spares.ts';
 import { servePages } from '../../src/platform/http/metrics.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';

@@ -1,6 +1,6 @@
 /** An operator learns at the start that the system allows fewer connections than the configuration. */
 import { expect, test } from 'vitest';
-import { requireDescriptors, tooFewDescriptors } from '../../src/node/server/host-health.ts';
+import { requireDescriptors, tooFewDescriptors } from '../../src/node/server/monitoring/host-health.ts';
 
 test('a node reports an open-file limit that is too low for the configured connections', () => {
   expect(

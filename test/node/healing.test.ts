@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Tables } from '../../src/node/core/store/tables.ts';
-import { healing } from '../../src/node/server/healing.ts';
+import { healing } from '../../src/node/server/replication/healing.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 
 let folder = '';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createServer as createTlsServer } from 'node:tls';
 import { afterAll, expect, it, vi } from 'vitest';
-import { startSelfCheck } from '../../src/node/server/tasks/self-check.ts';
+import { startSelfCheck } from '../../src/node/server/monitoring/self-check.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-hearing-'));

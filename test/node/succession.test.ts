@@ -8,7 +8,7 @@ import { issueLeaf } from '../../src/node/core/tls.ts';
 import { connectPeers } from '../../src/node/server/peers/client.ts';
 import { comparePeerClocks } from '../../src/node/server/peers/clock-skew.ts';
 import { startPeerListener } from '../../src/node/server/peers/listener.ts';
-import { KnownSpares, sparesTask } from '../../src/node/server/spares.ts';
+import { KnownSpares, sparesTask } from '../../src/node/server/replication/spares.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import type { TlsCredentials } from '../../src/platform/tls/credentials.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';

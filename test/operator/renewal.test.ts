@@ -1,6 +1,6 @@
 /** An entry, a root or a third party never lapses unnoticed, and hardware and one company can be published. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { memoryKnown } from '../../src/client/fleet-keys/known-store.ts';
+import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { withAttestations } from '../../src/operator/publish/attestations.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';

@@ -10,11 +10,15 @@ import { text as textOf } from 'node:stream/consumers';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { folderTarget } from '../../src/backup/storage/folder.ts';
+import {
+  infoOf,
+  type SnapshotFacts,
+  type SnapshotInfo,
+} from '../../src/operator/fleet-snapshots/job/info.ts';
+import { makeRoom, type Pruned, prune } from '../../src/operator/fleet-snapshots/job/prune.ts';
+import { exemptions, isOverdue } from '../../src/operator/fleet-snapshots/job/retention.ts';
+import { SnapshotStore, type Storage } from '../../src/operator/fleet-snapshots/job/store.ts';
 import { DAY_MS } from '../../src/operator/report.ts';
-import { infoOf, type SnapshotFacts, type SnapshotInfo } from '../../src/operator/snapshot/job/info.ts';
-import { makeRoom, type Pruned, prune } from '../../src/operator/snapshot/job/prune.ts';
-import { exemptions, isOverdue } from '../../src/operator/snapshot/job/retention.ts';
-import { SnapshotStore, type Storage } from '../../src/operator/snapshot/job/store.ts';
 import '../seed.ts';
 
 const FLEET = 'f'.repeat(16);

@@ -17,7 +17,7 @@ import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { auditBundle } from '../../src/transparency/audit/bundle.ts';
 import { approvalIdsIn } from '../../src/transparency/rules/changes.ts';
-import { checkAbsent, checkRestored, checkSuccessions } from '../../src/transparency/rules/history.ts';
+import { checkAbsent, checkRestored, checkSuccessions } from '../../src/transparency/rules/entry-history.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
 import { goodFleet, honestNode, signAsNode, without } from '../protocol/trust/world.ts';
 import { ATTESTATION, planned, TestOperator } from './in-process-context.ts';

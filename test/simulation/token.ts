@@ -1,7 +1,7 @@
 /** A token. What it holds survives every process unless it is put back. */
 
 import { reservedSlots } from '../../src/node/core/counters/token-limits.ts';
-import type { MemberParts } from '../../src/node/core/member/member-parts.ts';
+import type { MemberParts } from '../../src/node/core/member/dependencies.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { type Counters, NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';

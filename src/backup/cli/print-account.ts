@@ -13,7 +13,7 @@ import {
   describeWait,
   formatDate,
 } from '../device/format.ts';
-import { describeEvent, describeHistoryGaps, TIME_UNKNOWN } from '../device/format-history.ts';
+import { describeEvent, describeHistoryGaps, TIME_UNKNOWN } from '../device/format-events.ts';
 import type { DeviceHome } from '../device/home.ts';
 import type { Profile } from '../device/state.ts';
 

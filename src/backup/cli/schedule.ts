@@ -7,7 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import { EXIT, print, printJson, say } from '#platform/output';
 import { fail, systemClock } from '#protocol/base';
-import { recordSchedule, wasBackedUp } from '../device/backups/history.ts';
+import { recordSchedule, wasBackedUp } from '../device/backups/backup-log.ts';
 import { type Job, type JobSpec, jobName, launchdJob, systemdJob } from '../device/backups/schedule.ts';
 import { INTERVALS } from '../device/state.ts';
 import { absoluteTarget } from '../storage/open-target.ts';

@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import { type HistoryEntry, loadHistory } from '../device/backups/history.ts';
+import { type HistoryEntry, loadHistory } from '../device/backups/backup-log.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
 import { plainPath } from '../files/plain-path.ts';

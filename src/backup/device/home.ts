@@ -9,7 +9,7 @@
  *   HOME/backups.json  0600: when this device last backed up which folder (backups/history.ts)
  *   HOME/rotation.json 0600: the encrypted new key of an unfinished rotation (rotation/pending-keys.ts)
  *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
- *   HOME/memos/FLEET/  unfinished operations (client/memo-store.ts); by fleet, because slots share their ids
+ *   HOME/memos/FLEET/  unfinished operations (client/device-state/pending-store.ts); by fleet, because slots share their ids
  */
 
 import { readFile } from 'node:fs/promises';

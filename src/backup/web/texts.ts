@@ -6,7 +6,7 @@
 import { CHECK_SUMMARIES, type Check } from '#client';
 import { type HoldfastError, sentence } from '#protocol/base';
 import { describeItem, describeSeconds, describeThreshold, wayName } from '../device/format.ts';
-import { describeEvent, TIME_UNKNOWN } from '../device/format-history.ts';
+import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
 import { restoredTexts } from './texts-restored.ts';
 

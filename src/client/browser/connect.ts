@@ -1,9 +1,9 @@
 /** `connect` with the defaults of a browser. */
 import type { Id } from '#protocol/base';
-import { type ConnectOptions, connectOn } from '../front/connect.ts';
-import type { Stores } from '../front/stores.ts';
-import type { Vault } from '../front/vault.ts';
-import { type MemoStore, parseMemo, spellMemo } from '../memo-store.ts';
+import { type MemoStore, parseMemo, spellMemo } from '../device-state/pending-store.ts';
+import type { Stores } from '../device-state/stores.ts';
+import { type ConnectOptions, connectOn } from '../vault/connect.ts';
+import type { Vault } from '../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
 import { type BrowserStores, openBrowserStores } from './stores.ts';
 

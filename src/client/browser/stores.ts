@@ -2,9 +2,10 @@
  * The stores of a page: one IndexedDB database with the memos, what is known of the fleets, and the client
  * key. The browser never shows the private key to the page.
  */
-import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../client-key.ts';
-import { type KnownStore, knownIn } from '../fleet-keys/known-store.ts';
-import { type MemoStore, memosIn } from '../memo-store.ts';
+
+import { type MemoStore, memosIn } from '../device-state/pending-store.ts';
+import { type KnownStore, knownIn } from '../device-state/trust-store.ts';
+import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../login/client-key.ts';
 
 /** The stores of one account. */
 export interface BrowserStores {

@@ -1,7 +1,7 @@
 /** The SDK as one script for JavaScriptCore, QuickJS and other bare engines. It defines `Holdfast.receive`. */
 import './globals.ts';
 import { HoldfastError } from '#protocol/base';
-import { isRetryable } from '../retryable.ts';
+import { isRetryable } from '../transport/retryable.ts';
 import { CallbackError, type CallParams, callByHandle } from './handles.ts';
 import { isVersion2, noteMessage, type Reply, send, takeReply } from './host.ts';
 import { callSingleVault } from './single-vault.ts';

@@ -1,6 +1,6 @@
 /** Keeps track of requests to the host, so that none outlives the call or the vault that made it. */
 import { fail } from '#protocol/base';
-import { abortable } from '../abort.ts';
+import { abortable } from '../transport/abort.ts';
 import { type Answer, request } from './host.ts';
 
 interface Options {

@@ -1,6 +1,7 @@
 /** Tells the host of a call's progress, without a message for each chunk. */
-import { abortable } from '../abort.ts';
+
 import type { HistoryCallOptions, HistoryProgress } from '../history/types.ts';
+import { abortable } from '../transport/abort.ts';
 
 const INTERVAL_MS = 100;
 

@@ -1,11 +1,11 @@
 /** Version 1 of the interface: arguments by position, and the one vault of the last `connect`. */
 import { fail, fromBase64url, propertiesOf, toBase64url, utf8 } from '#protocol/base';
-import { abortable } from '../abort.ts';
-import type { Fetch } from '../fleet-http.ts';
-import { type ConnectOptions, connect } from '../front/connect.ts';
-import { nextReminder } from '../front/reminders.ts';
-import { generateKey, type Vault } from '../front/vault.ts';
-import { jsonAuthenticators } from '../json-authenticators.ts';
+import { nextReminder } from '../passcode/reminders.ts';
+import { jsonAuthenticators } from '../passkeys/json-authenticators.ts';
+import { abortable } from '../transport/abort.ts';
+import type { Fetch } from '../transport/fleet-http.ts';
+import { type ConnectOptions, connect } from '../vault/connect.ts';
+import { generateKey, type Vault } from '../vault/vault.ts';
 import { accountMethods } from './api/account.ts';
 import { fieldsFromJson, toJson } from './api/convert.ts';
 import type { MethodNames } from './api/vault.ts';

@@ -6,7 +6,7 @@
 import { refusalIn } from '#protocol/api';
 import { fromUtf8, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';
-import type { Fetch } from '../fleet-http.ts';
+import type { Fetch } from '../transport/fleet-http.ts';
 
 export type Fetched =
   | { readonly url: string; readonly text: string }

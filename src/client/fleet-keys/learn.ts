@@ -24,7 +24,8 @@ import {
   type Verdict,
   type VerifyOptions,
 } from '#protocol/trust';
-import type { Fetch } from '../fleet-http.ts';
+import type { KnownStore } from '../device-state/trust-store.ts';
+import type { Fetch } from '../transport/fleet-http.ts';
 import {
   type Candidate,
   type CheckedBundle,
@@ -37,7 +38,6 @@ import {
   verifyCandidate,
 } from './compare-bundles.ts';
 import { fetchBundles } from './fetch-bundles.ts';
-import type { KnownStore } from './known-store.ts';
 import { algorithmsFor } from './webcrypto.ts';
 
 /** Options of `learnFleet`. */

@@ -1,8 +1,8 @@
 /** What a device remembers of a history, so that the storage cannot take it back. None of it is secret. */
 import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { inTurn } from '../front/calls.ts';
-import { parseRecord, serialiseRecord, type TextStorage } from '../versioned-json.ts';
+import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
+import { inTurn } from '../vault/call-queue.ts';
 
 export interface Remembered {
   /** The snapshots that it has seen, and that no prune has removed. */

@@ -1,7 +1,7 @@
 /** The calls of a history. */
 import { fail, systemClock } from '#protocol/base';
-import { secretOf } from '../front/account.ts';
-import { memoryTexts } from '../versioned-json.ts';
+import { memoryTexts } from '../device-state/versioned-json.ts';
+import { secretOf } from '../vault/account/account.ts';
 import { backUp } from './backup/backup.ts';
 import { Cache } from './cache.ts';
 import { chooseEntry, describeEntry, readCatalogue } from './catalogue.ts';

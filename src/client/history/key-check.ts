@@ -1,8 +1,8 @@
 /** Asks the vault about keys, and keeps a device from writing under one that was replaced. */
 import { fail, HoldfastError } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
-import { abortable } from '../abort.ts';
-import { secretOf } from '../front/account.ts';
+import { abortable } from '../transport/abort.ts';
+import { secretOf } from '../vault/account/account.ts';
 import { union } from './device-state.ts';
 import { Epoch } from './format/epoch.ts';
 import type { Session, Setup } from './session.ts';

@@ -1,7 +1,7 @@
 /** Repeats work after a passing fault. */
 import { fail, type HoldfastError } from '#protocol/base';
-import { sleep } from '../abort.ts';
-import { isRetryable } from '../retryable.ts';
+import { sleep } from '../transport/abort.ts';
+import { isRetryable } from '../transport/retryable.ts';
 
 export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
 

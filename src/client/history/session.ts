@@ -1,7 +1,7 @@
 /** One call of a history: its requests to the storage, under its signal and with its progress. */
 import { fail, HoldfastError, type Secret } from '#protocol/base';
-import { abortable } from '../abort.ts';
-import type { CallOptions } from '../front/results.ts';
+import { abortable } from '../transport/abort.ts';
+import type { CallOptions } from '../vault/results.ts';
 import type { Cache } from './cache.ts';
 import type { Activity, DeviceState, Remembered } from './device-state.ts';
 import { ObjectCipher } from './format/cipher.ts';

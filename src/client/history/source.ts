@@ -1,6 +1,6 @@
 /** Cuts what an app gives into chunks of a fixed size. */
 import { fail, isBytes } from '#protocol/base';
-import { abortable } from '../abort.ts';
+import { abortable } from '../transport/abort.ts';
 import { inBackground } from './concurrency.ts';
 import type { ByteSource } from './types.ts';
 

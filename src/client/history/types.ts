@@ -1,8 +1,9 @@
 /** What an app gives to a history, and what it gets back. */
-import type { Key } from '../front/account.ts';
-import type { CallOptions } from '../front/results.ts';
-import type { Vault } from '../front/vault.ts';
-import type { TextStorage } from '../versioned-json.ts';
+
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import type { Key } from '../vault/account/account.ts';
+import type { CallOptions } from '../vault/results.ts';
+import type { Vault } from '../vault/vault.ts';
 import type { Primitives } from './primitives.ts';
 import type { HistoryStorage } from './storage/storage.ts';
 

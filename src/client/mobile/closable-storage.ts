@@ -1,6 +1,6 @@
 import { fail } from '#protocol/base';
-import { allEnded } from '../all-ended.ts';
-import type { TextStorage } from '../versioned-json.ts';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import { allEnded } from '../transport/all-settled.ts';
 
 export interface ClosableStorage extends TextStorage {
   /** Refuses further calls, and waits for those that have begun. */

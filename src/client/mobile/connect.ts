@@ -1,8 +1,8 @@
 /** `connect` for a phone, which gives a folder and its native code. */
 
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
-import { type ConnectOptions, connect } from '../front/connect.ts';
-import type { Vault } from '../front/vault.ts';
+import { type ConnectOptions, connect } from '../vault/connect.ts';
+import type { Vault } from '../vault/vault.ts';
 import { closable } from './closable-storage.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
 import { absolutePath } from './files.ts';

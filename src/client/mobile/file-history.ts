@@ -1,6 +1,5 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
-import type { Vault } from '../front/vault.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
 import { foldersOf } from '../history/format/manifest.ts';
@@ -15,6 +14,7 @@ import type {
   OpenOptions,
   SnapshotInfo,
 } from '../history/types.ts';
+import type { Vault } from '../vault/vault.ts';
 import { absolutePath, explainFileError, fileSystemOf } from './files.ts';
 import { type BackupItem, FileList } from './list-files.ts';
 import type { MobilePlatform } from './platform.ts';

@@ -1,9 +1,9 @@
 /** A file system from the few calls that every phone has. None of them leaves a file open. */
 import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
-import { sleep } from '../abort.ts';
 import type { FileInfo, FileSystem } from '../history/files/file-system.ts';
 import { parentOf } from '../history/files/restore-files.ts';
 import { free } from '../history/memory.ts';
+import { sleep } from '../transport/abort.ts';
 
 /** An error has the name of the POSIX error as its `code`, and `ENOENT` only if the entry is known to be missing. */
 export interface DeviceFiles {

@@ -1,11 +1,11 @@
 /** Turns the files and folders that an app names into the items of a backup. */
 import { fail, HoldfastError, isWellFormed } from '#protocol/base';
-import { abortable } from '../abort.ts';
 import { itemOfFile } from '../history/files/file-item.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import { LOG_SUFFIXES, STAGING } from '../history/files/restore-files.ts';
 import { isName } from '../history/format/manifest.ts';
 import type { BackupOptions, Item, SkippedItem } from '../history/types.ts';
+import { abortable } from '../transport/abort.ts';
 import { absolutePath, yieldToEventLoop } from './files.ts';
 import { STATE_FOLDER } from './state-folder.ts';
 

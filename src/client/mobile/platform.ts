@@ -1,8 +1,8 @@
 /** What the SDK needs of a phone. The embedded script and React Native each provide it. */
 import type { Argon2id } from '#protocol/client';
 import type { VaultPrimitives } from '#protocol/native';
+import type { TextStorage } from '../device-state/versioned-json.ts';
 import type { Primitives } from '../history/primitives.ts';
-import type { TextStorage } from '../versioned-json.ts';
 import type { DeviceFiles } from './files.ts';
 
 export type NativePrimitives = VaultPrimitives & Primitives;

@@ -3,7 +3,7 @@
 import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { TextStorage } from '../versioned-json.ts';
+import type { TextStorage } from '../device-state/versioned-json.ts';
 
 /**
  * Says where this system wants the state of a user's programs. It touches no file.

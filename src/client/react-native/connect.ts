@@ -1,8 +1,8 @@
 /** `connect` with the usual libraries of React Native. The app passes them in, so that it chooses their versions. */
 import { fail } from '#protocol/base';
+import type { TextStorage } from '../device-state/versioned-json.ts';
 import { connectMobile, type MobileConnectOptions, type MobileVault } from '../mobile/connect.ts';
 import type { MobilePlatform } from '../mobile/platform.ts';
-import type { TextStorage } from '../versioned-json.ts';
 import { type ExpoFileSystem, filesOf } from './expo-files.ts';
 import { argon2idOf, primitivesOf, type QuickCrypto } from './quick-crypto.ts';
 

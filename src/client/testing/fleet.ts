@@ -24,12 +24,12 @@ import { type Fleet, makeEntry, makeFleet } from '#protocol/fleet';
 import type { Caller } from '#protocol/member';
 import { accountId, clientKeyId, DEFAULT_COOLING_OFF } from '#protocol/registration';
 import { hash, type Verify, verifyP256 } from '#protocol/statements';
-import type { Fetch } from '../fleet-http.ts';
-import { type ConnectOptions, connect } from '../front/connect.ts';
-import type { Vault } from '../front/vault.ts';
-import { nonceFor } from '../id-token.ts';
-import { payloadOf } from '../pass.ts';
-import { memoryTexts } from '../versioned-json.ts';
+import { memoryTexts } from '../device-state/versioned-json.ts';
+import { payloadOf } from '../login/access-token.ts';
+import { nonceFor } from '../login/id-token.ts';
+import type { Fetch } from '../transport/fleet-http.ts';
+import { type ConnectOptions, connect } from '../vault/connect.ts';
+import type { Vault } from '../vault/vault.ts';
 import { Coordinator, type PublicRequest } from './coordinator.ts';
 import { MemoryNode, type Surroundings } from './node.ts';
 

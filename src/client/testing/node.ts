@@ -19,7 +19,7 @@ import {
 import { coreOf, type Registration, shareContext } from '#protocol/registration';
 import { keyId, publicKeyOf, signWithUnlock } from '#protocol/statements';
 import { checkAssertion } from '#protocol/votes';
-import { generateClientScalar } from '../client-key.ts';
+import { generateClientScalar } from '../login/client-key.ts';
 import { MemoryMember, type TokenEffect } from './member.ts';
 
 /** What all nodes of a fleet have in common. */

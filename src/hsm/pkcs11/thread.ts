@@ -1,7 +1,7 @@
 /** Starts the process of a token, whose worker threads (worker.ts) each answer calls one after the other. */
 import type { ErrorData, Remote } from '#platform/system';
 import type { OpenConfig } from './binding/find.ts';
-import type { PublicKeys } from './capabilities/look.ts';
+import type { PublicKeys } from './capabilities/public-keys.ts';
 import { ModuleProcess, type ProcessOptions } from './isolation/module-process.ts';
 import type { ThreadApi } from './worker.ts';
 
@@ -11,7 +11,7 @@ export type Thread = Remote<ThreadApi, ErrorData>;
 export const startTokenProcess = (options?: ProcessOptions): ModuleProcess =>
   new ModuleProcess(new URL('./process.ts', import.meta.url), options);
 
-/** Runs `look` (look.ts) in a process of its own. */
+/** Runs `look` (capabilities/public-keys.ts) in a process of its own. */
 export async function lookAtToken(
   location: Omit<OpenConfig, 'pin'>,
   stop?: AbortSignal,

@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander';
 import { say } from '#platform/output';
 import { readConfig } from '../core/config/config.ts';
-import { exportCopies } from '../server/copies-export.ts';
+import { exportCopies } from '../server/fleet-snapshots/copies-export.ts';
 import { type Destination, moveRecords } from '../server/store/move.ts';
 import { type NodeOptions, runCore } from './core.ts';
 import { runServer } from './server.ts';

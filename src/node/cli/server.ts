@@ -7,8 +7,8 @@ import { hashWithOpenSsl, verifyEd25519WithOpenSsl } from '#platform/openssl';
 import { exitCodeOf, printError, watchOutput } from '#platform/output';
 import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
-import { whenConfigChanges } from '../server/config-change.ts';
 import { startServer } from '../server/main.ts';
+import { whenConfigChanges } from '../server/startup/config-change.ts';
 import type { NodeOptions } from './core.ts';
 
 /** Runs the server until it is stopped. Prints its errors. */

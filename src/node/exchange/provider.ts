@@ -2,8 +2,8 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import * as oauth from 'oauth4webapi';
 import { clientAuth } from '#platform/http';
+import { spellingsOf } from '../core/login/access-token.ts';
 import { issuerKeys } from '../core/login/issuer-keys.ts';
-import { spellingsOf } from '../core/login/pass.ts';
 import type { Config } from './config.ts';
 
 export interface Provider {

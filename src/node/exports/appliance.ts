@@ -1,10 +1,10 @@
 /** What the operator's tools share with the agent of an appliance. */
 export { CURRENT_KERNEL } from '../appliance/boot-slots.ts';
 export { type Approval, passGate, type WaitProof } from '../appliance/custody/gate.ts';
+export { adoptedPolicy, type Binding, digestOf, requireUsable } from '../appliance/custody/sealed-policy.ts';
 export { spareChangeOf } from '../appliance/custody/spare.ts';
 export type { Slot } from '../appliance/custody/state.ts';
 export type { Takeover } from '../appliance/custody/succession.ts';
-export { adoptedPolicy, type Binding, digestOf, requireUsable } from '../appliance/custody/terms.ts';
 export type { CustodyCall } from '../appliance/custody-calls.ts';
 export {
   attestationKeyOf,

@@ -7,4 +7,4 @@ export type { FetchDocument } from '../core/login/fetch-trusting.ts';
 export { issuerKeys } from '../core/login/issuer-keys.ts';
 export { checkCode, checkCoreFiles, checkToken, namedFleet } from '../core/startup/preflight.ts';
 export { SKEW_MAX_MS } from '../server/peers/clock-skew.ts';
-export { checkAddresses, checkCertificate, checkServerFiles } from '../server/preflight.ts';
+export { checkAddresses, checkCertificate, checkServerFiles } from '../server/startup/preflight.ts';

@@ -17,14 +17,14 @@ import { RepairProgress } from '../core/tasks/repair-progress.ts';
 import { jitter, Tasks } from '../core/tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
 import { withTimeout } from '../core/timers.ts';
-import { runConversation } from './conversation.ts';
-import { Coordinator } from './coordinator.ts';
-import type { Healing } from './healing.ts';
+import { runConversation } from './coordinator/conversation.ts';
+import { Coordinator } from './coordinator/coordinator.ts';
+import { FleetMembers, type ServerParts } from './coordinator/members.ts';
 import type { Health, ServicePort } from './http/ports.ts';
-import { FleetMembers, type ServerParts } from './members.ts';
-import { countShares, type InventoryOf } from './share-counts.ts';
-import type { KnownSpares } from './spares.ts';
-import { catchUpTask } from './tasks/catch-up.ts';
+import { countShares, type InventoryOf } from './monitoring/share-counts.ts';
+import { catchUpTask } from './replication/catch-up.ts';
+import type { Healing } from './replication/healing.ts';
+import type { KnownSpares } from './replication/spares.ts';
 
 export interface ServiceParts extends ServerParts {
   readonly peers: PeersPort;

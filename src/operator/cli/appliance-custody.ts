@@ -2,6 +2,7 @@
 import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { vendorsOf } from '../deployment/appliance.ts';
+import { History } from '../deployment/ceremony-history.ts';
 import { drillHost, requireUpgraded } from '../deployment/custody/drill.ts';
 import { advanceFirmware, type FirmwareOptions, type FirmwareStep } from '../deployment/custody/firmware.ts';
 import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
@@ -9,7 +10,6 @@ import { readmitHosts } from '../deployment/custody/readmit.ts';
 import { retireHost } from '../deployment/custody/retire.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { generate } from '../deployment/generate.ts';
-import { History } from '../deployment/history.ts';
 import { APPROVE, EXTRA_STARTS_FILE, OPERATOR_CONFIG } from '../deployment/layout.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';

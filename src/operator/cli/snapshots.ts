@@ -9,14 +9,19 @@ import { fail, isoSeconds } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import { whyUnusable } from '../clients/node-pages.ts';
 import { SNAPSHOT_JOB_CONFIG } from '../deployment/layout.ts';
-import { readSnapshotSecret, type SnapshotNode, snapshotNode, unreachableNode } from '../snapshot/client.ts';
-import { type JobConfig, jobConfig, shortFleetId } from '../snapshot/job/config.ts';
-import { verifiedExemptions } from '../snapshot/job/prune.ts';
-import { exemptions } from '../snapshot/job/retention.ts';
-import { type Job, runJob } from '../snapshot/job/run.ts';
-import { type OpenStorage, SnapshotStore } from '../snapshot/job/store.ts';
-import { withTemporaryFile } from '../snapshot/job/temporary-file.ts';
-import { reportToNodes } from '../snapshot/report.ts';
+import {
+  readSnapshotSecret,
+  type SnapshotNode,
+  snapshotNode,
+  unreachableNode,
+} from '../fleet-snapshots/client.ts';
+import { type JobConfig, jobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
+import { verifiedExemptions } from '../fleet-snapshots/job/prune.ts';
+import { exemptions } from '../fleet-snapshots/job/retention.ts';
+import { type Job, runJob } from '../fleet-snapshots/job/run.ts';
+import { type OpenStorage, SnapshotStore } from '../fleet-snapshots/job/store.ts';
+import { withTemporaryFile } from '../fleet-snapshots/job/temporary-file.ts';
+import { reportToNodes } from '../fleet-snapshots/report.ts';
 import { selectFleet } from './operator/select-fleet.ts';
 import { endSnapshot } from './operator/snapshot.ts';
 

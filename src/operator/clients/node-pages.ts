@@ -1,6 +1,6 @@
 /** Reads the pages that a node has for its operator, at its metrics listener or over TLS at its public one. */
 import { refusal } from '#hsm/config';
-import { OPERATOR_PATH } from '#node/snapshot';
+import { OPERATOR_PATH } from '#node/fleet-snapshots';
 import { HttpClient } from '#platform/http';
 import { decodeText } from '#protocol/api';
 import { fail, type Secret } from '#protocol/base';

@@ -9,10 +9,10 @@ import { hostOf } from '../clients/https.ts';
 import { fleetsOf, withUrls } from '../publish/draft.ts';
 import { OperatorState } from '../publish/state.ts';
 import type { Site } from './deployment.ts';
+import { withFleets } from './fleet-lineage/entries.ts';
+import type { Folder } from './fleet-lineage/lineage.ts';
+import { publisherOf } from './fleet-lineage/links.ts';
 import { CEREMONIES, OPERATOR } from './layout.ts';
-import { withFleets } from './lineage/entries.ts';
-import type { Folder } from './lineage/lineage.ts';
-import { publisherOf } from './lineage/links.ts';
 
 /** For each site, the urls that it has had since its ceremony. Users may have a profile with any of them. */
 const ADDRESSES = `${CEREMONIES}/addresses.json`;

@@ -10,8 +10,8 @@ import { readVendorCertificates, type VendorCertificates } from '../appliance/ve
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
+import type { History } from './ceremony-history.ts';
 import type { Deployment, HostKeys, Site } from './deployment.ts';
-import type { History } from './history.ts';
 import { type Files, RELEASE_KEYS } from './layout.ts';
 import { readPartners } from './logged/partners.ts';
 import { type Release, releaseKeyOf } from './release.ts';

@@ -5,11 +5,11 @@ import { parseCertificateRequest } from '#hsm/provisioning';
 import { loadX509, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
 import { hostOf } from '../clients/https.ts';
-import type { SnapshotNode } from '../snapshot/client.ts';
+import type { SnapshotNode } from '../fleet-snapshots/client.ts';
 import { formerUrls, hasOtherHosts, hostsOf } from './addresses.ts';
 import type { Site } from './deployment.ts';
+import type { Folder } from './fleet-lineage/lineage.ts';
 import { CEREMONIES } from './layout.ts';
-import type { Folder } from './lineage/lineage.ts';
 
 /** By token, because a spare has another TLS key. */
 const keptFile = ({ deployment, history }: Folder, site: string): string =>

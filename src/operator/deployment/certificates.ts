@@ -6,8 +6,8 @@ import { readCertificates, readConfiguredFile, readText, writeAtomically } from 
 import { fail } from '#protocol/base';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
 import { hasOtherHosts, hostsOf } from './addresses.ts';
+import { History } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
-import { History } from './history.ts';
 import { HOSTS } from './layout.ts';
 
 const DAY_MS = 86_400_000;

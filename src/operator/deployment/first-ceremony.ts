@@ -8,6 +8,7 @@ import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { FirstRoot } from '../ceremony/plans/operator-keys.ts';
 import type { CounterRoom } from '../ceremony/steps/counters.ts';
 import { applianceFor, hostOf, withCustody } from './appliance.ts';
+import type { History } from './ceremony-history.ts';
 import {
   type Deployment,
   type HostKeys,
@@ -16,8 +17,7 @@ import {
   RELEASE_ROLE,
   type Site,
 } from './deployment.ts';
-import type { History } from './history.ts';
-import { firstCeremonyName } from './lineage/lineage.ts';
+import { firstCeremonyName } from './fleet-lineage/lineage.ts';
 import type { Release } from './release.ts';
 
 /** Clients that pin the entry keep it for as long as the fleet lives. */

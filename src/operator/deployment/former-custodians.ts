@@ -1,6 +1,7 @@
 /** Taking somebody out of the file takes no card from them. This finds the cards that still open a token. */
+
+import type { History } from './ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
-import type { History } from './history.ts';
 
 /**
  * @returns for each role that somebody has left, and each site that a change of custody has not reached, a

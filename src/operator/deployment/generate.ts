@@ -16,9 +16,12 @@ import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import { changedUrls, recordAddresses, requirePublishableUrls } from './addresses.ts';
+import type { History } from './ceremony-history.ts';
 import { clientProfile } from './configs.ts';
 import { type Deployment, LOGGED_ROLES } from './deployment.ts';
-import type { History } from './history.ts';
+import { clientEntry, newestInService } from './fleet-lineage/entries.ts';
+import { type Lineage, readLineage, takesUsers } from './fleet-lineage/lineage.ts';
+import { requireNoRollback, saveSummary } from './fleet-lineage/summary.ts';
 import { hostFiles } from './hosts.ts';
 import {
   CLIENTS,
@@ -31,9 +34,6 @@ import {
   SNAPSHOT_JOB,
   within,
 } from './layout.ts';
-import { clientEntry, newestInService } from './lineage/entries.ts';
-import { type Lineage, readLineage, takesUsers } from './lineage/lineage.ts';
-import { requireNoRollback, saveSummary } from './lineage/summary.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
 import { pinStoreWarnings, requireReleaseForPinStore } from './pin-store.ts';

@@ -7,9 +7,9 @@ import { fail, toBase64url } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
 import { addressedEntry } from './addresses.ts';
 import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
+import type { History } from './ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site, signingTokenName } from './deployment.ts';
 import { attendedOf, counterRoom, keyNameOf } from './first-ceremony.ts';
-import type { History } from './history.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 import { filesOf, INSTALLED_FILES, inFolderNamed, withFilesIn } from './token-files.ts';
 

@@ -3,8 +3,13 @@
 import { readAuthorities } from '#platform/system';
 import { hostOf, isExample } from '../clients/https.ts';
 import { type Endpoint, type TlsEndpoint, whyUnusable } from '../clients/node-pages.ts';
+import {
+  readSnapshotSecret,
+  type SnapshotNode,
+  snapshotNode,
+  unreachableNode,
+} from '../fleet-snapshots/client.ts';
 import { describe } from '../report.ts';
-import { readSnapshotSecret, type SnapshotNode, snapshotNode, unreachableNode } from '../snapshot/client.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { SNAPSHOT_SECRET } from './layout.ts';
 

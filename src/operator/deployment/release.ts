@@ -15,8 +15,8 @@ import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { readImage } from '../appliance/build.ts';
+import type { History } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
-import type { History } from './history.ts';
 
 export interface Release {
   readonly file: string;

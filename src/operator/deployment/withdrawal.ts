@@ -3,8 +3,8 @@ import { fail } from '#protocol/base';
 import { fleetById } from '#protocol/fleet';
 import { WITHDRAWALS_MAX } from '#protocol/statements';
 import { requireVoters } from '../clients/withdrawal.ts';
+import type { History } from './ceremony-history.ts';
 import { counterRoom } from './first-ceremony.ts';
-import type { History } from './history.ts';
 import { attendedByHolders, type Context, inForce, newSpare, siteNamed } from './later-ceremonies.ts';
 import { readAuthority } from './layout.ts';
 

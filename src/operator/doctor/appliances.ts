@@ -1,8 +1,8 @@
 import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '../appliance/client.ts';
 import { type HostRole, refusesOperator, troublesOf } from '../appliance/status.ts';
 import { hostOf, isExample } from '../clients/https.ts';
+import type { History } from '../deployment/ceremony-history.ts';
 import type { Deployment, Site } from '../deployment/deployment.ts';
-import type { History } from '../deployment/history.ts';
 import { describe, type Report } from '../report.ts';
 import { sharedFates } from './shared-fate.ts';
 

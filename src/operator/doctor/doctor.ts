@@ -9,10 +9,10 @@ import { tryVerify } from '#protocol/statements';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { readOperatorConfig } from '../config.ts';
 import { addressedEntry } from '../deployment/addresses.ts';
+import { History } from '../deployment/ceremony-history.ts';
+import { publisherOf } from '../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
-import { History } from '../deployment/history.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
-import { publisherOf } from '../deployment/lineage/links.ts';
 import { readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
 import { Report } from '../report.ts';
@@ -21,13 +21,13 @@ import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
 import { checkCustodians, checkPlanned, checkVendors, listenersOf } from './deployment.ts';
 import { checkFleet, type FleetState } from './fleet.ts';
+import { checkLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
-import { checkLineage } from './lineage.ts';
 import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
 import { checkRestore } from './restore.ts';
-import { checkStandby } from './standby.ts';
+import { checkStandby } from './standby-witness.ts';
 
 export interface DoctorOptions extends HostOptions {
   /** The addresses of the nodes' metrics, by name. */

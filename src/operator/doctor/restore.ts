@@ -6,11 +6,11 @@ import { isAbsent } from '#protocol/spares';
 import { weakQuorum } from '#protocol/votes';
 import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
+import type { History } from '../deployment/ceremony-history.ts';
 import { requestOf } from '../deployment/certificate-requests.ts';
 import type { Deployment } from '../deployment/deployment.ts';
-import type { History } from '../deployment/history.ts';
+import { nodeEntryOf } from '../deployment/fleet-lineage/entries.ts';
 import { HOSTS } from '../deployment/layout.ts';
-import { nodeEntryOf } from '../deployment/lineage/entries.ts';
 import { isRecentSuccessor } from '../deployment/replacement-guard.ts';
 import {
   endReadmissionStep,

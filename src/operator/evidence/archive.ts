@@ -30,7 +30,7 @@ import {
   parseIndex,
   parseList,
 } from '#transparency/evidence';
-import { readLook } from './look.ts';
+import { readStylesheet } from './stylesheet.ts';
 
 /** Prefix of the temporary folders. */
 const STAGING_PREFIX = '.making-';
@@ -85,7 +85,7 @@ export class EvidenceArchive {
     if (existsSync(target)) rmSync(target, { recursive: true });
     renameSync(staging, target);
     this.#listed.push(listed);
-    for (const [name, text] of indexFiles(this.#withChanges(), readLook())) this.#write(name, text);
+    for (const [name, text] of indexFiles(this.#withChanges(), readStylesheet())) this.#write(name, text);
   }
 
   #withChanges() {

@@ -21,7 +21,7 @@ import { openCosigningKey } from '../keys.ts';
 import { rootsIn } from '../publish/open-context.ts';
 import { EvidenceArchive } from './archive.ts';
 import { type CollectOptions, collectEvidence } from './collect.ts';
-import { readLook } from './look.ts';
+import { readStylesheet } from './stylesheet.ts';
 
 type SigningOptions = Parameters<typeof openCosigningKey>[2];
 
@@ -41,7 +41,7 @@ export function publishEvidence(
   mkdirSync(folder, { recursive: true });
   return withFolderLock(folder, async () => {
     const archive = new EvidenceArchive(folder);
-    const material = { ...(await collectEvidence(options)), look: readLook() };
+    const material = { ...(await collectEvidence(options)), look: readStylesheet() };
     const { entry } = parseSignedEntry(parseBundle(material.bundle).entry);
     const existing = archive.listed(folderName(material.published, entry.sequence));
     if (existing !== undefined) {

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
 import type { Commands } from '#platform/output';
-import type { OpenStorage } from '../snapshot/job/store.ts';
+import type { OpenStorage } from '../fleet-snapshots/job/store.ts';
 
 export const operatorCommands: Commands = {
   init: {

@@ -1,6 +1,6 @@
 /**
  * Delivers a bundle to the nodes. One node of a fleet is enough, because the others ask it
- * (src/node/server/tasks/bundle.ts). Nodes that cannot be reached are reported. If no node of a fleet takes the
+ * (src/node/server/replication/bundle.ts). Nodes that cannot be reached are reported. If no node of a fleet takes the
  * bundle, that is an error.
  */
 import { fail, HoldfastError } from '#protocol/base';

@@ -1,6 +1,6 @@
 /** Makes the parts of the page from the overview. plots.ts makes the plots. */
 
-import { badge, card, disclosure, element, table, verdict } from '#platform/look';
+import { badge, card, disclosure, element, table, verdict } from '#platform/web-ui';
 import type { NodeOverview, Overview } from '../status-page/overview.ts';
 import { type Assessment, assess, daysUntil, expiryName, isVoting } from './health.ts';
 

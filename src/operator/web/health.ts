@@ -3,7 +3,7 @@
  * first.
  */
 
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { stateProblem } from '#protocol/api';
 import { EXPIRIES, REMEDIES, remedyFor, troubleName } from '#protocol/base';
 import type { Expiry, NodeOverview, Overview } from '../status-page/overview.ts';

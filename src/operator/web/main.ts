@@ -1,6 +1,6 @@
 /** The script of the operator's page. It fetches the overview regularly and shows it. It changes nothing. */
 
-import { element, verdict } from '#platform/look';
+import { element, verdict } from '#platform/web-ui';
 import type { Overview } from '../status-page/overview.ts';
 import { expiryCard, statusParts } from './cards.ts';
 import { makePlots } from './plots.ts';

@@ -3,7 +3,7 @@
  * colours.
  */
 import uPlot from 'uplot';
-import { element } from '#platform/look';
+import { element } from '#platform/web-ui';
 import type { Overview, Sample } from '../status-page/overview.ts';
 
 type Key = Exclude<keyof Sample, 'atMs'>;

@@ -1,6 +1,6 @@
 /** A device's side of the protocol: the machines that deposit and recover, and the cryptography for their effects. */
 
-export { memoSchema, unversionedMemoSchema } from '../codec/memo.ts';
+export { memoSchema, unversionedMemoSchema } from '../codec/pending-operations.ts';
 export { dealAgain, dealRegistration, dealTombstone } from '../device/make-registration.ts';
 export {
   blindInput,

@@ -26,7 +26,6 @@ export { passedMs, SAVE_PROGRESS_MS, startWaiting, withProgress } from '../quoru
 export { keepOwnCopy } from '../quorum/member/copy.ts';
 export { DeviceRateLimit } from '../quorum/member/device-rate-limit.ts';
 export { handleRequest, type StatementRequest } from '../quorum/member/handler.ts';
-export { appendEvent, countedHistory, type NewEvent } from '../quorum/member/history.ts';
 export { erase, learnLock } from '../quorum/member/lock.ts';
 export { isBehindToken } from '../quorum/member/lost-record.ts';
 export { raiseForReadmission, skippedIn } from '../quorum/member/readmission.ts';
@@ -35,6 +34,7 @@ export { importLostSlot, importProof } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { shareHolders } from '../quorum/member/share-holders.ts';
 export { signStatement } from '../quorum/member/sign.ts';
+export { appendEvent, countedHistory, type NewEvent } from '../quorum/member/slot-events.ts';
 export { reportEvents } from '../quorum/member/status.ts';
 export { acceptWithdrawal, recallWithdrawal, requireNoTakeover } from '../quorum/member/withdrawal.ts';
 export type {

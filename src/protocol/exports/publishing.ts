@@ -21,4 +21,4 @@ export {
   standbySchema,
   takeoverOf,
   witnessIdOf,
-} from '../trust/standby.ts';
+} from '../trust/standby-witness.ts';

@@ -5,7 +5,7 @@
  *
  *   draw = SHA-256( u8 length | "holdfast/v1/home" | 32 account id | 32 fleet id | u8 number of the draw, from 0 )
  *
- * So if one fleet gets more weight, accounts move only to that fleet. client/find-fleet.ts then
+ * So if one fleet gets more weight, accounts move only to that fleet. client/low-level/find-fleet.ts then
  * finds an account where it began.
  */
 

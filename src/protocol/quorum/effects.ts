@@ -9,7 +9,7 @@ import type { Registration } from '../registration/registration.ts';
 import type { Signed } from '../statements/signed.ts';
 import type { Assertion } from './assertion.ts';
 import type { Counters } from './counters.ts';
-import type { NewEvent } from './member/history.ts';
+import type { NewEvent } from './member/slot-events.ts';
 import type { Evidence, SlotEvent, SlotRecord } from './record.ts';
 
 /**

@@ -5,7 +5,7 @@ import { cosignatureTime } from '../tlog/cosignature.ts';
 import { parseNote } from '../tlog/note.ts';
 import type { Vkey } from '../tlog/vkey.ts';
 import type { Root } from './root.ts';
-import { requireStandby, rootKeyId, witnessIdOf } from './standby.ts';
+import { requireStandby, rootKeyId, witnessIdOf } from './standby-witness.ts';
 
 /** This witness of this log gave no heartbeat for so long, and its newest root names this standby. */
 export interface Silence {

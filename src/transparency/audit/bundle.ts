@@ -22,7 +22,7 @@ import {
 import { auditNames } from './confusable-names.ts';
 import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
-import { auditStandby } from './standby.ts';
+import { auditStandby } from './standby-witness.ts';
 
 /** The result of auditing one bundle. */
 export interface BundleAudit {

@@ -31,7 +31,7 @@ import {
   checkRestored,
   checkSequence,
   checkSuccessions,
-} from '../rules/history.ts';
+} from '../rules/entry-history.ts';
 import { checkValidity } from '../rules/validity.ts';
 import { changesBetween } from './changes.ts';
 import { errorFinding } from './log-source.ts';

@@ -2,7 +2,7 @@
 import type { FleetEntry } from '#protocol/fleet';
 import { checkPresent, type RuleResult, signingFleets } from '#protocol/trust';
 import { checkChanges, checkFirmwares, checkPolicies } from './changes.ts';
-import { checkPrevious, checkRestored, checkSequence, checkSuccessions } from './history.ts';
+import { checkPrevious, checkRestored, checkSequence, checkSuccessions } from './entry-history.ts';
 import { checkValidity } from './validity.ts';
 
 /**

@@ -1,6 +1,6 @@
 /**
  * The messages between a log and a mirror in `add-entries` (c2sp.org/tlog-mirror). The witness sends it
- * (src/transparency/witness/log/third-parties.ts).
+ * (src/transparency/witness/log/cosigners.ts).
  *
  *   request   u16 length, origin | u64 start | u64 size | u16 length, ticket | packages
  *   package   ( u16 length, leaf ) up to the next multiple of 256 | u8 count | hashes of a subtree proof

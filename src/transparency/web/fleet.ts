@@ -1,6 +1,6 @@
 /** The fleet that takes new backups: who runs it and where, its safety number, and what changed. */
 
-import { badge, card, element, table } from '#platform/look';
+import { badge, card, element, table } from '#platform/web-ui';
 import { escapeInvisible } from '#protocol/base';
 import { safetyNumber } from '#protocol/fingerprints';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';

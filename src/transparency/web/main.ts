@@ -7,7 +7,7 @@
  * published evidence.
  */
 
-import { button, element, verdict } from '#platform/look';
+import { button, element, verdict } from '#platform/web-ui';
 import { escapeInvisible, HoldfastError, sentence } from '#protocol/base';
 import { type AuditInput, runAudit } from './audit.ts';
 import { parseLink } from './link.ts';

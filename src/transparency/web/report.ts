@@ -1,6 +1,6 @@
 /** Renders the findings: first the verdict and what it does not prove, which fit one phone screen. */
 
-import { button, card, disclosure, element, verdict } from '#platform/look';
+import { button, card, disclosure, element, verdict } from '#platform/web-ui';
 import { capitalised, escapeInvisible } from '#protocol/base';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { meaningOf } from '../audit/explanations.ts';

@@ -1,6 +1,6 @@
 /** Summarises each finding in one sentence. */
 
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { capitalised, escapeInvisible, sentence } from '#protocol/base';
 import { CHECK_SUMMARIES, type CheckName } from '#protocol/trust';
 import { failureOf } from '../audit/failures.ts';

@@ -1,6 +1,6 @@
 /** Derives the page's verdict from all findings, with what to do next. */
 
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { failureOf } from '../audit/failures.ts';
 import { type Finding, type Outcome, reportOf } from '../audit/report.ts';
 import { isOfDevelopment, sentenceFor } from './sentences.ts';

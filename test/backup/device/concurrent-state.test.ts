@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { knownIn } from '../../../src/backup/device/fleet/keys.ts';
-import { memosIn } from '../../../src/backup/device/fleet/memos.ts';
+import { memosIn } from '../../../src/backup/device/fleet/pending-store.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { ran } from '../../cli/holdfast.ts';

@@ -1,8 +1,8 @@
 /** What people are told of their guesses: after a readmission, and while a lock cannot settle. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { recoverKey } from '../../../src/backup/device/account/recovery.ts';
-import { countGuesses } from '../../../src/client/count-guesses.ts';
 import type { Vault } from '../../../src/client/index.ts';
+import { countGuesses } from '../../../src/client/low-level/count-guesses.ts';
 import type { SeenEvent } from '../../../src/protocol/quorum/client/events.ts';
 import { missingForLock } from '../../../src/protocol/quorum/client/missing-nodes.ts';
 import { recover } from '../../../src/protocol/quorum/client/recover.ts';

@@ -6,9 +6,9 @@
 import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
-import { clientKeyOf, generateClientKeyPair } from '../../../src/client/client-key.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../src/client/login/client-key.ts';
+import { makePasses } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
-import { makePasses } from '../../../src/node/core/login/pass.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
 

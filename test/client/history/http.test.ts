@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { type HistoryStorage, httpStorage } from '../../../src/client/history/index.ts';
-import { isRetryable } from '../../../src/client/retryable.ts';
+import { isRetryable } from '../../../src/client/transport/retryable.ts';
 
 /** Gives these answers in turn, and then 200. */
 async function answering(answers: (number | 'lost' | 'never')[], body = ''): Promise<HistoryStorage> {

@@ -1,10 +1,10 @@
 /** The laws of docs/spec/history.md, while devices with wrong clocks back up, prune and rotate at once. */
 import fc from 'fast-check';
 import { afterEach, expect, it, vi } from 'vitest';
-import { secretOf } from '../../../src/client/front/account.ts';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { Epoch, Keyring } from '../../../src/client/history/format/epoch.ts';
 import type { History, HistoryStorage, StoredObject } from '../../../src/client/history/index.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { secretOf } from '../../../src/client/vault/account/account.ts';
 import { Dice, Network } from './network.ts';
 import { contentOf, digestOf, type Given, noise, photo, Site } from './site.ts';
 

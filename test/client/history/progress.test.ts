@@ -1,9 +1,9 @@
 /** A history gets on: in short turns, through passing faults, and on a broken device. And it says what it is worth. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { type HistoryStorage, memoryStorage } from '../../../src/client/history/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
 import { useCheapKdf } from '../../cheap-kdf.ts';
 import {
   absent,

@@ -1,13 +1,13 @@
 /** Histories across a rotation, with a thief who has the old key and may write to the storage. */
 import { createHmac } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { secretOf } from '../../../src/client/front/account.ts';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { ObjectCipher } from '../../../src/client/history/format/cipher.ts';
 import { Epoch } from '../../../src/client/history/format/epoch.ts';
 import type { HistoryStorage } from '../../../src/client/history/index.ts';
 import { nodePrimitives } from '../../../src/client/history/node/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
+import { secretOf } from '../../../src/client/vault/account/account.ts';
 import { useCheapKdf } from '../../cheap-kdf.ts';
 import { absent, contentOf, KEY, NEW_KEY, photo, restored, Site } from './site.ts';
 

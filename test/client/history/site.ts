@@ -1,6 +1,7 @@
 /** A person's storage and devices, for tests of histories. */
 import { createCipheriv, createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
   type History,
   type HistoryOptions,
@@ -11,7 +12,6 @@ import {
   openHistory,
   type Snapshot,
 } from '../../../src/client/history/node/main.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 
 export const KEY = '01'.repeat(32);

@@ -5,7 +5,6 @@
 import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
-import { isMadeWith } from '../../../src/client/front/slots.ts';
 import {
   ALL_WAYS,
   CONTACTS,
@@ -22,12 +21,13 @@ import {
 } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { isMadeWith } from '../../../src/client/vault/account/slots.ts';
 import { sample } from '../../sweep.ts';
 import { NEW_PIN, PIN } from '../device.ts';
 import { attempt, connectThrough, inForce, offline, type Request, SEED, secret } from './account.ts';
 
 // Here no pause lets a node catch up.
-vi.mock('../../../src/client/abort.ts', async (original) => ({
+vi.mock('../../../src/client/transport/abort.ts', async (original) => ({
   ...(await original<object>()),
   sleep: async () => {},
 }));

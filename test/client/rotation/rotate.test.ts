@@ -3,7 +3,6 @@ import fc from 'fast-check';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import '../fast-signatures.ts';
 import { expect, test, vi } from 'vitest';
-import { isMadeWith } from '../../../src/client/front/slots.ts';
 import {
   ALL_WAYS,
   CONTACTS,
@@ -13,6 +12,7 @@ import {
   PASSCODE,
   RECOVERY_CODE,
 } from '../../../src/client/index.ts';
+import { isMadeWith } from '../../../src/client/vault/account/slots.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { openKept, sealKept } from '../../../src/protocol/registration/kept-keys.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';

@@ -1,4 +1,6 @@
 /** Somebody with a login, a stolen key, and the codes and votes that they have collected with it. */
+
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
   ALL_WAYS,
   generateKey,
@@ -11,7 +13,6 @@ import {
   type Vault,
 } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
 import { systemRandom } from '../../../src/protocol/exports/base.ts';
 import { KEY_HISTORY } from '../../../src/protocol/registration/slot.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';

@@ -1,9 +1,9 @@
 /** An owner with two devices, a thief, and what the laws of docs/spec/rotation.md promise the owner. */
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { generateKey, HoldfastError, ownerOf, type Rotated, type Vault } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
-import { memoryTexts } from '../../../src/client/versioned-json.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
 import { DAY_MS, PIN } from '../device.ts';
 import {

@@ -11,12 +11,11 @@ function methodsOf(prototype: object): string[] {
 /** The script has no list of its methods, so this calls each name of the SDK. */
 async function methods(root: string): Promise<string[]> {
   const sdk = await import(join(root, 'src/client/index.ts'));
-  const { Vault } = await import(join(root, 'src/client/front/vault.ts'));
   const host = new EmbeddedHost(await scriptOf(root), {});
   const refusalOf = async (name: string) => (await host.call(name)).error?.message.replace(`"${name}"`, '');
   const unknown = await refusalOf('noSuchMethod');
   const known: string[] = [];
-  for (const name of [...Object.keys(sdk), ...methodsOf(Vault.prototype)])
+  for (const name of [...Object.keys(sdk), ...methodsOf(sdk.Vault.prototype)])
     if ((await refusalOf(name)) !== unknown) known.push(`method ${name}`);
   return known;
 }

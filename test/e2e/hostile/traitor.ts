@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
 import { openSigners, type Signers } from '../../../src/hsm/pkcs11/signers.ts';
 import type { TenantConfig } from '../../../src/node/core/config/tenants.ts';
-import { makePasses } from '../../../src/node/core/login/pass.ts';
+import { makePasses } from '../../../src/node/core/login/access-token.ts';
 import type { MemberPort } from '../../../src/node/core/member/ports.ts';
 import { issueLeaf } from '../../../src/node/core/tls.ts';
 import { connectPeers, type Peers } from '../../../src/node/server/peers/client.ts';

@@ -308,7 +308,7 @@ describe('any page', () => {
 
   it('is built from components that pass the accessibility checks', async () => {
     const page = await open(
-      `file://${join(import.meta.dirname, '../../../src/platform/look/specimen.html')}`,
+      `file://${join(import.meta.dirname, '../../../src/platform/web-ui/style-guide.html')}`,
     );
     expect(await faultsOf(page)).toEqual([]);
     await page.close();

@@ -2,11 +2,11 @@
 
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
-import { Admission } from '../../../src/node/server/admission.ts';
-import { Coordinator } from '../../../src/node/server/coordinator.ts';
+import { Coordinator } from '../../../src/node/server/coordinator/coordinator.ts';
 import { startPublicListener } from '../../../src/node/server/http/public-listener.ts';
+import { createMetrics } from '../../../src/node/server/monitoring/request-metrics.ts';
+import { Admission } from '../../../src/node/server/overload/admission.ts';
 import { startPeerListener } from '../../../src/node/server/peers/listener.ts';
-import { createMetrics } from '../../../src/node/server/request-metrics.ts';
 import { OneNode } from '../../node/one-node.ts';
 import { calm } from '../../node/server/http/calm.ts';
 import {

@@ -4,7 +4,7 @@ import { cosign } from '../../../src/protocol/tlog/cosignature.ts';
 import { formatNote, parseNote, signNote } from '../../../src/protocol/tlog/note.ts';
 import { parseRoot } from '../../../src/protocol/trust/root.ts';
 import { hasAttested, silenceFor, silenceText } from '../../../src/protocol/trust/silence.ts';
-import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { takeoverOf } from '../../../src/protocol/trust/standby-witness.ts';
 import { heartbeatText, openHeartbeat } from '../../../src/transparency/rules/heartbeat.ts';
 import { parseSilenceReport } from '../../../src/transparency/witness/standby/reports.ts';
 import { COSIGNERS, standbyRoot } from '../../protocol/trust/standby-world.ts';

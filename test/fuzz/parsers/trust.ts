@@ -1,6 +1,6 @@
 /** What decides whom clients believe: entries, bundles, roots, and what a client remembers of them. */
 import { readFileSync } from 'node:fs';
-import { parseKnown, spellKnown } from '../../../src/client/fleet-keys/known-store.ts';
+import { parseKnown, spellKnown } from '../../../src/client/device-state/trust-store.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { parseBundle } from '../../../src/protocol/trust/bundle.ts';

@@ -4,8 +4,8 @@
  */
 
 import type { Readmission } from '../../../src/node/core/counters/readmission.ts';
+import type { MemberParts } from '../../../src/node/core/member/dependencies.ts';
 import type { Driver } from '../../../src/node/core/member/driver.ts';
-import type { MemberParts } from '../../../src/node/core/member/member-parts.ts';
 import type { ServerPort } from '../../../src/node/core/ports.ts';
 import { rejoinTask } from '../../../src/node/core/tasks/rejoin.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';

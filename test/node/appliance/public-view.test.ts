@@ -14,7 +14,7 @@ import { auditImage } from '../../../src/transparency/audit/attestation.ts';
 import { auditBundle } from '../../../src/transparency/audit/bundle.ts';
 import { auditCustody } from '../../../src/transparency/audit/custody.ts';
 import { guessBound } from '../../../src/transparency/audit/guess-bound.ts';
-import { checkSuccessions } from '../../../src/transparency/rules/history.ts';
+import { checkSuccessions } from '../../../src/transparency/rules/entry-history.ts';
 import { approve, withdraw } from '../../../src/transparency/witness/admission/approvals.ts';
 import { evaluatePolicy } from '../../../src/transparency/witness/admission/policy.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';

@@ -5,7 +5,7 @@ import { requireKnownWithdrawals } from '../../../src/node/core/fleet/entry-chec
 import { type FleetEntry, parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { guessBound } from '../../../src/transparency/audit/guess-bound.ts';
 import { checkChanges } from '../../../src/transparency/rules/changes.ts';
-import { checkKeys, checkSuccessions } from '../../../src/transparency/rules/history.ts';
+import { checkKeys, checkSuccessions } from '../../../src/transparency/rules/entry-history.ts';
 import { ModelFleet, offerSpare, spareChange } from './model/fleet.ts';
 
 const without = ({ line }: FleetEntry, member: string): FleetEntry =>

@@ -1,7 +1,7 @@
 /** Admission control in front of a fleet in virtual time, which does its requests one after the other. */
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Admission, type Stage, type Work } from '../../../src/node/server/admission.ts';
+import { Admission, type Stage, type Work } from '../../../src/node/server/overload/admission.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 
 beforeEach(() => void vi.useFakeTimers({ loopLimit: 1e6 }));

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { readConfig } from '../../../src/node/core/config/config.ts';
-import { whenConfigChanges } from '../../../src/node/server/config-change.ts';
+import { whenConfigChanges } from '../../../src/node/server/startup/config-change.ts';
 
 test('only other settings that are valid stop the server', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-config-'));

@@ -1,6 +1,6 @@
 /** What the server says of a core that hangs. */
 import { afterEach, expect, test, vi } from 'vitest';
-import { CoreClient } from '../../../src/node/server/core-client.ts';
+import { CoreClient } from '../../../src/node/server/core-socket/core-client.ts';
 
 afterEach(() => void vi.useRealTimers());
 

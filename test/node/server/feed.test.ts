@@ -1,7 +1,7 @@
 /** What a node fetches of a peer's feed: summaries, and only the proofs that it lacks. */
 import { expect, it } from 'vitest';
 import type { MemberPort } from '../../../src/node/core/member/ports.ts';
-import { feedReader } from '../../../src/node/server/tasks/feed.ts';
+import { feedReader } from '../../../src/node/server/replication/feed.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';

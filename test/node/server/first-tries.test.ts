@@ -1,6 +1,6 @@
 /** Which attempts a coordinator takes for a first try, so that only t members evaluate. */
 import { expect, it } from 'vitest';
-import { FirstTries } from '../../../src/node/server/coordinator.ts';
+import { FirstTries } from '../../../src/node/server/coordinator/coordinator.ts';
 import type { Caller } from '../../../src/protocol/quorum/requests.ts';
 
 const [phone, laptop] = ['1', '2'].map((digit) => ({ clientKeyId: digit.repeat(64) })) as [Caller, Caller];

@@ -1,6 +1,6 @@
 /** What a new successor has left out is not forgotten, whether it restarts or its peers are down. */
 import { expect, test, vi } from 'vitest';
-import { DeferredRecords } from '../../../src/node/core/snapshot/deferred-records.ts';
+import { DeferredRecords } from '../../../src/node/core/fleet-snapshots/deferred-records.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 
 test('no cursor is saved beyond a record until all peers were asked for it again', async () => {

@@ -3,8 +3,8 @@
 import { vi } from 'vitest';
 import { RESTORE_SLOTS } from '../../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../../src/node/core/fleet/incarnation.ts';
-import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
-import { planRestore } from '../../../src/operator/snapshot/proposal.ts';
+import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
+import { planRestore } from '../../../src/operator/fleet-snapshots/proposal.ts';
 import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
 import { LABELS, SparedFleet, untilVoting } from './spared-fleet.ts';
 

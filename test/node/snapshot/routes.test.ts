@@ -5,9 +5,9 @@ import { mkdtempDisposable } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { snapshotApi } from '../../../src/node/core/snapshot/api.ts';
-import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
-import { snapshotRoutes } from '../../../src/node/server/snapshot-routes.ts';
+import { snapshotApi } from '../../../src/node/core/fleet-snapshots/api.ts';
+import { SnapshotAges } from '../../../src/node/server/fleet-snapshots/ages.ts';
+import { snapshotRoutes } from '../../../src/node/server/fleet-snapshots/routes.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { hash, keyId } from '../../../src/protocol/statements/signed.ts';
 

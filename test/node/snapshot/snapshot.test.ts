@@ -4,13 +4,17 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { SnapshotCipher } from '../../../src/hsm/pkcs11/shares/snapshot-cipher.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
-import { SnapshotAges } from '../../../src/node/server/snapshot-ages.ts';
-import { scanSnapshot } from '../../../src/operator/snapshot/file.ts';
+import { SnapshotAges } from '../../../src/node/server/fleet-snapshots/ages.ts';
+import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { drillShareOf } from '../../../src/protocol/codec/drill.ts';
+import {
+  firstPartDigest,
+  nextPartDigest,
+  verifySnapshot,
+} from '../../../src/protocol/codec/fleet-snapshot.ts';
 import { decodeText } from '../../../src/protocol/codec/json.ts';
-import { firstPartDigest, nextPartDigest, verifySnapshot } from '../../../src/protocol/codec/snapshot.ts';
 import { signedStatement } from '../../../src/protocol/codec/values.ts';
 import { Person } from '../person.ts';
 import { SITES, SparedFleet } from './spared-fleet.ts';

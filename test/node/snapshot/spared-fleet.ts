@@ -8,9 +8,9 @@ import { certifySpare } from '../../../src/hsm/provisioning/certify-spare.ts';
 import { drillSnapshot, type SnapshotDrill } from '../../../src/hsm/provisioning/drill-snapshot.ts';
 import { snapshotHandlers } from '../../../src/node/core/socket/serve.ts';
 import type { Timing } from '../../../src/node/core/time.ts';
-import { KnownSpares } from '../../../src/node/server/spares.ts';
-import type { SnapshotNode } from '../../../src/operator/snapshot/client.ts';
-import { type Taken, takeSnapshot } from '../../../src/operator/snapshot/take.ts';
+import { KnownSpares } from '../../../src/node/server/replication/spares.ts';
+import type { SnapshotNode } from '../../../src/operator/fleet-snapshots/client.ts';
+import { type Taken, takeSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import {

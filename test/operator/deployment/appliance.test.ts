@@ -16,9 +16,9 @@ import { callAgent, fetchQuote } from '../../../src/operator/appliance/client.ts
 import { enrol } from '../../../src/operator/appliance/enrol.ts';
 import { checkForCustodian, findHost } from '../../../src/operator/appliance/host.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { History } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
-import { History } from '../../../src/operator/deployment/history.ts';
 import { enrolParameters, signParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { readRelease } from '../../../src/operator/deployment/release.ts';

@@ -27,11 +27,11 @@ import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts'
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { requireTokens } from '../../../src/operator/ceremony/run/preflight.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { History } from '../../../src/operator/deployment/ceremony-history.ts';
 import { certifyHosts } from '../../../src/operator/deployment/certificates.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { formerCustodians } from '../../../src/operator/deployment/former-custodians.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
-import { History } from '../../../src/operator/deployment/history.ts';
 import {
   custodyParameters,
   newKeyParameters,

@@ -14,14 +14,14 @@ import { RETIREMENT } from '../../../src/operator/ceremony/plans/retirement.ts';
 import { retire } from '../../../src/operator/cli/deploy/retire.ts';
 import { hold, load, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
-import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
-import { readLineage } from '../../../src/operator/deployment/lineage/lineage.ts';
-import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/lineage/links.ts';
+import { readLineage } from '../../../src/operator/deployment/fleet-lineage/lineage.ts';
+import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/fleet-lineage/links.ts';
 import {
   retirementParameters,
   setOutdatedAside,
-} from '../../../src/operator/deployment/lineage/retirement.ts';
-import { requireCompatible } from '../../../src/operator/deployment/lineage/rules.ts';
+} from '../../../src/operator/deployment/fleet-lineage/retirement.ts';
+import { requireCompatible } from '../../../src/operator/deployment/fleet-lineage/rules.ts';
+import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
 import { isReady } from '../../../src/operator/deployment/site-state.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';

@@ -21,9 +21,9 @@ import { warningsOf } from '../../../src/operator/ceremony/plans/kind.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { readOperatorConfig } from '../../../src/operator/config.ts';
+import { History } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
-import { History } from '../../../src/operator/deployment/history.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import {
   machineRecipient,

@@ -1,7 +1,7 @@
 /** No order of answers, failures and late keys lets a fleet be destroyed with more keys than its operator gave up. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { countUntilStopped, remainingOf } from '../../../src/operator/deployment/lineage/remaining.ts';
+import { countUntilStopped, remainingOf } from '../../../src/operator/deployment/fleet-lineage/remaining.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
 import { World } from '../../protocol/trust/world.ts';

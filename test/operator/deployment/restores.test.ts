@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { pinnedReadmissionIn } from '../../../src/node/core/counters/readmission.ts';
+import type { History } from '../../../src/operator/deployment/ceremony-history.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
-import type { History } from '../../../src/operator/deployment/history.ts';
 import {
   approvePinnedRestore,
   endPinnedReadmission,
   pinnedEntryOf,
 } from '../../../src/operator/deployment/snapshots.ts';
-import { pinnedEntryFor } from '../../../src/operator/snapshot/proposal.ts';
+import { pinnedEntryFor } from '../../../src/operator/fleet-snapshots/proposal.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { World } from '../../protocol/trust/world.ts';

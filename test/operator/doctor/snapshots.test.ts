@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
+import { snapshotDuties } from '../../../src/operator/fleet-snapshots/duties.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
-import { snapshotDuties } from '../../../src/operator/snapshot/duties.ts';
 
 const ago = (days?: number) => (days === undefined ? 0 : Date.now() - days * DAY_MS);
 

@@ -3,12 +3,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import type { History } from '../../../src/operator/deployment/ceremony-history.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
-import type { History } from '../../../src/operator/deployment/history.ts';
-import { checkStandby } from '../../../src/operator/doctor/standby.ts';
+import { checkStandby } from '../../../src/operator/doctor/standby-witness.ts';
 import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
-import { rootKeyId } from '../../../src/protocol/trust/standby.ts';
+import { rootKeyId } from '../../../src/protocol/trust/standby-witness.ts';
 import { OFFER } from '../../../src/transparency/witness/partner-files.ts';
 import { ROOT_KEYS, STANDBY, standbyRoot } from '../../protocol/trust/standby-world.ts';
 

@@ -11,7 +11,7 @@ import {
   countedHistory,
   guessEvent,
   type NewEvent,
-} from '../../../src/protocol/quorum/member/history.ts';
+} from '../../../src/protocol/quorum/member/slot-events.ts';
 import type { EventKind, SlotEvent } from '../../../src/protocol/quorum/record.ts';
 import { ALL_WAYS, type WayKind } from '../../../src/protocol/registration/slot.ts';
 import { accepted, Bench } from './bench.ts';

@@ -10,8 +10,8 @@ import {
   withVote,
 } from '../../../src/protocol/quorum/counters.ts';
 import { activeRegistrationFor } from '../../../src/protocol/quorum/member/active-registration.ts';
-import { countedHistory } from '../../../src/protocol/quorum/member/history.ts';
 import { isBehindToken } from '../../../src/protocol/quorum/member/lost-record.ts';
+import { countedHistory } from '../../../src/protocol/quorum/member/slot-events.ts';
 import { registrationOf } from '../../../src/protocol/quorum/proofs.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';

@@ -1,10 +1,10 @@
 /** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { generateClientKey } from '../../../src/client/client-key.ts';
-import { memoryMemos } from '../../../src/client/memo-store.ts';
-import { openSession } from '../../../src/client/open-session.ts';
-import { keepSpares } from '../../../src/client/seen-spares.ts';
+import { memoryMemos } from '../../../src/client/device-state/pending-store.ts';
+import { keepSpares } from '../../../src/client/device-state/seen-spares.ts';
+import { generateClientKey } from '../../../src/client/login/client-key.ts';
+import { openSession } from '../../../src/client/low-level/open-session.ts';
 import { concatBytes, NO_ID, toBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { makeEntry } from '../../../src/protocol/fleet/entry.ts';

@@ -18,7 +18,7 @@ import { openRoots } from '../../../src/protocol/trust/root-chain.ts';
 import { findSplit, type Seen } from '../../../src/protocol/trust/seen.ts';
 import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
-import { checkAbsent } from '../../../src/transparency/rules/history.ts';
+import { checkAbsent } from '../../../src/transparency/rules/entry-history.ts';
 import { refused } from '../../refusal.ts';
 import { DAY_MS, goodFleet, NOW_MS, World, without } from './world.ts';
 

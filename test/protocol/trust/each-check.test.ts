@@ -18,7 +18,7 @@ import { compareViews, parseSeen, type Seen } from '../../../src/protocol/trust/
 import { lastSignedBy } from '../../../src/protocol/trust/signed-entry.ts';
 import { sharedOrganisation, spreadViolation } from '../../../src/protocol/trust/spread.ts';
 import { requireTrusted, type Verdict } from '../../../src/protocol/trust/verdict.ts';
-import { checkReadmitted, checkSuccessions } from '../../../src/transparency/rules/history.ts';
+import { checkReadmitted, checkSuccessions } from '../../../src/transparency/rules/entry-history.ts';
 import { refused } from '../../refusal.ts';
 import { type BundleFaults, DAY_MS, goodFleet, NOW_MS, World } from './world.ts';
 

@@ -4,7 +4,7 @@ import { makeRoot, type RootPlan, serialiseRoot } from '../../../src/operator/ce
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { parseRoot, type Root, tufKeyId } from '../../../src/protocol/trust/root.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
-import { type Standby, signAsWitness } from '../../../src/protocol/trust/standby.ts';
+import { type Standby, signAsWitness } from '../../../src/protocol/trust/standby-witness.ts';
 import { cosignatureKey, noteKey } from '../tlog/keys.ts';
 import { type RootKey, rootKey, World } from './world.ts';
 

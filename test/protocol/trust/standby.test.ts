@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { verifyNextRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { silenceFor, silenceText } from '../../../src/protocol/trust/silence.ts';
-import { draftTakeover, takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { draftTakeover, takeoverOf } from '../../../src/protocol/trust/standby-witness.ts';
 import { heartbeatText } from '../../../src/transparency/rules/heartbeat.ts';
 import { noteKey } from '../tlog/keys.ts';
 import { COSIGNERS, ROOT_KEYS, STANDBY, signedBy, standbyRoot } from './standby-world.ts';

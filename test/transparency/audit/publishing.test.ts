@@ -4,7 +4,7 @@ import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { EvidenceArchive } from '../../../src/operator/evidence/archive.ts';
-import { readLook } from '../../../src/operator/evidence/look.ts';
+import { readStylesheet } from '../../../src/operator/evidence/stylesheet.ts';
 import { compose } from '../../../src/transparency/evidence/compose.ts';
 import { indexFiles } from '../../../src/transparency/evidence/site-index.ts';
 import { expectGoldenText } from '../../operator/ceremony/golden.ts';
@@ -79,7 +79,7 @@ describe('the published pages', () => {
         },
       ],
     });
-    const { files } = compose({ ...(await inputOf(world, '2026-06-15T12:00:00Z')), look: readLook() });
+    const { files } = compose({ ...(await inputOf(world, '2026-06-15T12:00:00Z')), look: readStylesheet() });
     const page = Buffer.from(files.get('index.html')!).toString();
     expect(page).not.toMatch(/<script|<img|<iframe|<link [^>]*stylesheet|javascript:|onload=| src=/i);
     expect(page).toContain(`content="default-src &#39;none&#39;; style-src &#39;unsafe-inline&#39;"`);

@@ -11,7 +11,7 @@ import {
   checkPrevious,
   checkReadmitted,
   checkSequence,
-} from '../../../src/transparency/rules/history.ts';
+} from '../../../src/transparency/rules/entry-history.ts';
 import { checkValidity } from '../../../src/transparency/rules/validity.ts';
 import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from '../../protocol/trust/world.ts';
 

@@ -18,7 +18,7 @@ import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { parseVkey, type Vkey } from '../../../src/protocol/tlog/vkey.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
-import { ThirdParties } from '../../../src/transparency/witness/log/third-parties.ts';
+import { ThirdParties } from '../../../src/transparency/witness/log/cosigners.ts';
 import { end } from '../../end.ts';
 import { World } from '../../protocol/trust/world.ts';
 import { bareEntry, beginSoftwareLog, openSoftwareLog } from './software-log.ts';

@@ -6,9 +6,9 @@ import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { EMPTY_TREE } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
 import { Cosigner } from '../../../src/transparency/witness/cosigner/cosigner.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';
+import { ThirdParties } from '../../../src/transparency/witness/log/cosigners.ts';
 import { writeHead } from '../../../src/transparency/witness/log/head.ts';
 import { TransparencyLog } from '../../../src/transparency/witness/log/log.ts';
-import { ThirdParties } from '../../../src/transparency/witness/log/third-parties.ts';
 import { goodFleet, NOW_MS, type World } from '../../protocol/trust/world.ts';
 
 /** Everything that a key of this witness ever signed, one JSON string on each line. */

@@ -5,7 +5,7 @@ import { tryVerify } from '../../../src/protocol/statements/signed.ts';
 import { formatNote, signNote } from '../../../src/protocol/tlog/note.ts';
 import type { Root } from '../../../src/protocol/trust/root.ts';
 import { SILENT_VALID_MS } from '../../../src/protocol/trust/silence.ts';
-import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { takeoverOf } from '../../../src/protocol/trust/standby-witness.ts';
 import { heartbeatText } from '../../../src/transparency/rules/heartbeat.ts';
 import { type Followed, followRoot } from '../../../src/transparency/witness/standby/follow.ts';
 import { requireReplaced } from '../../../src/transparency/witness/standby/import-log.ts';

@@ -12,7 +12,7 @@ import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import type { Root } from '../../../src/protocol/trust/root.ts';
 import { silenceFor } from '../../../src/protocol/trust/silence.ts';
-import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { takeoverOf } from '../../../src/protocol/trust/standby-witness.ts';
 import { readConfig } from '../../../src/transparency/witness/config.ts';
 import { firstConfig } from '../../../src/transparency/witness/init.ts';
 import { joinDeployment } from '../../../src/transparency/witness/join.ts';

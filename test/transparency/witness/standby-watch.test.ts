@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { formatNote, signNote } from '../../../src/protocol/tlog/note.ts';
-import { takeoverOf } from '../../../src/protocol/trust/standby.ts';
+import { takeoverOf } from '../../../src/protocol/trust/standby-witness.ts';
 import { heartbeatText, observe, openHeartbeat } from '../../../src/transparency/rules/heartbeat.ts';
 import { followRoot } from '../../../src/transparency/witness/standby/follow.ts';
 import { Watcher } from '../../../src/transparency/witness/standby/watcher.ts';

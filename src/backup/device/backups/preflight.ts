@@ -16,7 +16,7 @@ import { formatDate } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Progress } from '../ui.ts';
 import { refuseAnomaly } from './anomaly-messages.ts';
-import { loadBackupIndex, loadHistory } from './history.ts';
+import { loadBackupIndex, loadHistory } from './backup-log.ts';
 
 /** How the person wants backups to be made. */
 export interface BackupOptions {

@@ -13,7 +13,7 @@ import type { Subfolder } from '../../retention/subfolders.ts';
 import { readSmall } from '../../storage/versions.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log, Progress } from '../ui.ts';
-import { recordBackup } from './history.ts';
+import { recordBackup } from './backup-log.ts';
 import { markInProgress, removeAbandonedVersions } from './in-progress.ts';
 import { type BackupOptions, lockedFor, preflight } from './preflight.ts';
 

@@ -3,7 +3,7 @@ import { HEADER_FILE } from '../../format/header.ts';
 import { openTarget } from '../../storage/open-target.ts';
 import { parseVersionName } from '../../storage/version-name.ts';
 import type { DeviceHome } from '../home.ts';
-import { loadHistory } from './history.ts';
+import { loadHistory } from './backup-log.ts';
 import type { OpenedBackup, SkippedVersion } from './select-version.ts';
 
 /** Adds the newer versions that the target does not list any more. @returns newest first */

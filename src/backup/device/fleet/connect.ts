@@ -16,7 +16,7 @@ import type { Profile } from '../state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { withWeb } from './http.ts';
 import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
-import { memosIn } from './memos.ts';
+import { memosIn } from './pending-store.ts';
 
 type FleetSession = Pick<Vault, 'account' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
   readonly vault: Vault;

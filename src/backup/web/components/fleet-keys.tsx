@@ -1,7 +1,7 @@
 /** Whose keys these are: one line, with the nodes and every check behind it. */
 
 import type { Check } from '#client';
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { sharedOrganisation } from '#protocol/fingerprints';
 import type { Vault } from '../session.ts';
 import { texts } from '../texts.ts';

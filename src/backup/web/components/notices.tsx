@@ -1,7 +1,7 @@
 /** What needs the person's attention, the most urgent first, each with what to do about it. */
 
 import type { ComponentChildren } from 'preact';
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { splitAnnounced } from '../../device/contacts/request.ts';
 import { now } from '../clock.ts';
 import { ownRequest, unfinishedRotation } from '../notes.ts';

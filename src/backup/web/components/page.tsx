@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { Tone } from '#platform/look';
+import type { Tone } from '#platform/web-ui';
 import { plainText } from '../plain-text.ts';
 import { texts } from '../texts.ts';
 import { Icon, type IconName } from './icon.tsx';

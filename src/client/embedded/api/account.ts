@@ -2,11 +2,11 @@
 import { fail, toHex } from '#protocol/base';
 import { medianTimeMs, type Owner, ownerOf } from '#protocol/client';
 import { parseResetOrder } from '#protocol/registration';
-import { secretOf } from '../../front/account.ts';
-import type { AccountManager } from '../../front/account-manager.ts';
-import type { KeyAccess } from '../../front/health.ts';
-import type { Overview, RecoveryMethod } from '../../front/overview.ts';
-import type { Vault } from '../../front/vault.ts';
+import { secretOf } from '../../vault/account/account.ts';
+import type { AccountManager } from '../../vault/account/account-manager.ts';
+import type { KeyAccess } from '../../vault/account/health.ts';
+import type { Overview, RecoveryMethod } from '../../vault/account/overview.ts';
+import type { Vault } from '../../vault/vault.ts';
 import {
   boolean,
   enumOf,

@@ -1,10 +1,10 @@
 /** All that a native app can call, by class (docs/spec/embedded.md). */
 import { toId } from '#protocol/base';
-import { nextReminder } from '../../front/reminders.ts';
-import type { Vault } from '../../front/vault.ts';
 import { inBackground } from '../../history/concurrency.ts';
 import type { MobileConnectOptions } from '../../mobile/connect.ts';
 import type { FileHistory, FileHistoryOptions } from '../../mobile/file-history.ts';
+import { nextReminder } from '../../passcode/reminders.ts';
+import type { Vault } from '../../vault/vault.ts';
 import { accountMethods } from './account.ts';
 import {
   boolean,

@@ -2,11 +2,11 @@
 import { fail } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import { parseResetOrder, type WayIn } from '#protocol/registration';
-import { abortable } from '../../abort.ts';
-import { secretOf } from '../../front/account.ts';
-import type { Vault } from '../../front/vault.ts';
-import { jsonAuthenticators } from '../../json-authenticators.ts';
-import type { Authenticators } from '../../webauthn.ts';
+import { jsonAuthenticators } from '../../passkeys/json-authenticators.ts';
+import type { Authenticators } from '../../passkeys/webauthn.ts';
+import { abortable } from '../../transport/abort.ts';
+import { secretOf } from '../../vault/account/account.ts';
+import type { Vault } from '../../vault/vault.ts';
 import {
   boolean,
   bytes,

@@ -1,7 +1,7 @@
 /** Checks and reads the items that an app gives. */
 import { fail, HoldfastError, isBytes } from '#protocol/base';
-import { abortable } from '../../abort.ts';
-import { isRetryable } from '../../retryable.ts';
+import { abortable } from '../../transport/abort.ts';
+import { isRetryable } from '../../transport/retryable.ts';
 import { checkLabel, checkLabels, foldersOf, type Manifest, withinLimit } from '../format/manifest.ts';
 import { splitInto } from '../source.ts';
 import type { Item } from '../types.ts';

@@ -1,6 +1,6 @@
 /** Makes an item of a file, on any platform. */
 import { toBase64url } from '#protocol/base';
-import { sleep } from '../../abort.ts';
+import { sleep } from '../../transport/abort.ts';
 import type { Item } from '../types.ts';
 import type { FileSystem } from './file-system.ts';
 

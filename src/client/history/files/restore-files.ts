@@ -1,7 +1,7 @@
 /** Restores items as files. A file gets its name only when it is whole and on the disk, and nothing is overwritten. */
 import { fail, HoldfastError, toHex } from '#protocol/base';
-import { allEnded } from '../../all-ended.ts';
-import { inTurn } from '../../front/calls.ts';
+import { allEnded } from '../../transport/all-settled.ts';
+import { inTurn } from '../../vault/call-queue.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
 import type { FailedItem, ItemInfo, Restored } from '../types.ts';

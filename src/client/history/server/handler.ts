@@ -1,7 +1,7 @@
 /** Signs the requests of `serverStorage`, each for one user's prefix (docs/integrate/history-server.md). */
 import { decodeText } from '#protocol/api';
 import { fail, fromUtf8, readAtMost, toHex, utf8 } from '#protocol/base';
-import { isRetryable } from '../../retryable.ts';
+import { isRetryable } from '../../transport/retryable.ts';
 import { MANIFEST_BYTES_MAX } from '../format/manifest.ts';
 import { PACK_BYTES } from '../format/pack.ts';
 import { METHODS } from '../storage/presigned.ts';

@@ -1,5 +1,5 @@
 /** Counts what a user has stored, and what was signed and may still arrive. The bucket is the only database. */
-import { inTurn } from '../../front/calls.ts';
+import { inTurn } from '../../vault/call-queue.ts';
 import { URL_LIFETIME_MS } from '../storage/signing-api.ts';
 import type { Bucket } from './bucket.ts';
 

@@ -1,7 +1,7 @@
 /** One HTTP request of a storage, and what its failure means. */
 import { type Code, fail, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
-import { abortable } from '../../abort.ts';
-import type { CallOptions } from '../../front/results.ts';
+import { abortable } from '../../transport/abort.ts';
+import type { CallOptions } from '../../vault/results.ts';
 import { element } from './xml.ts';
 
 /** How a storage sends its requests. */

@@ -1,5 +1,5 @@
 /** What a history needs of the place where it is kept. contract.ts tests it. */
-import type { CallOptions } from '../../front/results.ts';
+import type { CallOptions } from '../../vault/results.ts';
 
 /** An object in a listing. */
 export interface StoredObject {

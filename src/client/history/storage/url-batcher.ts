@@ -1,5 +1,5 @@
 /** Gets signed URLs with few calls: it joins concurrent requests, asks ahead, and uses a URL more than once. */
-import { sleep } from '../../abort.ts';
+import { sleep } from '../../transport/abort.ts';
 import { BATCH_MAX, type SigningRequest, URL_LIFETIME_MS } from './signing-api.ts';
 
 type SignAll = (

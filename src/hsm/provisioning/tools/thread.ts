@@ -2,7 +2,7 @@
 
 import { serve } from '#platform/system';
 import { Secret } from '#protocol/base';
-import { isSnapshot } from '#protocol/snapshot';
+import { isSnapshot } from '#protocol/fleet-snapshots';
 import { asRefusal } from '../../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../../pkcs11/binding/find.ts';
 import { Module } from '../../pkcs11/binding/pkcs11.ts';

@@ -3,8 +3,8 @@ import { generatePin } from '#hsm/config';
 import { fail, type Random, toHex } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { NO_ANCHOR } from '../anchor.ts';
+import { bindingSchema } from './sealed-policy.ts';
 import { type CustodyState, type Slot, slotSchema } from './state.ts';
-import { bindingSchema } from './terms.ts';
 
 export const takingSchema = v.strictObject({
   slot: slotSchema,

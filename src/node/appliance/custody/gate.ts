@@ -25,7 +25,7 @@ import {
 } from '#protocol/tlog';
 import { parseSignedEntry, type Root, signingFleets } from '#protocol/trust';
 import { refuseUnless } from './refusals.ts';
-import { fleetOf, openWitnessedRoot, type Terms, witnessInForce } from './terms.ts';
+import { fleetOf, openWitnessedRoot, type Terms, witnessInForce } from './sealed-policy.ts';
 
 /** A Merkle proof, in base64url. */
 const hashes = v.list(v.text(43), 0, 63);

@@ -25,9 +25,6 @@ import type { Settings } from '../settings.ts';
 import { firstState, type NewToken } from './first-state.ts';
 import { type Approval, type Gate, openApproval, passGate, replaceWitness, type WaitProof } from './gate.ts';
 import { refuseUnless } from './refusals.ts';
-import { requireFitSpare, spareChangeOf } from './spare.ts';
-import { boundOf, type CustodyState, classOf, type PublicKeys, policyOf, statementOf } from './state.ts';
-import { lineageOf, requireTakeover, type Takeover } from './succession.ts';
 import {
   adoptedPolicy,
   type Binding,
@@ -36,7 +33,10 @@ import {
   openWitnessedRoot,
   requireUsable,
   requireWithin,
-} from './terms.ts';
+} from './sealed-policy.ts';
+import { requireFitSpare, spareChangeOf } from './spare.ts';
+import { boundOf, type CustodyState, classOf, type PublicKeys, policyOf, statementOf } from './state.ts';
+import { lineageOf, requireTakeover, type Takeover } from './succession.ts';
 import { afterWithdrawal, requireNoneWithdrawn, requireReplaceable } from './withdrawal.ts';
 
 /** One boot of a host. Only `sealed` outlasts it. */

@@ -16,7 +16,7 @@ import type { AnchorState } from '../anchor.ts';
 import type { BootTarget } from '../firmware/boot.ts';
 import { measurementOf } from '../measure.ts';
 import type { LogPosition } from './gate.ts';
-import { type Binding, digestOf, type Terms, witnessOf } from './terms.ts';
+import { type Binding, digestOf, type Terms, witnessOf } from './sealed-policy.ts';
 
 const { slot, serial, hardware, pins } = hsmLocation.entries;
 /** Where the token is. The image decides on the module. */

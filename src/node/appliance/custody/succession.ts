@@ -11,8 +11,8 @@ import {
 } from '#protocol/spares';
 import { encodeMessage, keyId, verifyP256 } from '#protocol/statements';
 import { refuseUnless } from './refusals.ts';
+import { fleetOf } from './sealed-policy.ts';
 import { boundOf, type CustodyState } from './state.ts';
-import { fleetOf } from './terms.ts';
 
 /** `node/takeover`, with its signature in base64url. */
 export const takeoverSchema = v.strictObject({

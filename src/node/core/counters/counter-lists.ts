@@ -18,8 +18,8 @@ import {
 } from '#protocol/resync';
 import type { Message, Signed } from '#protocol/statements';
 import { messageOf } from '../log.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import { systemTimer } from '../timers.ts';
 import { reservedSlots } from './token-limits.ts';
 

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Id } from '#protocol/base';
 import { type Change, isBehindToken, type Proof } from '#protocol/member';
 import { type Counters, registrationOf } from '#protocol/votes';
-import type { MemberParts } from '../member/member-parts.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import { reservedSlots } from './token-limits.ts';
 
 /** Slots in one call of the token. Commits wait meanwhile, so a count pauses after each. */

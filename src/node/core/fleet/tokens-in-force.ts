@@ -3,7 +3,7 @@ import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import { incarnationOf, knownInForce } from '#protocol/statements';
 import type { SiteToken } from '#protocol/votes';
-import type { MemberParts } from '../member/member-parts.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 
 export function incarnationAt(parts: MemberParts, restored: Restored | undefined, site: Id): number {
   if (site === parts.self) return incarnationOf(parts);

@@ -10,9 +10,9 @@ import type { LogEvent } from '../log.ts';
 import type { AccountServiceHealth } from '../ports.ts';
 import { Sealer, type Tag } from '../store/sealer.ts';
 import { startLoop } from '../tasks/loop.ts';
+import { makePasses, type Passes } from './access-token.ts';
 import { type FetchDocument, fetchTrusting } from './fetch-trusting.ts';
 import { type IssuerKeys, type IssuerKeysOptions, issuerKeys, staticIssuerKeys } from './issuer-keys.ts';
-import { makePasses, type Passes } from './pass.ts';
 
 /** How long a key stays valid here after the account service withdrew it, while the service answers. */
 const REFRESH_MS = 30_000;

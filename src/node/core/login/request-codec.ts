@@ -8,7 +8,7 @@ import type { Fleet } from '#protocol/fleet';
 import type { SignedRequest, StatementRequest } from '#protocol/member';
 import type { PeerRequest } from '#protocol/peers';
 import { parseRegistration } from '#protocol/registration';
-import type { Passes } from './pass.ts';
+import type { Passes } from './access-token.ts';
 
 type CallerJson = Omit<Extract<PeerRequest, { op: 'status' }>, 'op'>;
 

@@ -3,7 +3,7 @@ import { HoldfastError, type Id } from '#protocol/base';
 import type { ProvenRegistration } from '#protocol/member';
 import type { Registration } from '#protocol/registration';
 import { verifyProvenRegistration } from '#protocol/votes';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberParts } from './dependencies.ts';
 
 /**
  * The function returns the registration if a quorum voted for it, its depositor activated it, and it belongs to this

@@ -7,7 +7,7 @@ import { nodeOf } from '#protocol/fleet';
 import type { Proof } from '#protocol/member';
 import { decodeMessage, type Signed } from '#protocol/statements';
 import { copiesIn, registrationOf } from '#protocol/votes';
-import type { MemberParts } from './member-parts.ts';
+import type { MemberParts } from './dependencies.ts';
 
 /** @throws `malformed`, and the errors of `registrationOf` */
 export async function verifyAhead(

@@ -22,8 +22,8 @@ import { CHANGES_MAX, peerOperations, summary } from '#protocol/peers';
 import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';
+import { certificateRequest, snapshotOperations } from '../fleet-snapshots/api.ts';
 import type { MemberHealth, NoticeMessage } from '../ports.ts';
-import { certificateRequest, snapshotOperations } from '../snapshot/api.ts';
 import type { Write } from '../store/tables.ts';
 import { repairs } from '../tasks/repair-progress.ts';
 

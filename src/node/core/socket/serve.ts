@@ -11,11 +11,11 @@ import type { Fleet } from '#protocol/fleet';
 import type { Core } from '../core.ts';
 import type { Publication } from '../fleet/publication.ts';
 import type { KnownWithdrawals } from '../fleet/withdrawals.ts';
+import type { snapshotOperations } from '../fleet-snapshots/api.ts';
 import type { Log } from '../log.ts';
-import type { Passes } from '../login/pass.ts';
+import type { Passes } from '../login/access-token.ts';
 import { authenticateCaller, authenticateRequest } from '../login/request-codec.ts';
 import type { NoticesPort } from '../ports.ts';
-import type { snapshotOperations } from '../snapshot/api.ts';
 import { Channel, type Handlers, type Result } from './channel.ts';
 import {
   CORE_LINE_BYTES_MAX,

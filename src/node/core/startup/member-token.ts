@@ -1,7 +1,7 @@
 /** What a member gets of its node's token. */
 import type { Token, TokenCounters } from '#hsm/token';
 import type { fastVerify } from '#platform/openssl';
-import type { MemberParts } from '../member/member-parts.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 
 /** The type leaves no part optional, because a member would quietly do without it. */
 export function memberToken(

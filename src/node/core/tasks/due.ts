@@ -6,9 +6,9 @@
 import type { Id } from '#protocol/base';
 import { type SlotAddress, slotId } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 
 export interface DueOptions {

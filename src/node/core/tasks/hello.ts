@@ -10,9 +10,9 @@ import {
 import type { Message } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { Readmission } from '../counters/readmission.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 
 export type HelloFields = Omit<Message<'node/hello'>, 'fleet' | 'signer' | 'nonce'>;

@@ -5,8 +5,8 @@
 import type { Id } from '#protocol/base';
 import type { Change } from '#protocol/member';
 import { type Missing, totalOf } from '../counters/missing-records.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Timing } from '../time.ts';
 import type { Turn } from './tasks.ts';

@@ -2,8 +2,8 @@
 import { type Id, type Random, systemRandom } from '#protocol/base';
 import { answersToRejoin } from '#protocol/member';
 import { type Readmission, recordReadmission } from '../counters/readmission.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Timing } from '../time.ts';
 import { readmissionAnnouncer } from './hello.ts';

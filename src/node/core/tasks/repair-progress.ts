@@ -1,6 +1,6 @@
 /** How far a step of a repair is, and how long it will take at its recent rate. */
 import * as v from '#protocol/schema';
-import type { MemberParts } from '../member/member-parts.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 
 /** A successor takes all three. Healing is the first alone, and a new spare needs only the last. */
 const REPAIR_STEPS = ['records', 'counters', 'copies'] as const;

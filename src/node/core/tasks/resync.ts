@@ -18,11 +18,11 @@ import {
 } from '#protocol/resync';
 import type { Signed } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
+import { StaleRecords } from '../fleet-snapshots/stale-records.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import type { ServerPort } from '../ports.ts';
-import { StaleRecords } from '../snapshot/stale-records.ts';
 import type { HelloFields } from './hello.ts';
 import { RepairProgress } from './repair-progress.ts';
 

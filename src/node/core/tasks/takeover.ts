@@ -6,8 +6,8 @@ import type { Id } from '#protocol/base';
 import { LACKING_UNKNOWN } from '#protocol/spares';
 import { registrationOf } from '#protocol/votes';
 import { totalOf } from '../counters/missing-records.ts';
+import type { MemberParts } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
-import type { MemberParts } from '../member/member-parts.ts';
 import { openShare, wasHeldBefore } from '../member/own-shares.ts';
 import type { Turn } from './tasks.ts';
 

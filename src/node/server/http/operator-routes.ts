@@ -4,8 +4,8 @@
  */
 import type { Express, RequestHandler } from 'express';
 import { type Page, textBody } from '#platform/server';
-import { OPERATOR_PATH } from '../../core/snapshot/api.ts';
-import { requireSecret } from '../snapshot-routes.ts';
+import { OPERATOR_PATH } from '../../core/fleet-snapshots/api.ts';
+import { requireSecret } from '../fleet-snapshots/routes.ts';
 
 /** None of them changes a record or names an account. Restores stay on the private network. */
 const SERVED = [

@@ -18,7 +18,7 @@ import {
   serveHttps,
 } from '#platform/server';
 import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/api';
-import type { RequestMetrics } from '../request-metrics.ts';
+import type { RequestMetrics } from '../monitoring/request-metrics.ts';
 import { addOperatorRoutes, type OperatorRoutes } from './operator-routes.ts';
 import { addPublicRoutes, type PublicParts } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';

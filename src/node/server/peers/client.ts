@@ -21,7 +21,7 @@ import type { Signed } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import { encodeCaller, toPeerRequest } from '../../core/login/request-codec.ts';
 import type { MemberPort, PeersPort } from '../../core/member/ports.ts';
-import { catchUpReadBytes } from '../traffic.ts';
+import { catchUpReadBytes } from '../monitoring/traffic.ts';
 import type { PeerClocks } from './clock-skew.ts';
 import { type Answer, type Call, StreamOpener } from './stream/client.ts';
 import { STOPPING } from './stream/frames.ts';

@@ -6,11 +6,11 @@ import { fail, type Id, propertiesOf } from '#protocol/base';
 import { type PeerOperation, peerOperations } from '#protocol/peers';
 import { type Output, unknown } from '#protocol/schema';
 import { decodeMessage } from '#protocol/statements';
-import type { Passes } from '../../core/login/pass.ts';
+import type { Passes } from '../../core/login/access-token.ts';
 import { authenticateCaller } from '../../core/login/request-codec.ts';
 import type { PublicationPort, ServicePort } from '../http/ports.ts';
 import { bundleFor } from '../http/publication-routes.ts';
-import { tokenBucket } from '../token-bucket.ts';
+import { tokenBucket } from '../overload/token-bucket.ts';
 import type { Answer } from './stream/client.ts';
 
 /** The frequent calls and the large replies. To decode and encode them here would add nothing. */

@@ -7,9 +7,11 @@ import { propertiesOf } from '#protocol/base';
 import { rootKeyId, standbyOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
 import { readRequest, requestDigest } from '#transparency/witness';
+import type { History } from '../../deployment/ceremony-history.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
+import { readLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
+import { publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../../deployment/former-custodians.ts';
-import type { History } from '../../deployment/history.ts';
 import {
   APPROVE,
   CEREMONIES,
@@ -21,8 +23,6 @@ import {
   SNAPSHOT_JOB,
   SNAPSHOT_SECRET,
 } from '../../deployment/layout.ts';
-import { readLineage, takesUsers } from '../../deployment/lineage/lineage.ts';
-import { publisherOf, publishingCommands } from '../../deployment/lineage/links.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';

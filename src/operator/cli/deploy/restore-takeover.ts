@@ -13,7 +13,7 @@ import { groupByCards, type PlannedSite, planFromHistory } from '../../deploymen
 import { isRestored, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isReady } from '../../deployment/site-state.ts';
 import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
-import type { SnapshotNode } from '../../snapshot/client.ts';
+import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { showPlan } from '../operator/snapshot.ts';
 import type { RestoreRun } from './restore-run.ts';
 import { listenersAt, metricsOf, NEEDS_METRICS } from './snapshot.ts';

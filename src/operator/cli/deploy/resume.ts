@@ -8,8 +8,8 @@ import { kindOf } from '../../ceremony/plans/kinds.ts';
 import { type Change, listChanges, requireCorrectable } from '../../ceremony/transcript/correction.ts';
 import { recordedIn } from '../../ceremony/transcript/state.ts';
 import { END } from '../../ceremony/transcript/transcript.ts';
+import type { Ceremony } from '../../deployment/ceremony-history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
-import type { Ceremony } from '../../deployment/history.ts';
 
 export interface Resumption {
   readonly parameters: object;

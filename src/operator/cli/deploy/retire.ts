@@ -4,9 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
-import { History } from '../../deployment/history.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
-import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
+import { History } from '../../deployment/ceremony-history.ts';
 import {
   countRemaining,
   type Listener,
@@ -14,14 +12,14 @@ import {
   listenersOf,
   readySites,
   runningSites,
-} from '../../deployment/lineage/count.ts';
-import { newestInService } from '../../deployment/lineage/entries.ts';
-import { type Lineage, readLineage, shortId, takesUsers } from '../../deployment/lineage/lineage.ts';
+} from '../../deployment/fleet-lineage/count.ts';
+import { newestInService } from '../../deployment/fleet-lineage/entries.ts';
+import { type Lineage, readLineage, shortId, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
 import {
   countUntilStopped,
   requireAbandoned,
   type StoppingFleet,
-} from '../../deployment/lineage/remaining.ts';
+} from '../../deployment/fleet-lineage/remaining.ts';
 import {
   dropLastCount,
   lostSites,
@@ -29,8 +27,10 @@ import {
   retirementParameters,
   saveLastCount,
   setOutdatedAside,
-} from '../../deployment/lineage/retirement.ts';
-import { successorRisks } from '../../deployment/lineage/successor-risks.ts';
+} from '../../deployment/fleet-lineage/retirement.ts';
+import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.ts';
+import type { Context } from '../../deployment/later-ceremonies.ts';
+import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots.ts';

@@ -2,18 +2,23 @@
 import { Command } from 'commander';
 import { print, printJson } from '#platform/output';
 import { fail } from '#protocol/base';
+import { History } from '../../deployment/ceremony-history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
-import { History } from '../../deployment/history.ts';
-import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
-import { countRemaining, listenersOf, outdatedSites, readySites } from '../../deployment/lineage/count.ts';
+import {
+  countRemaining,
+  listenersOf,
+  outdatedSites,
+  readySites,
+} from '../../deployment/fleet-lineage/count.ts';
 import {
   type Folder,
   type Member,
   readLineage,
   shortId,
   takesUsers,
-} from '../../deployment/lineage/lineage.ts';
-import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/lineage/links.ts';
+} from '../../deployment/fleet-lineage/lineage.ts';
+import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/fleet-lineage/links.ts';
+import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
 import { publishStep, showNext, shownPath } from './next-steps.ts';

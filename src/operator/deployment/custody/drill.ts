@@ -4,10 +4,10 @@ import type { SnapshotDrill } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
 import { fetchStatus } from '../../appliance/client.ts';
 import { askHost, reachHost } from '../../appliance/custody.ts';
+import { scanSnapshot } from '../../fleet-snapshots/file.ts';
 import type { Signer } from '../../signer.ts';
-import { scanSnapshot } from '../../snapshot/file.ts';
+import type { History } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
-import type { History } from '../history.ts';
 
 const BATCH_LENGTH = 1 << 20;
 

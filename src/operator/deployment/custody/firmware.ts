@@ -19,8 +19,8 @@ import { enrol, requireApprovedPrograms } from '../../appliance/enrol.ts';
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
+import type { History } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
-import type { History } from '../history.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
 
 export interface FirmwareOptions {

@@ -6,8 +6,8 @@ import { verifyP256 } from '#protocol/statements';
 import { askHost, reachHost } from '../../appliance/custody.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import type { Signer } from '../../signer.ts';
+import type { History } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
-import type { History } from '../history.ts';
 
 export interface RetireOptions {
   readonly signer: Signer;

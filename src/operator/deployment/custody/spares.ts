@@ -9,8 +9,8 @@ import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
 import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { mayBeCopied, type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
+import type { History } from '../ceremony-history.ts';
 import { counterRoom } from '../first-ceremony.ts';
-import type { History } from '../history.ts';
 import {
   attendedByHolders,
   type Context,

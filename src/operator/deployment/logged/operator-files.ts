@@ -13,9 +13,11 @@ import { IMAGE } from '../../appliance/build.ts';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import { type OperatorConfig, VALID_DAYS_MAX } from '../../config.ts';
+import type { Ceremony, History } from '../ceremony-history.ts';
 import { tokenConfig } from '../configs.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
-import type { Ceremony, History } from '../history.ts';
+import type { Lineage, Member } from '../fleet-lineage/lineage.ts';
+import { summaryOf } from '../fleet-lineage/summary.ts';
 import {
   ATTESTATIONS,
   type Files,
@@ -26,8 +28,6 @@ import {
   ROOTS,
   within,
 } from '../layout.ts';
-import type { Lineage, Member } from '../lineage/lineage.ts';
-import { summaryOf } from '../lineage/summary.ts';
 import type { Release } from '../release.ts';
 import { CREDENTIAL } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';

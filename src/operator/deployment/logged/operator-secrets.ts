@@ -11,8 +11,8 @@ import { Secret } from '#protocol/base';
 import { makeKeyFile } from '#transparency/witness';
 import { openCards } from '../../ceremony/cards/encryption.ts';
 import { machinePinFile } from '../../ceremony/steps/signing-token.ts';
+import type { History } from '../ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
-import type { History } from '../history.ts';
 import { OPERATOR, withDeploymentLock } from '../layout.ts';
 
 export const CREDENTIAL = 'holdfast-operator';

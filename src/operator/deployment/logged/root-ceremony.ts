@@ -10,18 +10,18 @@ import { type FirstRoot, OPERATOR_KEYS } from '../../ceremony/plans/operator-key
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';
 import { plannedOf } from '../../publish/open-context.ts';
+import type { History } from '../ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, locateToken } from '../deployment.ts';
 import { attendedOf, loggedHoldings } from '../first-ceremony.ts';
-import type { History } from '../history.ts';
+import { type Folder, type Member, readLineage } from '../fleet-lineage/lineage.ts';
+import { publisherOf } from '../fleet-lineage/links.ts';
 import { attendedByHolders, type Context, ceremonyName, existing } from '../later-ceremonies.ts';
-import { type Folder, type Member, readLineage } from '../lineage/lineage.ts';
-import { publisherOf } from '../lineage/links.ts';
 import { inFolderNamed } from '../token-files.ts';
 import { fleetConfig } from './operator-files.ts';
 import { machineRecipient } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { proposedRoots, signedRoots } from './roots.ts';
-import { standbyInFile } from './standby.ts';
+import { standbyInFile } from './standby-witness.ts';
 import { collectTakeover, replacedRoot } from './takeover.ts';
 
 /** Each root takes a sitting. A key that is lost or stolen is replaced by a new root at any time. */

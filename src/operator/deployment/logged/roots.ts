@@ -10,10 +10,10 @@ import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust'
 import { readRoots } from '#transparency/witness';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { Web } from '../../clients/https.ts';
+import type { History } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
-import type { History } from '../history.ts';
+import { publisherOf } from '../fleet-lineage/links.ts';
 import { REQUEST_FILE, ROOTS } from '../layout.ts';
-import { publisherOf } from '../lineage/links.ts';
 import { readPartners } from './partners.ts';
 
 /** Oldest first. While there is none, the deployment is pinned. */

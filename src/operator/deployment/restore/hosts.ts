@@ -1,9 +1,9 @@
 /** Finds out which hosts do not yet run what a restore has planned for them. */
 import { equalBytes, type Id } from '#protocol/base';
 import { reachableListeners } from '../../clients/readiness.ts';
-import type { SnapshotNode } from '../../snapshot/client.ts';
+import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
+import { nodeEntryOf } from '../fleet-lineage/entries.ts';
 import type { Context } from '../later-ceremonies.ts';
-import { nodeEntryOf } from '../lineage/entries.ts';
 import { runningEntry } from '../site-state.ts';
 import { hasChangedApproval, isPinned } from '../snapshots.ts';
 import { installStep } from './next-steps.ts';

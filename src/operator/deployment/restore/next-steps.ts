@@ -1,9 +1,9 @@
 /** The steps of a restore that people take. `deploy restore` and `doctor` both name them. */
 import { existsSync } from 'node:fs';
 import type { Deployment } from '../deployment.ts';
+import { type Folder, shortId } from '../fleet-lineage/lineage.ts';
+import { publishingCommands } from '../fleet-lineage/links.ts';
 import { HOSTS, RESTORE_FILE } from '../layout.ts';
-import { type Folder, shortId } from '../lineage/lineage.ts';
-import { publishingCommands } from '../lineage/links.ts';
 
 export const SEND_TO_WITNESS = `Send ${RESTORE_FILE} to the witness for "holdfast witness approve".`;
 export const endReadmissionStep = (folder: Folder): string =>

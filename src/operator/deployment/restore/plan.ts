@@ -4,10 +4,10 @@
  */
 import { equalBytes, fail } from '#protocol/base';
 import type { EntryNode } from '#protocol/fleet';
-import type { SnapshotFile } from '#protocol/snapshot';
+import type { SnapshotFile } from '#protocol/fleet-snapshots';
 import { weakQuorum } from '#protocol/votes';
-import { planRestoreBy, type RestorePlan, type RunningToken } from '../../snapshot/proposal.ts';
-import type { History } from '../history.ts';
+import { planRestoreBy, type RestorePlan, type RunningToken } from '../../fleet-snapshots/proposal.ts';
+import type { History } from '../ceremony-history.ts';
 
 export type ScannedSnapshot = Omit<SnapshotFile, 'pages'>;
 

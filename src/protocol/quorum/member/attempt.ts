@@ -25,13 +25,13 @@ import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, r
 import { isSameEpoch } from '../rollback-evidence.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
 import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
-import { guessEvent } from './history.ts';
 import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
 import { awaitsReadmission } from './readmission.ts';
 import { checkCoolingOff } from './register.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
+import { guessEvent } from './slot-events.ts';
 import { requireProven, signedElementHash, verifyRequest } from './verify-request.ts';
 
 /** The fields that identify one guess. Votes, answers and refusals all name them. */

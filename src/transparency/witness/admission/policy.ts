@@ -41,7 +41,7 @@ import {
   checkRestored,
   checkSequence,
   checkSuccessions,
-} from '../../rules/history.ts';
+} from '../../rules/entry-history.ts';
 import { checkValidity } from '../../rules/validity.ts';
 import { type AttestationRoots, whyNotAttested } from './attestation.ts';
 import { containsKey } from './attested-key.ts';

@@ -53,10 +53,10 @@ import type { Cosigner } from '../cosigner/cosigner.ts';
 import type { Files } from '../files.ts';
 import type { LogMetrics, LogPort, SubmitPort, Submitted } from '../http/ports.ts';
 import { countersignatureOf, withSignatures } from './checkpoint-file.ts';
+import type { ThirdParties } from './cosigners.ts';
 import { writeHead } from './head.ts';
 import { recoverLog } from './recover.ts';
 import type { LogRoots } from './roots.ts';
-import type { ThirdParties } from './third-parties.ts';
 import { CHECKPOINT, publishTiles, readTile, removePartialTiles } from './tiles.ts';
 
 export interface LogOptions {

@@ -9,9 +9,9 @@ import type { LogConfig } from '../config.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';
 import type { Files } from '../files.ts';
 import type { WitnessToken } from '../keys/token.ts';
+import { ThirdParties, type ThirdParty } from './cosigners.ts';
 import { TransparencyLog } from './log.ts';
 import { LogRoots } from './roots.ts';
-import { ThirdParties, type ThirdParty } from './third-parties.ts';
 
 export interface LogDependencies {
   readonly token: WitnessToken;

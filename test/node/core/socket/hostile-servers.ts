@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { vi } from 'vitest';
 import { SOCKET_VERSION } from '../../../../src/node/core/socket/protocol.ts';
 import type { SealedRecord, Tables } from '../../../../src/node/core/store/tables.ts';
-import { type CoreChannel, coreChannel } from '../../../../src/node/server/core-socket.ts';
+import { type CoreChannel, coreChannel } from '../../../../src/node/server/core-socket/connect.ts';
 import { sqliteTables } from '../../../../src/node/server/store/sqlite.ts';
 import { logFile, pidOf, start, stop } from '../../../../src/operator/dev/fleet/processes.ts';
 import { type Member, requireLayout } from '../../../../src/operator/local/layout.ts';

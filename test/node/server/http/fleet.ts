@@ -1,6 +1,6 @@
 /** Fleets whose private keys the test holds, certificates of their nodes, and a vault that only answers. */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import type { Passes } from '../../../../src/node/core/login/pass.ts';
+import type { Passes } from '../../../../src/node/core/login/access-token.ts';
 import { authenticateRequest } from '../../../../src/node/core/login/request-codec.ts';
 import type { MemberPort } from '../../../../src/node/core/member/ports.ts';
 import { issueLeaf } from '../../../../src/node/core/tls.ts';

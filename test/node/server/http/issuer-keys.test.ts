@@ -2,8 +2,8 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { makePasses } from '../../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../../src/node/core/login/issuer-keys.ts';
-import { makePasses } from '../../../../src/node/core/login/pass.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { claims, issuerWith, newClientKey, newIssuer } from './passes.ts';
 

@@ -2,8 +2,8 @@
 import fc from 'fast-check';
 import { UnsecuredJWT } from 'jose';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { Admission, type Stage } from '../../../../src/node/server/admission.ts';
-import { LoadShedder } from '../../../../src/node/server/http/load-shedding.ts';
+import { Admission, type Stage } from '../../../../src/node/server/overload/admission.ts';
+import { LoadShedder } from '../../../../src/node/server/overload/load-shedding.ts';
 import type { Id } from '../../../../src/protocol/base/bytes.ts';
 
 beforeEach(() => void vi.useFakeTimers());

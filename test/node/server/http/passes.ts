@@ -8,7 +8,7 @@ import {
   type JWTPayload,
   SignJWT,
 } from 'jose';
-import { type Issuer, makePasses } from '../../../../src/node/core/login/pass.ts';
+import { type Issuer, makePasses } from '../../../../src/node/core/login/access-token.ts';
 import { idToBytes, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 

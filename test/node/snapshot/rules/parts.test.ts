@@ -2,8 +2,8 @@
 import { describe, expect, test, vi } from 'vitest';
 import { SnapshotCipher } from '../../../../src/hsm/pkcs11/shares/snapshot-cipher.ts';
 import { RESTORE_SLOTS } from '../../../../src/node/core/counters/token-limits.ts';
-import { SnapshotImporter } from '../../../../src/node/core/snapshot/importer.ts';
-import { SnapshotWriter } from '../../../../src/node/core/snapshot/writer.ts';
+import { SnapshotImporter } from '../../../../src/node/core/fleet-snapshots/importer.ts';
+import { SnapshotWriter } from '../../../../src/node/core/fleet-snapshots/writer.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../../src/protocol/base/errors.ts';
 import {
@@ -12,7 +12,7 @@ import {
   type PageItem,
   type SnapshotPart,
   verifySnapshot,
-} from '../../../../src/protocol/codec/snapshot.ts';
+} from '../../../../src/protocol/codec/fleet-snapshot.ts';
 import { NEW_COUNTERS } from '../../../../src/protocol/quorum/counters.ts';
 import { registrationOf } from '../../../../src/protocol/quorum/proofs.ts';
 import { dropShares } from '../../../../src/protocol/registration/registration.ts';

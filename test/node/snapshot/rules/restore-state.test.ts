@@ -1,9 +1,9 @@
 /** What a token remembers of a restore, what it says of it, and when it opens. */
 import { expect, test } from 'vitest';
+import { refuseWhileClosed } from '../../../../src/node/core/fleet-snapshots/closed.ts';
+import { RestoreState } from '../../../../src/node/core/fleet-snapshots/restore-state.ts';
+import { restoreSigner } from '../../../../src/node/core/fleet-snapshots/restore-statement.ts';
 import { Driver } from '../../../../src/node/core/member/driver.ts';
-import { refuseWhileClosed } from '../../../../src/node/core/snapshot/closed.ts';
-import { RestoreState } from '../../../../src/node/core/snapshot/restore-state.ts';
-import { restoreSigner } from '../../../../src/node/core/snapshot/restore-statement.ts';
 import { SAVE_PROGRESS_MS } from '../../../../src/protocol/exports/member.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../../src/protocol/statements/message.ts';

@@ -1,6 +1,6 @@
 /** How a token finds that it has missed a restore, and what it drops (docs/spec/restore.md, "A node returns"). */
 import { describe, expect, test, vi } from 'vitest';
-import { StaleRecords } from '../../../../src/node/core/snapshot/stale-records.ts';
+import { StaleRecords } from '../../../../src/node/core/fleet-snapshots/stale-records.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import type { MergedSlot } from '../../../../src/protocol/exports/resync.ts';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';

@@ -7,7 +7,7 @@ import { createLocalJWKSet, jwtVerify } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Provider, refreshLogin } from '../../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../../src/backup/web/sign-in.ts';
-import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/client-key.ts';
+import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/login/client-key.ts';
 import {
   publicKeys,
   type RunningAccounts,

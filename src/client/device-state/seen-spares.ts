@@ -1,0 +1,70 @@
+/**
+ * Keeps the `node/spare` statements that a device has seen, so that it refuses a second chain of a retired
+ * token also after a restart (statements/chain.ts). They have a memo of their own, under the fleet's id, which
+ * earlier releases never read. Other sessions may share the memos, so each answer reads them again, and writes back
+ * whatever they lack.
+ */
+
+import { equalBytes, utf8 } from '#protocol/base';
+import type { Fleet } from '#protocol/fleet';
+import type { Spares } from '#protocol/spares';
+import { hash, type Signed, type Verify } from '#protocol/statements';
+import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
+import type { MemoStore } from './pending-store.ts';
+
+interface Parts {
+  readonly fleet: Fleet;
+  readonly memos: MemoStore;
+}
+
+const seen = new WeakMap<Parts, Spares>();
+const seenWithdrawals = new WeakMap<Parts, readonly WithdrawalVotes[]>();
+
+const isAmong = (statements: readonly (Signed | undefined)[], one: Signed | undefined): boolean =>
+  statements.some((other) => other && one && equalBytes(other.bytes, one.bytes));
+
+const signedOf = (spares: Spares = new Map()): Signed[] => [...spares.values()].map(({ signed }) => signed);
+
+/** In yet another memo, because release 0.4 refuses one with an unknown member. */
+async function keepWithdrawals(
+  session: Parts,
+  verify: Verify,
+  received: readonly WithdrawalVotes[],
+): Promise<void> {
+  const { fleet, memos } = session;
+  const name = hash(utf8(`withdrawals ${fleet.id}`));
+  const stored = (await memos.load(name)).withdrawals ?? [];
+  if (stored.length + received.length === 0 && !seenWithdrawals.has(session)) return;
+  const { mergeWithdrawals } = await import('../low-level/on-demand.ts');
+  const before = mergeWithdrawals(fleet, verify, stored, seenWithdrawals.get(session));
+  const withdrawals = mergeWithdrawals(fleet, verify, received, before);
+  const requests = stored.map(([request]) => request);
+  if (withdrawals.some(([request]) => !isAmong(requests, request))) await memos.save(name, { withdrawals });
+  seenWithdrawals.set(session, withdrawals);
+}
+
+/**
+ * Call it before any statement of an answer is verified.
+ * @returns the newest statements of all that this device knows
+ */
+export async function keepSpares(
+  session: Parts,
+  verify: Verify,
+  received: readonly Signed[] = [],
+  withdrawals: readonly WithdrawalVotes[] = [],
+): Promise<readonly Signed[]> {
+  await keepWithdrawals(session, verify, []);
+  const { fleet, memos } = session;
+  const stored = (await memos.load(fleet.id)).spares ?? [];
+  const known = seen.get(session);
+  const unknown = stored.filter((one) => !isAmong(signedOf(known), one));
+  const before = mergeSpares(fleet, verify, unknown, known);
+  // The stored statements come first: they show which tokens have taken over, and no certificate displaces those.
+  if (withdrawals.length > 0) await keepWithdrawals(session, verify, withdrawals);
+  const merged = mergeSpares(fleet, verify, received, before);
+  const spares = signedOf(merged);
+  if (merged !== before || spares.some((one) => !isAmong(stored, one)))
+    await memos.save(fleet.id, { spares });
+  seen.set(session, merged);
+  return spares;
+}

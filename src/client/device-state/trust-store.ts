@@ -1,0 +1,87 @@
+/**
+ * What a client remembers about the fleets of one deployment between sessions: what it has seen, so that
+ * nobody can show it less later, and the last bundle that verified. Both are kept as one text, so that they
+ * always fit together. They are not secret. Somebody who changes them can make the client refuse keys, or
+ * forget what it saw. The client verifies the bundle again whenever it uses it.
+ */
+
+import * as v from '#protocol/schema';
+import { formatSeen, parseSeen, type Seen } from '#protocol/trust';
+import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
+
+/** What this device has seen of the fleets' keys. */
+export interface Known {
+  /** The latest state of the log and of the fleet entry that this device has verified. */
+  readonly seen: Seen;
+  /** The bundle: one line of JSON. */
+  readonly bundle: string;
+}
+
+/** A store for what is known of the fleets. The application provides it. */
+export interface KnownStore {
+  /**
+   * Reads what the device knows.
+   * @returns what was saved last; undefined on the first visit
+   * @throws if the store cannot be read or is damaged; it must not return undefined then
+   * @example
+   * const isFirstVisit = (await known.load()) === undefined;
+   */
+  load(): Promise<Known | undefined>;
+  /**
+   * Saves durably. Resolves only when the data is on disk, because the client uses the keys after that.
+   * @param known what replaces the saved state
+   * @throws if the store cannot be written
+   * @example
+   * await known.save({ seen: trusted.seenAfter, bundle: trusted.bundle.line });
+   */
+  save(known: Known): Promise<void>;
+}
+
+const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
+
+/**
+ * Serialises what is known of the fleets, for a store that keeps text.
+ * @param known what the client passed to `KnownStore.save`
+ * @returns JSON
+ * @example
+ * const save = (known: Known) => database.put('known', spellKnown(known));
+ */
+export function spellKnown({ seen, bundle }: Known): string {
+  return serialiseRecord(schema, { seen: formatSeen(seen), bundle });
+}
+
+/**
+ * Parses what a store kept of the fleets.
+ * @param text of `spellKnown`, from this release or an earlier one
+ * @returns what was saved
+ * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as a first visit.
+ * @example
+ * const text = await database.get('known');
+ * const known = text === undefined ? undefined : parseKnown(text);
+ */
+export function parseKnown(text: string): Known {
+  const { seen, bundle } = parseRecord(schema, text, 'what is known of the fleets');
+  return { seen: parseSeen(seen), bundle };
+}
+
+export function knownIn(storage: TextStorage, name: string): KnownStore {
+  return {
+    load: async () => {
+      const text = (await storage.getItem(name)) ?? undefined;
+      return text === undefined ? undefined : parseKnown(text);
+    },
+    save: async (known) => void (await storage.setItem(name, spellKnown(known))),
+  };
+}
+
+/**
+ * A store in memory, for tests and for pages that may forget. Every session is then a first visit, and cannot
+ * detect a log that was rolled back.
+ * @returns an empty store
+ * @example
+ * const known = memoryKnown();
+ * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
+ */
+export function memoryKnown(): KnownStore {
+  return knownIn(memoryTexts(), 'known');
+}

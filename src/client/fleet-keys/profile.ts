@@ -1,0 +1,123 @@
+/** The profile that an app connects with, and the fleet keys that it leads to. */
+
+import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf } from '#protocol/base';
+import { type FleetEntry, parseEntry } from '#protocol/fleet';
+import * as v from '#protocol/schema';
+import type { Stores } from '../device-state/stores.ts';
+import { type LearnedFleet, type LearnOptions, learnFleet } from './learn.ts';
+
+/** Which fleet an app trusts. It has `entry`, or `root` and `urls`. Other members are ignored. */
+export interface Profile {
+  /** Your organisation, as the nodes know it. */
+  readonly tenant: string;
+  /** The pinned fleet entry: the text of its file, or its parsed JSON. */
+  readonly entry?: string | object;
+  /** root.json, likewise. The client trusts the fleet keys that verify under it. */
+  readonly root?: string | object;
+  /** With `root`: addresses of nodes to ask first. */
+  readonly urls?: readonly string[];
+  /** With `root`: how many cosigners must have cosigned the log. Default: one. */
+  readonly thirdParties?: number;
+  /** Accepts simulated tokens, which protect nothing. For development only. */
+  readonly allowSimulated?: boolean;
+  /** With `root`: accepts nodes without an HSM, whose keys only a TPM protects. */
+  readonly allowTpmOnly?: boolean;
+  /** With `root`: `tpm` stores keys only in a fleet in TPM custody, which is experimental. */
+  readonly custody?: 'tpm';
+  /** The address of your `holdfast exchange`. `accounts.exchange` means the same. */
+  readonly exchange?: string;
+  /** The claim that names the account, if the nodes take another than `sub`. Also `accounts.subjectClaim`. */
+  readonly subjectClaim?: string;
+  /** Origins that may use each new passkey, besides the one that makes it: your pages and your apps. */
+  readonly passkeyOrigins?: readonly string[];
+}
+
+const signed = v.exactOptional(v.union([v.string(), v.looseObject({})]));
+const schema = v.object({
+  tenant: v.nonEmptyText(),
+  entry: signed,
+  root: signed,
+  urls: v.exactOptional(v.array(v.httpUrl())),
+  thirdParties: v.exactOptional(v.int(0)),
+  allowSimulated: v.exactOptional(v.boolean()),
+  allowTpmOnly: v.exactOptional(v.boolean()),
+  custody: v.exactOptional(v.literal('tpm')),
+  exchange: v.exactOptional(v.httpUrl()),
+  subjectClaim: v.exactOptional(v.nonEmptyText()),
+  passkeyOrigins: v.exactOptional(v.list(v.nonEmptyText(255), 0, 7)),
+});
+
+/** @throws `configuration` unless the text is JSON */
+export function membersOf(profile: string | object): Readonly<Record<string, unknown>> {
+  // Members that are undefined count as missing, as they would in a file.
+  return propertiesOf(
+    parseJsonFile(typeof profile === 'string' ? profile : JSON.stringify(profile ?? {}), 'profile'),
+  );
+}
+
+/** @throws `configuration` */
+export function parseProfile(profile: string | object): Profile {
+  const members = membersOf(profile);
+  const { exchange, subjectClaim } = propertiesOf(members['accounts']);
+  const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
+  return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
+}
+
+/** The keys of the fleets that a profile leads to. */
+export interface FleetKeys {
+  /** The fleet entry that the client trusts. */
+  readonly entry: FleetEntry;
+  /** Only if the keys came over the air: the checks, and what the keys may be used for. */
+  readonly learned?: LearnedFleet | undefined;
+}
+
+const lineOf = (json: string | object, name: string): string =>
+  typeof json === 'string' ? jsonLineOf(json, `profile: ${name}`) : JSON.stringify(json);
+
+/** Options of `loadFleetKeys`. */
+export interface FleetKeysOptions
+  extends Pick<LearnOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs'> {
+  /** Which fleet to trust. */
+  readonly profile: Profile;
+  /** Where the device keeps the fleet keys that it has seen. */
+  readonly stores: Pick<Stores, 'known'>;
+  /** The id of the fleet that the keys are for. Default: `active`, one that takes keys. */
+  readonly fleet?: Id | 'active';
+}
+
+/**
+ * Gets the fleet's keys as `connect` does, without a login: a pinned entry as it is, or the newest bundle
+ * that verifies under the pinned root.
+ * @param options the profile and the store
+ * @returns the entry, and what was checked
+ * @throws `untrusted-bundle`, `no-quorum`; `configuration` for a wrong profile
+ * @example
+ * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { known: memoryKnown } });
+ */
+export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
+  const { profile, stores, fleet = 'active', ...replaced } = options;
+  const { entry, root, urls, thirdParties = 1, allowSimulated = false, allowTpmOnly, custody } = profile;
+  if (custody !== undefined && root === undefined)
+    fail(
+      'configuration',
+      'profile: "custody" needs "root": a pinned fleet has no log in which an image waits',
+    );
+  if (entry !== undefined && root === undefined) return { entry: parseEntry(lineOf(entry, 'entry')) };
+  if (entry !== undefined || root === undefined || !urls?.length)
+    return fail(
+      'configuration',
+      'profile: expected either "entry", or "root" with "urls". Only Node reads "entryFile" and "rootFile"',
+    );
+  const line = lineOf(root, 'root');
+  const policy = { thirdParties, allowSimulated, allowTpmOnly, custody };
+  const purpose = { kind: 'recover', fleet } as const;
+  const learned = await learnFleet({
+    ...replaced,
+    root: line,
+    urls,
+    policy,
+    purpose,
+    known: stores.known(line),
+  });
+  return { entry: learned.trusted.entry, learned };
+}

@@ -1,0 +1,23 @@
+/** Reads what this device found after a restore. It has a memo of its own, which earlier releases never read. */
+import { type Id, utf8 } from '#protocol/base';
+import type { Conflict, Reconciled } from '#protocol/client';
+import { hash } from '#protocol/statements';
+import type { MemoStore } from '../device-state/pending-store.ts';
+
+/** @param account the slot of its passcode */
+export const reconciledMemoOf = (account: Id): Id => hash(utf8(`reconciled ${account}`));
+
+/** If the store fails, the device only compares its records again. */
+export async function loadReconciled(memos: MemoStore, account: Id): Promise<Reconciled> {
+  const memo = await memos.load(reconciledMemoOf(account)).catch(() => undefined);
+  return memo?.reconciled ?? { tokens: [], conflicts: [] };
+}
+
+/** Returns the member `conflicts` of a result, which is absent if there are none. */
+export async function conflictsMember(
+  memos: MemoStore,
+  account: Id,
+): Promise<{ readonly conflicts?: readonly Conflict[] }> {
+  const { conflicts } = await loadReconciled(memos, account);
+  return conflicts.length > 0 ? { conflicts } : {};
+}

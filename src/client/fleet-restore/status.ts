@@ -1,0 +1,30 @@
+/** What a device does with each status of a fleet that has spares (docs/spec/restore.md, "Devices"). */
+import { fetchStatus, type SlotStatus } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import { generationOf } from '../device-state/kept-registration.ts';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import { reconcileIfDue } from './reconcile.ts';
+import { keepRecord, loadRecord, type Reader } from './records.ts';
+import { restoreAfter } from './restore.ts';
+
+export async function takeRestorableStatus(reader: Reader, first: SlotStatus): Promise<SlotStatus> {
+  const { run, client } = reader;
+  const { way } = client.place;
+  const status = (await reconcileIfDue(reader, first)) ? await run(way, fetchStatus) : first;
+  const { registration, proof } = status;
+  if (registration === undefined || proof === undefined) return status;
+
+  const isPasscode = way.kind === 'passcode';
+  // Otherwise this device could bring back what a rotation removed or encrypted, without the key that it made.
+  if (!isPasscode && registration.generation > generationOf(await loadRecord(reader, way))) {
+    const passcode = await run(PASSCODE, fetchStatus).catch(ignoreFleetFailure);
+    // Keeping is a precaution. A recovery code must work when the passcode's slot does not.
+    if (passcode === undefined) return status;
+    await keepRecord(reader, PASSCODE, passcode);
+  }
+  await keepRecord(reader, way, status);
+
+  if (!isPasscode || registration.core.tombstone) return status;
+  const restore = await restoreAfter(reader, proof, status);
+  return restore === undefined ? status : { ...status, fromSnapshot: restore.snapshot };
+}

@@ -1,0 +1,153 @@
+/** Deposits and deletes one recovery method. `VaultClient` documents these operations. */
+import { fail, type Id, Secret } from '#protocol/base';
+import {
+  type Client,
+  type ClientMachine,
+  type Deposited,
+  dealAgain,
+  dealRegistration,
+  dealTombstone,
+  deposit,
+  type Input,
+  ownerOf,
+  type Permission,
+  type SlotStatus,
+} from '#protocol/client';
+import {
+  ALL_WAYS,
+  DEFAULT_KDF,
+  KDF_MIN,
+  PASSCODE,
+  type Registration,
+  type SlotAddress,
+  type WayIn,
+} from '#protocol/registration';
+import { loadKept, saveKept } from '../device-state/kept-registration.ts';
+import { memoryMemos } from '../device-state/pending-store.ts';
+import { endConflict } from '../fleet-restore/records.ts';
+import { passcodeSalt } from '../passcode/encoding.ts';
+import { fleetForClosing, isRemoval } from '../vault/move/tombstones.ts';
+import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
+import type { Inputs, Session } from './session.ts';
+
+/** What a deposit needs of the account's client. */
+interface Account {
+  holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
+  hasUnfinished(way: WayIn): Promise<boolean>;
+  remove(way: WayIn, options: RemoveOptions): Promise<Deposited>;
+  slot(way: WayIn): Id;
+  status(way: WayIn): Promise<SlotStatus>;
+}
+
+type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
+type Deal = NonNullable<Inputs['deal']>;
+
+export class Depositor {
+  readonly #account: Account;
+  readonly #session: Session;
+  readonly #place: SlotAddress;
+  readonly #run: Run;
+
+  constructor(account: Account, session: Session, place: SlotAddress, run: Run) {
+    this.#account = account;
+    this.#session = session;
+    this.#place = place;
+    this.#run = run;
+  }
+
+  async deposit(secret: Secret<Uint8Array>, input: Input, options: DepositOptions): Promise<Deposited> {
+    const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential, pinDigits } = options;
+    const { fleet, tools } = this.#session;
+    const deal: Deal = async (generation, spares) => {
+      const salted = this.#place.way.kind === 'passcode' && {
+        salt: passcodeSalt(input, tools.random, pinDigits),
+      };
+      const what = { secret, input, policy, kdf, ...(credential && { credential }), ...salted };
+      const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
+      return { ...dealt, ...(note !== undefined && { note }) };
+    };
+    const { basedOn: _, ...by } = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
+    const outcome = await this.#send(deal, options);
+    return outcome.kind === 'refused' && (await this.#closeOpenVotes(by))
+      ? this.#send(deal, options)
+      : outcome;
+  }
+
+  depositAgain(
+    old: Registration,
+    backupKey: Secret<Uint8Array>,
+    note: string | undefined,
+    permission: Permission,
+  ): Promise<Deposited> {
+    const { fleet, tools } = this.#session;
+    const deal: Deal = (generation, spares) => ({
+      ...dealAgain(fleet, this.#place, generation, old, backupKey, tools, spares),
+      ...(note !== undefined && { note }),
+    });
+    return this.#send(deal, permission);
+  }
+
+  depositPlaceholder({ core }: Registration, permission: Permission): Promise<Deposited> {
+    const { fleet, tools } = this.#session;
+    const { ownerKey, policy, credential } = core;
+    const kdf = this.#place.way.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
+    const [secret, input] = [new Secret(tools.random(32)), new Secret(tools.random(32))];
+    const what = { secret, input, policy, kdf, credential, ownerKey };
+    return this.#send(
+      (generation, spares) => dealRegistration(fleet, this.#place, generation, what, tools, spares),
+      permission,
+    );
+  }
+
+  async remove(options: RemoveOptions): Promise<Deposited> {
+    const { policy = DEFAULT_POLICY, movedTo } = options;
+    const { fleet, tools } = this.#session;
+    const { way } = this.#place;
+    const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
+    const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(way));
+    const outcome = await this.#send(deal, options);
+    // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
+    const isStillActive =
+      wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(way)) === 'registration';
+    return isStillActive ? this.#send(deal, options) : outcome;
+  }
+
+  finish(): Promise<Deposited> {
+    const overtaken = () =>
+      fail('stale-generation', 'another registration superseded the one that this device began');
+    return this.#send(overtaken, {}, false);
+  }
+
+  async #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+    // Whoever finished it later would not know what it was based on.
+    const forgetful = permission.basedOn !== undefined && { memos: memoryMemos() };
+    const outcome = await this.#run((client) => deposit(client, permission, mayDeal), { deal, ...forgetful });
+    if (outcome.kind !== 'deposited') return outcome;
+    const slot = this.#account.slot(this.#place.way);
+    // The fleet may be lost before this device reads the slot again.
+    const kept = forgetful && (await loadKept(forgetful.memos, slot));
+    if (kept) await saveKept(this.#session.memos, slot, kept);
+    await endConflict(this.#session.memos, this.#account.slot(PASSCODE), slot);
+    return outcome;
+  }
+
+  /**
+   * Nodes refuse another owner's deposit while somebody may hold their votes for a recovery code or a passkey
+   * that is not in force. A deletion makes these votes worthless.
+   * @returns whether there were such votes, and none is left
+   */
+  async #closeOpenVotes(by: RemoveOptions): Promise<boolean> {
+    const account = this.#account;
+    const own = account.slot(this.#place.way);
+    let hasClosed = false;
+    for (const other of ALL_WAYS.filter((one) => one.kind !== 'passcode' && account.slot(one) !== own)) {
+      if ((await account.holds(other)) !== 'votes') continue;
+      const { registration } = await account.status(other);
+      const movedTo = fleetForClosing(this.#session.fleet.id, isRemoval(registration));
+      if ((await account.remove(other, { ...by, ...(movedTo && { movedTo }) })).kind !== 'deposited')
+        return false;
+      hasClosed = true;
+    }
+    return hasClosed;
+  }
+}

@@ -1,0 +1,108 @@
+/**
+ * Opens a session from the options: which fleet and account it is for, and how to reach the nodes of all
+ * fleets.
+ */
+import { type Id, systemClock, systemRandom } from '#protocol/base';
+import { activeFleet, type EntryFleet, type FleetEntry, fleetById, fleetsBeside } from '#protocol/fleet';
+import { accountId, type SlotAddress } from '#protocol/registration';
+import { onFork } from '#protocol/statements';
+import type { LearnedFleet } from '../fleet-keys/learn.ts';
+import { claimsOf, RenewedPass } from '../login/access-token.ts';
+import { type BundleExchange, FleetHttp } from '../transport/fleet-http.ts';
+import type { ClientOptions } from './options.ts';
+import type { Session } from './session.ts';
+
+const PATIENCE_MS = 45_000;
+/** For another fleet. The client only asks it who owns the account, and it may be gone. */
+const ELSEWHERE_PATIENCE_MS = 10_000;
+
+type Account = Omit<SlotAddress, 'way'>;
+
+export interface OpenedSession {
+  readonly session: Session;
+  readonly account: Account;
+  readonly state: EntryFleet['state'];
+  /** Only if the keys came over the air. */
+  readonly learned?: LearnedFleet;
+}
+
+/**
+ * Returns the account that the access token names, and the entry with the fleets that may keep it.
+ * @throws `pass-refused`
+ */
+export function accountIn(options: ClientOptions): { readonly entry: FleetEntry; readonly account: Account } {
+  const { entry } = 'learned' in options ? options.learned.trusted : options;
+  const { issuer, subject } = claimsOf(options.pass, options.subjectClaim);
+  return { entry, account: { tenant: options.tenant, account: accountId(entry.namespace, issuer, subject) } };
+}
+
+/**
+ * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no such fleet;
+ *   `untrusted-answer` for simulated tokens that `allowSimulated` does not accept
+ */
+export function openSession(options: ClientOptions): OpenedSession {
+  const { chosen, learned } = chooseFleet(options);
+  const { entry, account } = accountIn(options);
+  const forked = new Set<Id>();
+  if (options.onFork !== undefined)
+    onFork(chosen.fleet, (fork) => {
+      if (!forked.has(fork.node)) options.onFork?.(fork);
+      forked.add(fork.node);
+    });
+  // Begin at a random node. If all clients used the same one, it could drop their guesses and so cut all of
+  // them off.
+  const [randomIndex = 0] = systemRandom(1);
+  const transportTo = (reached: EntryFleet) => ({
+    urls: urlsFrom(reached, options.first ?? randomIndex),
+    fetch: options.fetch ?? ((url: string, init: RequestInit) => fetch(url, init)),
+  });
+  const bundle = learned && { bundle: bundleExchangeOf(learned) };
+  const shared = {
+    pass: new RenewedPass(options, options.clock ?? systemClock),
+    clientKey: options.clientKey,
+    memos: options.memos,
+    clock: options.clock ?? systemClock,
+    nodeClock: { aheadMs: 0 },
+    tools: {
+      random: options.random ?? systemRandom,
+      ...(options.argon2id && { argon2id: options.argon2id }),
+    },
+  };
+  const session = {
+    ...shared,
+    fleet: chosen.fleet,
+    http: new FleetHttp({ ...transportTo(chosen), ...bundle }),
+    patienceMs: options.patienceMs ?? PATIENCE_MS,
+    elsewhere: fleetsBeside(entry, chosen.fleet.id).map((other) => ({
+      ...shared,
+      fleet: other.fleet,
+      http: new FleetHttp(transportTo(other)),
+      patienceMs: ELSEWHERE_PATIENCE_MS,
+      elsewhere: [],
+    })),
+  };
+  return { session, account, state: chosen.state, ...(learned && { learned }) };
+}
+
+function chooseFleet(options: ClientOptions): {
+  readonly chosen: EntryFleet;
+  readonly learned?: LearnedFleet;
+} {
+  const { fleet } = options;
+  if ('learned' in options) {
+    const learned = options.learned.in(fleet);
+    return { chosen: learned.trusted.fleet, learned };
+  }
+  const { entry, allowSimulated = false } = options;
+  const tolerance = { allowSimulated };
+  return { chosen: fleet === undefined ? activeFleet(entry, tolerance) : fleetById(entry, fleet, tolerance) };
+}
+
+function urlsFrom({ nodes }: EntryFleet, first: number): readonly string[] {
+  const listed = nodes.map((node) => node.url.replace(/\/$/, ''));
+  return listed.map((_, i) => listed[(i + first) % listed.length] as string);
+}
+
+function bundleExchangeOf(learned: LearnedFleet): BundleExchange {
+  return { digest: learned.trusted.bundle.digest, hear: (text, from) => learned.hear(text, from) };
+}

@@ -1,0 +1,139 @@
+/** The options of a client: its fleet, its session, and how it deposits. */
+import type { Clock, Id, Random, Secret } from '#protocol/base';
+import type { Argon2id, Authority, FromSnapshot, Owner } from '#protocol/client';
+import type { FleetEntry } from '#protocol/fleet';
+import { type KdfParameters, PASSCODE_GUESSES_MAX, type Policy } from '#protocol/registration';
+import type { Fork, Signed, Verify } from '#protocol/statements';
+import type { MemoStore } from '../device-state/pending-store.ts';
+import type { LearnedFleet } from '../fleet-keys/learn.ts';
+import type { ClientKey } from '../login/client-key.ts';
+import type { Fetch } from '../transport/fleet-http.ts';
+
+/** A fleet from a pinned entry. The party that gave you the entry decides which fleet the client trusts. */
+export interface PinnedFleet {
+  readonly entry: FleetEntry;
+  /**
+   * The id of the fleet that a backup names, or that `findFleet` returns. By default the first active one.
+   */
+  readonly fleet?: Id;
+  /** Accepts simulated tokens, which protect nothing. For development only. */
+  readonly allowSimulated?: boolean;
+}
+
+/** A fleet whose keys were taken over the air (`learnFleet`). */
+export interface FleetOverTheAir {
+  readonly learned: LearnedFleet;
+  /** The id of another fleet in the same entry, as `findFleet` returns it. */
+  readonly fleet?: Id;
+}
+
+/** The fleet, pinned or learned, and the session. */
+export type ClientOptions = (PinnedFleet | FleetOverTheAir) & SessionOptions;
+
+/**
+ * The login, the client key and the stores of a session, and replacements for the clock, the network and the
+ * cryptography.
+ */
+export interface SessionOptions {
+  /** The organisation whose account service issued the access token. */
+  readonly tenant: string;
+  /** The access token: a JWT that names the client key by its thumbprint. */
+  readonly pass: Secret<string>;
+  /**
+   * Returns a new access token of the same account. The client calls it shortly before the access token
+   * expires, and when the nodes refuse it.
+   */
+  readonly renewPass?: (refused: Secret<string>) => Promise<Secret<string>>;
+  /** The claim of the access token that names the account, as in the nodes' configuration. Default `sub`. */
+  readonly subjectClaim?: string;
+  /** The key of this device, with which it signs its requests. The access token must name it. */
+  readonly clientKey: ClientKey;
+  /** Where the client saves unfinished operations, so that it can continue them after a crash. */
+  readonly memos: MemoStore;
+  /** Replaces the global `fetch`. */
+  readonly fetch?: Fetch;
+  /** Replaces the system clock. */
+  readonly clock?: Clock;
+  /** Replaces the system's source of random bytes. */
+  readonly random?: Random;
+  /** Replaces the built-in Argon2id, for example with a native one. */
+  readonly argon2id?: Argon2id;
+  /** Replaces the verification of ECDSA P-256 signatures. */
+  readonly verify?: Verify;
+  /**
+   * How long one operation waits for nodes in total, in milliseconds. Default 45,000. By then the client has
+   * saved what it began, and the next operation continues it.
+   */
+  readonly patienceMs?: number;
+  /** Origins that may use each new passkey, besides the one that makes it: your pages and your apps. */
+  readonly passkeyOrigins?: readonly string[];
+  /**
+   * Called with the proof that a token certified two successors, once for each node. The client refuses the
+   * second one and goes on with the other nodes. Send the proof to the operator and to the witnesses.
+   */
+  readonly onFork?: (fork: Fork) => void;
+  /** Index in the fleet entry of the node to ask first. By default a random one. */
+  readonly first?: number;
+}
+
+/** Ten guesses, a week to object, and a month until a locked key is destroyed. */
+export const DEFAULT_POLICY: Policy = {
+  guesses: PASSCODE_GUESSES_MAX,
+  coolingOffSeconds: 7 * 86_400,
+  graceSeconds: 30 * 86_400,
+};
+
+/** Options of a deposit. */
+export interface DepositOptions {
+  /** Guesses and waiting times. Default: `DEFAULT_POLICY`. */
+  readonly policy?: Policy;
+  /** How the device hardens the passcode. Default: `DEFAULT_KDF`. */
+  readonly kdf?: KdfParameters;
+  /**
+   * What `recover` returned. Its owner key approves the deposit. By default the owner key of the deposited
+   * secret approves it.
+   */
+  readonly authority?: Authority;
+  /** An owner key that this device keeps (`ownerFrom`), instead of `authority`. */
+  readonly owner?: Owner;
+  /**
+   * tenant/free statements of two people of the tenant. The account's registrations then count for nothing
+   * once the waiting time is over.
+   */
+  readonly freed?: readonly Signed[];
+  /** A public text. The client saves it with the deposit, and returns it when the deposit is active. */
+  readonly note?: string;
+  /** The passkey whose recovery method this is, encoded: `PasskeyClient.addPasskey` gives it. */
+  readonly credential?: Uint8Array;
+  /**
+   * For a change of what this generation holds. The result is `superseded` if another device wrote meanwhile,
+   * and the device saves nothing to finish later.
+   */
+  readonly basedOn?: number;
+  /** @internal The limit with which `choosePasscode` accepted the input. */
+  readonly pinDigits?: number;
+}
+
+/** Options of `recover`. */
+export interface RecoverOptions {
+  /**
+   * Returns the key as soon as the confirmation is saved on this device, and sends it afterwards. Until it
+   * arrives the guess counts as a wrong one, so choose this only with stores that survive a crash. It has no
+   * effect on the last guess.
+   */
+  readonly confirmLater?: boolean;
+  /**
+   * Called before a guess at a passcode from before the fleet was restored. The guess waits for it. If it throws,
+   * so does `recover`, and no guess is made. It must not await a call of this vault, which would wait for `recover`.
+   */
+  readonly onRestored?: ((snapshot: FromSnapshot) => unknown) | undefined;
+  /** @internal For a recovery by contacts, which sends the same bytes again after the waiting time. */
+  readonly blind?: Uint8Array;
+}
+
+/** Options of `remove`. */
+export interface RemoveOptions
+  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'freed' | 'basedOn'> {
+  /** The fleet to which the key moved. It tells the operator of this fleet how many people have left. */
+  readonly movedTo?: Id;
+}

@@ -1,0 +1,84 @@
+/** Reads one slot, and makes guesses at it. `VaultClient` documents these operations. */
+import type { Id } from '#protocol/base';
+import {
+  type Client,
+  type ClientMachine,
+  type Input,
+  isHidden,
+  pushConfirmation,
+  type Recovered,
+  recover,
+  requireShown,
+  type SlotStatus,
+} from '#protocol/client';
+import { emptyIfUnknown } from '../old-names.ts';
+import type { RecoverOptions } from './options.ts';
+import { statusWithRepair, takeStatus } from './read-slot.ts';
+import type { Inputs, RunAt, Session } from './session.ts';
+
+/** What these need of the client, for one slot. */
+export interface SlotClient {
+  readonly id: Id;
+  readonly session: Session;
+  readonly client: Client;
+  run<T>(start: (client: Client) => ClientMachine<T>, inputs?: Inputs): Promise<T>;
+  readonly runAt: RunAt;
+  push(): Promise<boolean>;
+}
+
+const read = ({ session, client, runAt }: SlotClient): Promise<SlotStatus> =>
+  statusWithRepair(session.memos, client, runAt);
+
+export async function readSlotStatus(slot: SlotClient): Promise<SlotStatus> {
+  return requireShown(slot.client, await read(slot).catch(emptyIfUnknown(slot.client.place.way)));
+}
+
+export async function readContents(slot: SlotClient): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
+  const status = await read(slot).catch(emptyIfUnknown(slot.client.place.way));
+  if (status.registration?.core.tombstone === false) return 'registration';
+  if (isHidden(slot.client, status)) return 'lost';
+  return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
+}
+
+/** After this time the fleet may have been restored, which the person must hear before a guess. */
+const PREPARED_MS = 300_000;
+
+/** All clients of one session share it. */
+export class Recoveries {
+  /** What `confirmLater` left. Other operations wait for it, because they share its memo. */
+  confirming = Promise.resolve(true);
+  readonly #prepared = new Map<Id, { readonly status: Promise<SlotStatus>; readonly untilMs: number }>();
+
+  async prepare(slot: SlotClient, { onRestored }: RecoverOptions): Promise<void> {
+    const status = slot.push().then(() => readSlotStatus(slot));
+    this.#prepared.set(slot.id, { status, untilMs: slot.session.clock() + PREPARED_MS });
+    await status
+      .then(({ fromSnapshot }) => fromSnapshot && onRestored?.(fromSnapshot))
+      .catch(() => this.#prepared.delete(slot.id));
+  }
+
+  async recover(
+    slot: SlotClient,
+    input: Input,
+    { confirmLater, blind, onRestored }: RecoverOptions,
+  ): Promise<Recovered> {
+    const { id, session, client, run, runAt } = slot;
+    const preparing = this.#prepared.get(id);
+    this.#prepared.delete(id);
+    const prepared = session.clock() < (preparing?.untilMs ?? 0) ? await preparing?.status : undefined;
+    if (prepared === undefined) await slot.push();
+    const first = prepared ?? requireShown(client, await read(slot));
+    const { fromSnapshot } = first;
+    if (fromSnapshot) await onRestored?.(fromSnapshot);
+
+    const seen: SlotStatus[] = [];
+    const onStatus = (status: SlotStatus) => void seen.push(status);
+    const shortcuts = { ...(prepared ? { prepared } : { current: first }), confirmLater, onStatus };
+    const recovered = await run((asking) => recover(asking, shortcuts), { input, blind });
+    // The guess is made, so no error may hide its result.
+    for (const status of seen) await takeStatus(session.memos, client, runAt, status).catch(() => undefined);
+    if (confirmLater && recovered.kind === 'opened' && !recovered.confirmed)
+      this.confirming = run(pushConfirmation, { signal: undefined }).catch(() => false);
+    return fromSnapshot && recovered.kind === 'wrong' ? { ...recovered, fromSnapshot } : recovered;
+  }
+}

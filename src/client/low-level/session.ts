@@ -1,0 +1,32 @@
+/** What a client's machines run with (run-machine.ts). */
+import type { Client, ClientCrypto, ClientMachine, Input, NewRegistration } from '#protocol/client';
+import type { WayIn } from '#protocol/registration';
+import type { Spares } from '#protocol/spares';
+import type { MemoStore } from '../device-state/pending-store.ts';
+import type { RenewedPass } from '../login/access-token.ts';
+import type { Sender } from '../transport/call-fleet.ts';
+import type { FleetHttp } from '../transport/fleet-http.ts';
+
+export interface Session extends Sender {
+  readonly http: FleetHttp;
+  readonly pass: RenewedPass;
+  readonly memos: MemoStore;
+  /** How long one operation waits for nodes in total. */
+  readonly patienceMs: number;
+  readonly tools: ClientCrypto;
+  /** Sessions at the other fleets of the namespace that may hold keys. */
+  readonly elsewhere: readonly Session[];
+}
+
+/** The secrets that one operation needs: the passcode for a guess, or the vendor of a registration. */
+export interface Inputs {
+  readonly input?: Input;
+  readonly blind?: Uint8Array | undefined;
+  /** In place of the session's. */
+  readonly memos?: MemoStore;
+  readonly signal?: AbortSignal | undefined;
+  readonly deal?: (generation: number, spares: Spares) => Promise<NewRegistration> | NewRegistration;
+}
+
+/** Runs a machine for any slot of the account. */
+export type RunAt = <T>(way: WayIn, start: (client: Client) => ClientMachine<T>) => Promise<T>;

@@ -1,0 +1,394 @@
+/**
+ * The client of a vault fleet. It deposits the backup key under a passcode, and recovers it on any device
+ * with a login. It believes only what the keys in the fleet entry have signed.
+ */
+
+import { fail, type Id, type Secret } from '#protocol/base';
+import {
+  type AccountEvents,
+  type Announced,
+  type Authority,
+  type Client,
+  type ClientMachine,
+  type Deposited,
+  fetchGuessDelay,
+  fetchHasOwner,
+  type Input,
+  type Objected,
+  type Objector,
+  pushActivation,
+  pushConfirmation,
+  type Recovered,
+  type SlotStatus,
+} from '#protocol/client';
+import type { EntryFleet } from '#protocol/fleet';
+import { PASSCODE, type Registration, type SlotAddress, slotId, type WayIn } from '#protocol/registration';
+import { type Verify, verifyP256 } from '#protocol/statements';
+import type { LearnedFleet } from '../fleet-keys/learn.ts';
+import { objectorOf, type WithOldNames, withOldNames } from '../old-names.ts';
+import { abortable } from '../transport/abort.ts';
+import type { Depositor } from './depositor.ts';
+import { openSession } from './open-session.ts';
+import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
+import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';
+import { runMachine, version1Of } from './run-machine.ts';
+import type { Inputs, Session } from './session.ts';
+
+/**
+ * The client of one account in one fleet. It does nothing between calls. If a call is interrupted, the next
+ * one finishes it.
+ *
+ * The methods list their own errors. Where a method lists `no-quorum`, it throws the refusal of the nodes
+ * instead if most of them give the same one, such as `pass-refused`. Errors of your memo store and client key
+ * pass through.
+ * @example
+ * const client = new VaultClient({ entry: parseEntry(line), tenant, pass, clientKey, memos });
+ * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828'));
+ * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
+ */
+export class VaultClient {
+  readonly #options: ClientOptions;
+  #session: Session;
+  readonly #account: Omit<SlotAddress, 'way'>;
+  readonly #verify: Verify;
+  readonly #learned: LearnedFleet | undefined;
+  readonly #state: EntryFleet['state'];
+  #recoveries = new Recoveries();
+  #signal: AbortSignal | undefined;
+
+  /**
+   * Makes a client. It does not contact the nodes yet.
+   * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
+   * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no active fleet;
+   *   `wrong-fleet` if it does not list `fleet`; `untrusted-answer` for simulated tokens without
+   *   `allowSimulated`; `untrusted-bundle` if a check of the learned bundle fails for `fleet`
+   */
+  constructor(options: ClientOptions) {
+    const { session, account, state, learned } = openSession(options);
+    this.#options = options;
+    this.#session = session;
+    this.#account = account;
+    this.#state = state;
+    this.#learned = learned;
+    this.#verify = options.verify ?? verifyP256;
+  }
+
+  /**
+   * Makes calls abortable. What an aborted call began is saved, as after any other interruption.
+   * @param signal ends the calls of the result with the error `aborted`
+   * @returns a client in the same session
+   * @example
+   * await client.withSignal(AbortSignal.timeout(5000)).status(PASSCODE);
+   */
+  withSignal(signal: AbortSignal | undefined): this {
+    if (signal === undefined) return this;
+    const bound = new (this.constructor as new (options: ClientOptions) => this)(this.#options);
+    [bound.#session, bound.#recoveries, bound.#signal] = [this.#session, this.#recoveries, signal];
+    return bound;
+  }
+
+  /** The id of the fleet, 64 hex digits. Store it with the backup. */
+  get fleet(): Id {
+    return this.#session.fleet.id;
+  }
+
+  /**
+   * Computes the id of a slot. It does not contact the nodes.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns the id of this recovery method's slot, as `events` names it
+   * @throws nothing for a valid tenant and recovery method
+   * @example
+   * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
+   */
+  slot(way: WayIn): Id {
+    return slotId(this.#place(way));
+  }
+
+  /**
+   * Asks the nodes for the status of a recovery method: the registration in force, and each node's counters.
+   * If the nodes have lost its record and this device has it, the client brings it back.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns the registration in force, if there is one, whether it is locked, and the report of each node
+   * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
+   * @example
+   * const { registration, locked } = await client.status(PASSCODE);
+   */
+  async status(way: WayIn): Promise<WithOldNames<SlotStatus>> {
+    return withOldNames(await readSlotStatus(this.#at(way)));
+  }
+
+  /**
+   * Asks the nodes whether a recovery method keeps a key.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
+   * @throws `no-quorum` if fewer than a quorum of nodes answer
+   * @example
+   * const hasCode = (await client.registration(RECOVERY_CODE)) !== undefined;
+   */
+  async registration(way: WayIn): Promise<Registration | undefined> {
+    const { registration } = await this.status(way);
+    return registration?.core.tombstone === false ? registration : undefined;
+  }
+
+  /**
+   * Deposits a key under a recovery method. If this device has an unfinished deposit of the same recovery
+   * method, the client finishes that one instead, and returns its `note`, unless the nodes refuse it.
+   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param secret the backup key, 32 random bytes
+   * @param input the result of `choosePasscode` or `readRecoveryCode`
+   * @param options the policy, the hardening of the passcode, and who approves the deposit
+   * @returns `deposited` when the key is in the fleet; `waiting` if the account has another owner, who may
+   *   object first
+   * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
+   *   fleet's bundle failed; `no-quorum`
+   * @example
+   * const done = await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828', ['alice']));
+   * if (done.kind === 'waiting') showWait(done.secondsLeft);
+   */
+  async deposit(
+    way: WayIn,
+    secret: Secret<Uint8Array>,
+    input: Input,
+    options: DepositOptions = {},
+  ): Promise<Deposited> {
+    this.requireRegistering();
+    return (await this.#depositor(way)).deposit(secret, input, options);
+  }
+
+  /**
+   * Copies a registration to this fleet under the same passcode. It needs the backup key, and not the
+   * passcode. If this device has an unfinished deposit of the same recovery method, the client finishes that
+   * one instead.
+   * @param way the recovery method of the registration
+   * @param old the registration, from `status` at the fleet that holds it
+   * @param backupKey 32 bytes
+   * @param note a public text that the deposit returns
+   * @param options `basedOn`, as for `deposit`
+   * @returns as `deposit`
+   * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
+   * @example
+   * const { registration } = await oldClient.status(PASSCODE);
+   * if (registration !== undefined) await client.depositAgain(PASSCODE, registration, new Secret(key));
+   */
+  depositAgain(
+    way: WayIn,
+    old: Registration,
+    backupKey: Secret<Uint8Array>,
+    note?: string,
+    options: Pick<DepositOptions, 'basedOn'> = {},
+  ): Promise<Deposited> {
+    this.requireRegistering();
+    return this.#depositor(way).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
+  }
+
+  /**
+   * Reads the status for the next `recover`, which then begins with the guess. Call it when you ask the
+   * person for the passcode. It uses no guess.
+   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param options whom to tell that the passcode is from before a restore
+   * @throws nothing: if it fails, `recover` asks again
+   * @example
+   * void client.prepare(PASSCODE);
+   */
+  async prepare(way: WayIn, options: Pick<RecoverOptions, 'onRestored'> = {}): Promise<void> {
+    return this.#recoveries.prepare(this.#at(way), options);
+  }
+
+  /**
+   * Makes one guess. Before that, it sends to the fleet what an earlier call left unfinished.
+   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param input the result of `normalisePasscode` or `readRecoveryCode`
+   * @param options whether to return the secret before the nodes know of the success
+   * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess
+   * was made
+   * @throws `no-quorum` if too few nodes answer; `record-lost`
+   * @example
+   * const got = await client.recover(PASSCODE, normalisePasscode(typed));
+   * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
+   */
+  async recover(way: WayIn, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
+    return this.#recoveries.recover(this.#at(way), input, options);
+  }
+
+  /**
+   * Waits until the confirmation of the last recovery with `confirmLater` is sent.
+   * @returns false if too few nodes took it: it stays saved, and the next `push` or `recover` sends it
+   * @example
+   * if (!(await client.flush())) tryAgainLater();
+   */
+  flush(): Promise<boolean> {
+    return this.#recoveries.confirming;
+  }
+
+  /**
+   * Asks how long the person must wait before the next guess.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey; only a passcode has a wait
+   * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
+   * @throws nothing if the nodes are silent or refuse: the result is then 0
+   * @example
+   * const waitMs = await client.wait(PASSCODE);
+   * if (waitMs > 0) showWait(Math.ceil(waitMs / 1000));
+   */
+  wait(way: WayIn): Promise<number> {
+    return this.run(way, fetchGuessDelay);
+  }
+
+  /**
+   * Deletes a recovery method from the fleet. With the account's owner key this happens at once, otherwise
+   * after the waiting time.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param options who approves the deletion, and the fleet to which the key moved
+   * @returns as `deposit`
+   * @throws `no-quorum`
+   * @example
+   * const removed = await client.remove(PASSCODE, { authority: recovered });
+   */
+  async remove(way: WayIn, options: RemoveOptions = {}): Promise<Deposited> {
+    const version1Fleet = version1Of(this.#session);
+    if (version1Fleet !== undefined) return this.run(way, (client) => version1Fleet.remove(client));
+    return (await this.#depositor(way)).remove(options);
+  }
+
+  /**
+   * Returns what the nodes recorded of the whole account, with the guesses of others.
+   * @param way any recovery method of the account
+   * @returns the events of all recovery methods of the account
+   * @throws `no-quorum` if fewer than a quorum of nodes answer
+   * @example
+   * const { events } = await client.events(PASSCODE);
+   * const announced = events.filter(({ kind }) => kind === 'announced');
+   */
+  async events(way: WayIn): Promise<AccountEvents> {
+    const { fetchEvents } = await import('./on-demand.ts');
+    return this.run(way, fetchEvents);
+  }
+
+  /**
+   * Objects to a registration that somebody announced.
+   * @param way the recovery method for which it was announced
+   * @param announced its generation and digest, from `events`
+   * @param by what `recover` returned for any recovery method of the account; or the owner key, and a
+   *   registration in force that names it
+   * @returns `cancelled` when a quorum of nodes has the objection; `late` if the change is in force already
+   * @throws `no-quorum`
+   * @example
+   * const got = await client.recover(PASSCODE, normalisePasscode(typed));
+   * if (got.kind === 'opened') await client.cancel(PASSCODE, { generation, digest }, got);
+   */
+  async cancel(way: WayIn, announced: Announced, by: Objector | Authority): Promise<Objected> {
+    const { cancel } = await import('./on-demand.ts');
+    return this.run(way, (client) => cancel(client, announced, objectorOf(by)));
+  }
+
+  /**
+   * Tells whether there is anything to delete in this recovery method.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes`
+   *   if somebody may hold votes for one that is not in force; otherwise `nothing`
+   * @throws `no-quorum`
+   * @example
+   * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';
+   */
+  async holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
+    return readContents(this.#at(way));
+  }
+
+  /** @internal Replaces a registration by one that names the same owner key, and that nothing opens. */
+  async depositPlaceholder(old: Registration, options: RemoveOptions): Promise<Deposited> {
+    return (await this.#depositor(old.core.place.way)).depositPlaceholder(old, options);
+  }
+
+  /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
+  hasOwner(): Promise<boolean | undefined> {
+    return this.run(PASSCODE, fetchHasOwner);
+  }
+
+  /**
+   * Tells whether this device has a deposit that it began and did not finish.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns true if `finish` has work to do
+   * @throws only what the memo store throws
+   * @example
+   * if (await client.hasUnfinished(PASSCODE)) console.log('Your new passcode is not saved yet.');
+   */
+  async hasUnfinished(way: WayIn): Promise<boolean> {
+    const { deposit: pending } = await this.#session.memos.load(this.slot(way));
+    return pending !== undefined && pending.told === undefined;
+  }
+
+  /**
+   * Continues the deposit that this device began.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns as `deposit`; undefined if there is no such deposit
+   * @throws `stale-generation` if another registration overtook it before it was activated: make a new
+   *   deposit; `no-quorum`
+   * @example
+   * const done = await client.finish(PASSCODE);
+   * if (done?.kind === 'waiting') showWait(done.secondsLeft);
+   */
+  async finish(way: WayIn): Promise<Deposited | undefined> {
+    return (await this.hasUnfinished(way)) ? (await this.#depositor(way)).finish() : undefined;
+  }
+
+  /**
+   * Sends again what nodes have not acknowledged yet.
+   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @returns whether nothing is left to send
+   * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
+   * @example
+   * if (!(await client.push(PASSCODE))) tryAgainLater();
+   */
+  async push(way: WayIn): Promise<boolean> {
+    const confirmed = await this.run(way, pushConfirmation);
+    return (await this.run(way, pushActivation)) && confirmed;
+  }
+
+  /**
+   * Checks whether the fleet takes registrations. Call it before you ask a person for a passcode.
+   * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
+   *   fleet's bundle failed
+   * @example
+   * client.requireRegistering();
+   * const passcode = await choosePasscode(await askForPasscode());
+   */
+  requireRegistering(): void {
+    if (this.#state !== 'active')
+      fail(
+        'not-allowed',
+        `this fleet is ${this.#state}, and takes no registrations: move to the newer one first`,
+        { fleet: this.fleet },
+      );
+    this.#learned?.requireRegistering();
+  }
+
+  /** Runs one protocol machine against the fleet. Subclasses add operations with it. */
+  protected async run<T>(
+    way: WayIn,
+    start: (client: Client) => ClientMachine<T>,
+    inputs: Inputs = {},
+  ): Promise<T> {
+    await abortable(() => this.#recoveries.confirming, this.#signal);
+    const client = this.#clientAt(way);
+    return runMachine(this.#session, client, start(client), { signal: this.#signal, ...inputs });
+  }
+
+  /** Pages that only recover never load the code for deposits, so it is imported here. */
+  async #depositor(way: WayIn): Promise<Depositor> {
+    const { Depositor } = await import('./on-demand.ts');
+    return new Depositor(this, this.#session, this.#place(way), this.#at(way).run);
+  }
+
+  #at(way: WayIn): SlotClient {
+    const slot = { id: this.slot(way), session: this.#session, client: this.#clientAt(way) };
+    const runAt = this.run.bind(this);
+    return { ...slot, runAt, run: (start, inputs) => runAt(way, start, inputs), push: () => this.push(way) };
+  }
+
+  #clientAt(way: WayIn): Client {
+    return { fleet: this.#session.fleet, place: this.#place(way), verify: this.#verify };
+  }
+
+  #place(way: WayIn): SlotAddress {
+    return { ...this.#account, way };
+  }
+}

@@ -1,9 +1,0 @@
-/**
- * What a page loads only when it needs it. It is one module, because each further dynamic import splits the code
- * that loads at once into more chunks, which compress worse.
- */
-export { cancel, fetchEvents } from '#protocol/client';
-export { mergeWithdrawals } from '#protocol/votes';
-export { createPasskey } from './create-passkey.ts';
-export { Depositor } from './depositor.ts';
-export { takeRestorableStatus } from './restored/status.ts';

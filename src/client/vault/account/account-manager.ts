@@ -1,0 +1,225 @@
+/** The calls behind a full settings screen, as the command and the web client have it. */
+
+import type { Id } from '#protocol/base';
+import type { Conflict, Owner } from '#protocol/client';
+import type { Registration, WayIn } from '#protocol/registration';
+import { loadReconciled } from '../../fleet-restore/conflicts.ts';
+import type { ActiveWay } from '../../passkeys/passkey-client.ts';
+import { type Connection, changes } from '../connection.ts';
+import type { MovePlan } from '../move/move-plan.ts';
+import type { CallOptions, KeyState, RotationState } from '../results.ts';
+import type { CancelResult } from './announcements.ts';
+import type { DeleteOptions, Deletion } from './delete.ts';
+import type { AccountHealth } from './health.ts';
+import type { Overview, RecoveryMethod } from './overview.ts';
+import { type Resumed, resume } from './resume.ts';
+
+/**
+ * Shows and manages a whole account without its backup key: with a login, or with the owner key. Its calls take
+ * turns with those of the vault, and throw the same errors.
+ * @example
+ * const { methods, waiting } = await vault.account.overview();
+ */
+export class AccountManager {
+  /** Names the account in all fleets: the id of its passcode's slot. Store it with a backup. */
+  readonly id: Id;
+  readonly #connection: Connection;
+
+  /** @internal Applications use `Vault.account`. */
+  constructor(connection: Connection, id: Id) {
+    this.id = id;
+    this.#connection = connection;
+  }
+
+  /**
+   * Reads the state and the history of the account. It uses no guess.
+   * @returns the guesses, the recovery methods, what is announced, and the events
+   * @throws `record-lost`
+   * @example
+   * const isAttacked = (await vault.account.overview()).waiting.length > 0;
+   */
+  overview(options: CallOptions = {}): Promise<Overview> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).readOverview(account));
+  }
+
+  /**
+   * Lists the recovery methods and the secrets, also those in retiring fleets that answer.
+   * @returns those of this fleet first, beginning with the passcode
+   * @throws only as every call
+   * @example
+   * const passkeys = (await vault.account.methods()).flatMap(({ passkey }) => passkey ?? []);
+   */
+  methods(options: CallOptions = {}): Promise<readonly RecoveryMethod[]> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).readMethods(account));
+  }
+
+  /**
+   * Reads one recovery method in this vault's fleet, with a single request.
+   * @param way such as `PASSCODE`
+   * @returns the registration in force, locked or not; undefined if there is none
+   * @throws `record-lost`
+   * @example
+   * const hasPasscode = (await vault.account.registration(PASSCODE)) !== undefined;
+   */
+  registration(way: WayIn, options: CallOptions = {}): Promise<Registration | undefined> {
+    return this.#connection.inTurnHere(options, ({ client }) => client.registration(way));
+  }
+
+  /**
+   * Checks that the account's fleet takes new passcodes and codes. Call it before you ask the person for one.
+   * @throws `not-allowed` if the account must move first; `untrusted-bundle`
+   * @example
+   * await vault.account.requireWritable();
+   */
+  requireWritable(options: CallOptions = {}): Promise<void> {
+    return this.#connection.inTurn(options, async ({ client }) => client.requireRegistering());
+  }
+
+  /**
+   * Asks before an unattended backup whether the owner could get its key back. It uses no guess.
+   * @param owner as for `checkOwner`. Without one, only a rotation counts as a replacement of the key.
+   * @returns what opens the key, and what is announced
+   * @throws only as every call
+   * @example
+   * const isLocked = (await vault.account.health(ownerOf(new Secret(key)))).access.kind === 'locked';
+   */
+  health(owner: Pick<Owner, 'publicKey'> | undefined, options: CallOptions = {}): Promise<AccountHealth> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).readHealth(at, owner?.publicKey),
+    );
+  }
+
+  /**
+   * Asks what retiring fleets still have, so that the person types a passcode only if there is something to move.
+   * @returns what is left there, and which recovery methods give the key for `Vault.move`
+   * @throws `no-quorum` also if a retiring fleet is silent; `not-allowed` if no fleet takes registrations
+   * @example
+   * const shouldMove = (await vault.account.planMove()).unlockWith.length > 0;
+   */
+  planMove(options: CallOptions = {}): Promise<MovePlan> {
+    return this.#connection.inTurnHere(options, async (account) => (await changes()).planMove(account));
+  }
+
+  /**
+   * Asks whether the passcode names an owner key, for a device that keeps no backup key. Prefer `Vault.checkKey`:
+   * during an unfinished rotation, a thief can name any owner key.
+   * @param owner only its public key is needed
+   * @returns as `Vault.checkKey`
+   * @throws `record-lost`
+   * @example
+   * const mayBackUp = (await vault.account.checkOwner(ownerOf(new Secret(key)))) === 'current';
+   */
+  checkOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<KeyState> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).checkOwner(at, owner.publicKey),
+    );
+  }
+
+  /**
+   * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
+   * @param owner only its public key is needed
+   * @returns true if a slot in any fleet names it, or has lost its record
+   * @throws `no-quorum` if any fleet is silent
+   * @example
+   * const mustKeep = await vault.account.usesOwner(ownerOf(new Secret(key)));
+   */
+  usesOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<boolean> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).usesOwner(at, owner.publicKey),
+    );
+  }
+
+  /**
+   * Asks whether a rotation was interrupted. It is a hint: only `rotate` verifies that the old key has no power.
+   * @returns `none` unless a rotation made the key; `interrupted` while another key has a part of the account
+   * @throws `record-lost`
+   * @example
+   * const mustFinish = (await vault.account.lastRotation()) === 'interrupted';
+   */
+  lastRotation(options: CallOptions = {}): Promise<RotationState> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).lastRotation(account));
+  }
+
+  /**
+   * Lists the changes that this device knows of, and that a restored fleet lacks. It sends no request.
+   * @returns what earlier calls have found. While there is any, discard no key.
+   * @throws only as every call
+   * @example
+   * const mustKeepKeys = (await vault.account.conflicts()).length > 0;
+   */
+  conflicts(options: CallOptions = {}): Promise<readonly Conflict[]> {
+    return this.#connection.inTurnHere(
+      options,
+      async ({ memos }) => (await loadReconciled(memos, this.id)).conflicts,
+    );
+  }
+
+  /**
+   * Accepts the account as the restored fleet has it. This device gives up the records that it could not bring back.
+   * @throws only as every call
+   * @example
+   * await vault.account.dismissConflicts();
+   */
+  dismissConflicts(options: CallOptions = {}): Promise<void> {
+    return this.#connection.inTurnHere(options, async ({ memos }) =>
+      (await changes()).dismissConflicts(memos, this.id),
+    );
+  }
+
+  /**
+   * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
+   * @param method from `methods`
+   * @param owner the owner key
+   * @throws `cooling-off` for another owner key
+   * @example
+   * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
+   * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
+   */
+  remove(method: ActiveWay, owner: Owner, options: CallOptions = {}): Promise<void> {
+    return this.#connection.inTurn(options, async (at) => (await changes()).removeMethod(at, method, owner));
+  }
+
+  /**
+   * Objects to all that is announced, in all fleets that answer.
+   * @param owner the owner key
+   * @param options further owner keys, for other fleets that do not have this one
+   * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.
+   * @throws `not-allowed` for another owner key
+   * @example
+   * const done = await vault.account.cancel(ownerOf(new Secret(key)));
+   */
+  cancel(
+    owner: Owner,
+    options: CallOptions & { readonly earlierOwners?: readonly Owner[] } = {},
+  ): Promise<readonly CancelResult[]> {
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).cancelAll(account, owner, async () => options.earlierOwners ?? []),
+    );
+  }
+
+  /**
+   * Deletes the account in all fleets, or announces that. If it throws or something waits, call it again.
+   * @param options who approves it
+   * @returns one item for each recovery method, and one for the secrets
+   * @throws `cancelled` if the owner has objected
+   * @example
+   * const isGone = (await vault.account.delete()).every(({ secondsLeft }) => secondsLeft === undefined);
+   */
+  delete(options: DeleteOptions = {}): Promise<readonly Deletion[]> {
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).deleteAccount(account, options),
+    );
+  }
+
+  /**
+   * Continues the changes that this device began in this fleet, also those whose call threw. A vault never does
+   * that by itself. Call it after `connect` if your app tells people that an interrupted change goes on.
+   * @returns what became of each; without any, it sends no request
+   * @throws nothing for a change that fails again
+   * @example
+   * const isWaiting = (await vault.account.resume()).some(({ outcome }) => outcome.kind === 'waiting');
+   */
+  resume(options: CallOptions = {}): Promise<readonly Resumed[]> {
+    return this.#connection.inTurnHere(options, resume);
+  }
+}

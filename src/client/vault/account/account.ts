@@ -1,0 +1,93 @@
+/** What the calls of a `Vault` work with, and the checks that they share. */
+
+import {
+  equalBytes,
+  fail,
+  type HoldfastError,
+  type Id,
+  idToBytes,
+  isId,
+  Secret,
+  toHex,
+} from '#protocol/base';
+import { type ClientCrypto, type Deposited, failWithCause, ownerOf } from '#protocol/client';
+import type { EntryFleet, Fleet } from '#protocol/fleet';
+import { PASSCODE, type Policy, type Registration } from '#protocol/registration';
+import type { MemoStore } from '../../device-state/pending-store.ts';
+import type { PasskeyClient } from '../../passkeys/passkey-client.ts';
+import { isFleetFailure } from '../../transport/fleet-failure.ts';
+
+/** A backup key: 64 hex digits, or 32 bytes. */
+export type Key = string | Uint8Array;
+
+/** What an app asks of the passcodes that it stores. All apps of a tenant should ask the same. */
+export interface VaultPolicy extends Partial<Policy> {
+  /** The fewest digits of a PIN: 4 to 6, by default 6. */
+  readonly pinDigits?: number;
+}
+
+export interface Account {
+  /** Bound to the signal of the call. */
+  readonly client: PasskeyClient;
+  readonly fleet: Fleet;
+  /** What the entry says of the fleet. */
+  readonly listed: EntryFleet;
+  /** Whether the fleet takes registrations. */
+  readonly isActive: boolean;
+  readonly memos: MemoStore;
+  readonly policy: VaultPolicy;
+  readonly tools: ClientCrypto;
+  readonly signal: AbortSignal | undefined;
+  readonly onUnreached: ((fleet: Id, error: HoldfastError) => void) | undefined;
+  /** The account in the other fleets that are in one of these states. */
+  elsewhere(...states: readonly ('active' | 'retiring')[]): readonly Account[];
+  /** The account in the active fleet that has it, or in which it would begin. */
+  home(): Promise<Account>;
+}
+
+/** This account, and then the same one in the other fleets that may keep keys. */
+export const inAllFleets = (account: Account): readonly Account[] => [
+  account,
+  ...account.elsewhere('active'),
+  ...account.elsewhere('retiring'),
+];
+
+/** As `ignoreFleetFailure`, and tells the app that this fleet is left out. */
+export const skipFleet =
+  ({ fleet, onUnreached }: Account) =>
+  (error: unknown): undefined => {
+    if (!isFleetFailure(error)) throw error;
+    onUnreached?.(fleet.id, error);
+  };
+
+export type BackupKey = Secret<Uint8Array>;
+
+export function secretOf(key: Key): BackupKey {
+  const digits = typeof key === 'string' ? key.toLowerCase() : ArrayBuffer.isView(key) ? toHex(key) : '';
+  if (isId(digits)) return new Secret(idToBytes(digits));
+  return fail('malformed', 'a key has 64 hex digits or 32 bytes: make one with generateKey()');
+}
+
+/** A number would have lost its leading zeros. */
+export const textOf = (typed: string): string =>
+  typeof typed === 'string' ? typed : fail('malformed', 'a passcode, a code or a name must be a string');
+
+export const keeps = (registration: Registration | undefined, key: BackupKey): boolean =>
+  registration !== undefined && equalBytes(registration.core.ownerKey, ownerOf(key).publicKey);
+
+export const refuseKey = (): never =>
+  fail('not-allowed', 'the vault does not have this key: store it under a passcode first');
+
+/** @returns the policy of the passcode @throws `not-allowed` unless the passcode keeps this key */
+export async function requireKey({ client }: Account, key: BackupKey): Promise<Policy> {
+  const registration = await client.registration(PASSCODE);
+  return registration !== undefined && keeps(registration, key) ? registration.core.policy : refuseKey();
+}
+
+export function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'deposited' }> {
+  if (done.kind === 'deposited') return done;
+  if (done.kind === 'superseded') return fail('stale-generation', 'another device stored a key meanwhile');
+  if (done.kind !== 'waiting') return failWithCause(done, 'the change is not done yet: try again');
+  const { secondsLeft } = done;
+  return fail('cooling-off', `the change is announced: call again in ${secondsLeft} s`, { secondsLeft });
+}

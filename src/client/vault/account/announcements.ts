@@ -1,0 +1,122 @@
+/** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
+import { equalBytes, type Id } from '#protocol/base';
+import { type Owner, ownerOf } from '#protocol/client';
+import { PASSCODE } from '#protocol/registration';
+import {
+  type Cancellation,
+  cancelChanges,
+  failIfLate,
+  type PendingChange,
+  pendingChanges,
+} from '../../low-level/pending-changes.ts';
+import { isFleetFailure } from '../../transport/fleet-failure.ts';
+import type { CallOptions } from '../results.ts';
+import { readEarlierKeys } from '../rotation/earlier-keys.ts';
+import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
+
+/** A change that still waits, in another fleet where the account has only other keys. */
+export interface SkippedChange extends PendingChange {
+  readonly outcome: 'skipped';
+  /** The id of that fleet. */
+  readonly fleet: Id;
+}
+
+/** What became of one announced change. */
+export type CancelResult = Cancellation | SkippedChange;
+
+/** Options of `Vault.cancel`. */
+export interface CancelOptions extends CallOptions {
+  /** Gets each change that neither this key nor an earlier one can stop. `announced` goes on listing it. */
+  readonly onSkipped?: (change: SkippedChange) => void;
+}
+
+const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
+  results.filter((one) => one.outcome !== 'skipped');
+
+/** For a fleet that a rotation did not reach. */
+type EarlierOwners = () => Promise<readonly Owner[]>;
+
+export async function announced(account: Account): Promise<readonly PendingChange[]> {
+  const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
+  // An empty list would say that all is well.
+  if (results.length === 0 && errors.length > 0) throw errors[0];
+  return results;
+}
+
+export async function cancelAll(
+  account: Account,
+  owner: Owner,
+  earlierOwners: EarlierOwners,
+): Promise<readonly CancelResult[]> {
+  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner, earlierOwners));
+  if (errors.length === 0) return results;
+  // The next try would no longer list what was late.
+  failIfLate(objectionsIn(results));
+  throw errors[0];
+}
+
+export async function cancelWithKey(
+  account: Account,
+  key: BackupKey,
+  { onSkipped }: CancelOptions,
+): Promise<number> {
+  const earlierOwners = async () => (await readEarlierKeys(account, key)).map(ownerOf);
+  const results = await cancelAll(account, ownerOf(key), earlierOwners);
+  for (const one of results) if (one.outcome === 'skipped') onSkipped?.(one);
+  const done = objectionsIn(results);
+  failIfLate(done);
+  return done.length;
+}
+
+/** A fleet that fails must not hide, or hold up, what waits in the others. */
+async function inEachFleet<T>(
+  account: Account,
+  work: (at: Account) => Promise<readonly T[]>,
+): Promise<{ results: readonly T[]; errors: readonly Error[] }> {
+  const results: T[] = [];
+  const errors: Error[] = [];
+  for (const at of inAllFleets(account)) {
+    try {
+      results.push(...(await work(at)));
+    } catch (error) {
+      if (!isFleetFailure(error)) throw error;
+      errors.push(error);
+    }
+  }
+  return { results, errors };
+}
+
+async function announcedIn(at: Account, account: Account): Promise<readonly PendingChange[]> {
+  const { client } = at;
+  try {
+    const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+    // What was announced in a fleet that the account has left cannot come into force.
+    return at !== account && waiting.length > 0 && (await client.hasOwner()) === false ? [] : waiting;
+  } catch (error) {
+    if (at === account || !isFleetFailure(error)) throw error;
+    // Accounts move only out of retiring fleets, and the outage of one active fleet must not reach all users.
+    if (!at.isActive || !account.isActive) skipFleet(at)(error);
+    return [];
+  }
+}
+
+async function cancelIn(
+  at: Account,
+  account: Account,
+  owner: Owner,
+  earlierOwners: EarlierOwners,
+): Promise<readonly CancelResult[]> {
+  const waiting = await announcedIn(at, account);
+  if (waiting.length === 0) return [];
+  const methods = await at.client.activeWays();
+  const objectorsOf = (one: Owner) =>
+    methods
+      .filter(({ registration }) => equalBytes(registration.core.ownerKey, one.publicKey))
+      .map(({ registration }) => ({ registration, owner: one }));
+  const [own] = objectorsOf(owner);
+  if (own === undefined && at === account) refuseKey();
+  const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];
+  if (objector === undefined)
+    return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
+  return cancelChanges(at.client, waiting, objector);
+}

@@ -1,0 +1,132 @@
+/** Deletes an account, or one of its recovery methods. `Vault` and `AccountManager` document these calls. */
+import { equalBytes, HoldfastError, type Id, unlessLost } from '#protocol/base';
+import { type Owner, ownerOf } from '#protocol/client';
+import {
+  ALL_WAYS,
+  KEY_HISTORY,
+  PASSCODE,
+  type Registration,
+  type ResetOrder,
+  SINGLE_WAYS,
+  type WayIn,
+} from '#protocol/registration';
+import type { RemoveOptions } from '../../low-level/options.ts';
+import type { ActiveWay } from '../../passkeys/passkey-client.ts';
+import { forgetPasskey } from '../../passkeys/webauthn.ts';
+import { changeWay, settle } from '../interrupted.ts';
+import type { CallOptions } from '../results.ts';
+import {
+  type Account,
+  type BackupKey,
+  inAllFleets,
+  keeps,
+  refuseKey,
+  requireDeposited,
+  skipFleet,
+} from './account.ts';
+import { isSameMethod, methodsIn } from './overview.ts';
+
+/** Options of `AccountManager.delete`. */
+export interface DeleteOptions extends CallOptions {
+  /** Owner keys. In a fleet where none of them controls the account, the deletion is announced and waits. */
+  readonly owners?: readonly Owner[];
+  /** The tenant's order to reset the account. It names the first of `owners`. */
+  readonly freed?: ResetOrder;
+  /** Leaves the passcode in this fleet, for a `store` that replaces it. Other fleets are left alone too. */
+  readonly keepPasscode?: boolean;
+}
+
+/** What became of one slot. */
+export interface Deletion {
+  readonly way: WayIn;
+  readonly fleet: Id;
+  /** Set if the deletion is announced. Call again after this time. */
+  readonly secondsLeft?: number;
+}
+
+interface Held {
+  readonly at: Account;
+  readonly way: WayIn;
+  /** Undefined if the record is lost, or there are only votes. */
+  readonly registration: Registration | undefined;
+}
+
+export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
+  const held = await heldIn(account, {});
+  const registrations = held.flatMap(({ registration }) => registration ?? []);
+  if (registrations.length > 0 && !registrations.some((one) => keeps(one, key))) refuseKey();
+  for (const { secondsLeft } of await deleteHeld(held, { owners: [ownerOf(key)] }))
+    if (secondsLeft !== undefined) requireDeposited({ kind: 'waiting', secondsLeft });
+}
+
+export async function deleteAccount(account: Account, options: DeleteOptions): Promise<readonly Deletion[]> {
+  return deleteHeld(await heldIn(account, options), options);
+}
+
+/** The passcode in this fleet comes last: while it is in force, the status shows that the deletion is not done. */
+async function heldIn(account: Account, { freed, keepPasscode }: DeleteOptions): Promise<readonly Held[]> {
+  const held: Held[] = [];
+  for (const at of keepPasscode ? [account] : inAllFleets(account)) {
+    for (const way of SINGLE_WAYS) await settle(at, way).catch(unlessLost);
+    for (const way of ALL_WAYS.filter((one) => one !== PASSCODE || !keepPasscode)) {
+      const holds = await at.client.holds(way);
+      // Nodes give an account to another key only if no votes are open.
+      if (holds === 'nothing' || (holds === 'votes' && !freed && !keepPasscode)) continue;
+      held.push({
+        at,
+        way,
+        registration: holds === 'registration' ? await at.client.registration(way) : undefined,
+      });
+    }
+  }
+  return held.reverse();
+}
+
+async function deleteHeld(
+  held: readonly Held[],
+  { owners = [], freed }: DeleteOptions,
+): Promise<readonly Deletion[]> {
+  const deletions: Deletion[] = [];
+  for (const at of new Set(held.map((one) => one.at))) {
+    const here = held.filter((one) => one.at === at);
+    const namedBy = ({ publicKey }: Owner): readonly Held[] =>
+      here.filter(({ registration }) => registration && equalBytes(registration.core.ownerKey, publicKey));
+    const owner = owners.find((one) => namedBy(one).length > 0) ?? owners[0];
+    const statements = freed?.statementsFor(at.fleet.id);
+    const by = { ...(owner && { owner }), ...(statements && { freed: statements }) };
+    // A key approves only while a registration names it.
+    const last = owner === undefined || statements ? [] : namedBy(owner);
+    if (last.length > 0 && (await at.client.holds(KEY_HISTORY)) !== 'nothing')
+      await remove(at, KEY_HISTORY, by);
+    for (const { way } of [...here.filter((one) => !last.includes(one)), ...last])
+      deletions.push({ way, fleet: at.fleet.id, ...(await remove(at, way, by).catch(timeLeft)) });
+  }
+  return deletions;
+}
+
+async function remove(at: Account, way: WayIn, by: RemoveOptions): Promise<undefined> {
+  const deposit = () => at.client.remove(way, by);
+  if (SINGLE_WAYS.includes(way)) await changeWay(at, way, deposit);
+  else requireDeposited(await deposit());
+}
+
+function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
+  if (!(error instanceof HoldfastError) || error.code !== 'cooling-off') throw error;
+  return { secondsLeft: Number(error.evidence['secondsLeft']) };
+}
+
+/** Also removes the original that a move has left. */
+export async function removeMethod(account: Account, method: ActiveWay, owner: Owner): Promise<void> {
+  const removeIn = async (at: Account): Promise<boolean> => {
+    const found = (await methodsIn(at)).find((one) => isSameMethod(one, method));
+    if (found !== undefined) await remove(at, found.way, { owner });
+    return found !== undefined;
+  };
+  let isRemoved = await removeIn(account);
+  for (const at of account.elsewhere('retiring')) {
+    // A call that has removed nothing must not succeed.
+    if (isRemoved) await removeIn(at).catch(skipFleet(at));
+    else isRemoved = await removeIn(at);
+  }
+  if (method.passkey !== undefined) await forgetPasskey(method.passkey.relyingParty, method.passkey.id);
+}

@@ -1,0 +1,95 @@
+/** Finds out whether the owner could get a key back. `AccountManager` documents this call. */
+import { equalBytes, type Id, unlessLost } from '#protocol/base';
+import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
+import { isFromRotation, PASSCODE, type Registration, SECRETS, type WayIn } from '#protocol/registration';
+import { conflictsMember } from '../../fleet-restore/conflicts.ts';
+import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
+import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
+import { type Account, inAllFleets } from './account.ts';
+import { announced } from './announcements.ts';
+import { methodsIn, readMethods } from './overview.ts';
+
+/** What gives a backup key back. */
+export type KeyAccess =
+  /** The passcode does. `isLow`: half of its guesses are used, or more. */
+  | { readonly kind: 'passcode'; readonly guesses: GuessCounts; readonly isLow: boolean }
+  /** `spare` is another recovery method of this key. An app that keeps secrets under it may have the key too. */
+  | {
+      readonly kind: 'locked' | 'no-passcode';
+      readonly spare: WayIn | undefined;
+      readonly hasSecrets: boolean;
+    }
+  /** The passcode opens another key. */
+  | { readonly kind: 'replaced' }
+  /** The nodes have lost the record of the passcode. It may come back. */
+  | { readonly kind: 'record-lost' }
+  /** No fleet has anything of this key. */
+  | { readonly kind: 'nothing' };
+
+/** The result of `AccountManager.health`. */
+export interface AccountHealth {
+  /** The id of the fleet whose answer decides. */
+  readonly fleet: Id;
+  readonly access: KeyAccess;
+  /** What waits for the owner's objection, in all fleets. It is read only if the account has this key. */
+  readonly waiting: readonly PendingChange[];
+  /** Of that fleet, the newest first. */
+  readonly events: readonly SeenEvent[];
+  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  readonly conflicts?: readonly Conflict[];
+}
+
+/** The newest fleet decides, because a rotation may have failed to delete the stolen key in an earlier one. */
+export async function readHealth(account: Account, ownerKey: Uint8Array | undefined): Promise<AccountHealth> {
+  const fleets = inAllFleets(account.isActive ? account : await account.home());
+  for (const at of fleets) {
+    const [status, { events }] = await Promise.all([
+      at.client.status(PASSCODE).catch(unlessLost),
+      at.client.events(PASSCODE),
+    ]);
+    const access = await accessIn(at, status, events, ownerKey);
+    if (access.kind === 'nothing') continue;
+    const health = { fleet: at.fleet.id, access, events, ...(await conflictsIn(at)) };
+    if (access.kind === 'replaced' || access.kind === 'record-lost') return { ...health, waiting: [] };
+    // With one fleet the events say it all, which saves each backup a request.
+    const waiting = await (fleets.length > 1 ? announced(at) : pendingChanges(at.client, events));
+    return { ...health, waiting };
+  }
+  return {
+    fleet: account.fleet.id,
+    access: { kind: 'nothing' },
+    waiting: [],
+    events: [],
+    ...(await conflictsIn(account)),
+  };
+}
+
+const conflictsIn = ({ memos, client }: Account): Promise<Pick<AccountHealth, 'conflicts'>> =>
+  conflictsMember(memos, client.slot(PASSCODE));
+
+async function accessIn(
+  at: Account,
+  status: SlotStatus | undefined,
+  events: readonly SeenEvent[],
+  ownerKey: Uint8Array | undefined,
+): Promise<KeyAccess> {
+  if (status === undefined || status.lost) return { kind: 'record-lost' };
+  const isOwn = ({ core }: Registration): boolean =>
+    ownerKey === undefined || equalBytes(core.ownerKey, ownerKey);
+  const passcode = status.registration?.core.tombstone === false ? status.registration : undefined;
+  if (passcode !== undefined) {
+    if (ownerKey === undefined ? isFromRotation(passcode) : !isOwn(passcode)) return { kind: 'replaced' };
+    const guesses = countGuesses(at.listed, status, events);
+    if (!status.locked && guesses.guessesLeft > 0)
+      return { kind: 'passcode', guesses, isLow: 2 * guesses.guessesLeft <= passcode.core.policy.guesses };
+  }
+  // Without a passcode here, each older fleet answers for itself.
+  const methods = await (passcode ? readMethods(at) : methodsIn(at));
+  const ways = methods.filter(({ registration }) => isOwn(registration)).map(({ way }) => way);
+  if (passcode === undefined && ways.length === 0) return { kind: 'nothing' };
+  return {
+    kind: passcode ? 'locked' : 'no-passcode',
+    spare: ways.find((way) => way !== PASSCODE && way !== SECRETS),
+    hasSecrets: ways.includes(SECRETS),
+  };
+}

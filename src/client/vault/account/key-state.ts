@@ -1,0 +1,54 @@
+/** Tells which keys an account has. `Vault` and `AccountManager` document these calls. */
+
+import { equalBytes, unlessLost } from '#protocol/base';
+import { isFromRotation, KEY_HISTORY, PASSCODE, type Registration } from '#protocol/registration';
+import type { KeyState, RotationState } from '../results.ts';
+import { type Account, type BackupKey, inAllFleets } from './account.ts';
+import { type AccountItem, itemsOf } from './items.ts';
+import { readMethods } from './overview.ts';
+import { isMadeWith, isOccupied, readRecord, readSlots, type Slot } from './slots.ts';
+
+export const checkKey = (account: Account, key: BackupKey): Promise<KeyState> =>
+  stateOf(account, (passcode) => isMadeWith(passcode, key));
+
+export const checkOwner = (account: Account, ownerKey: Uint8Array): Promise<KeyState> =>
+  stateOf(account, ({ core }) => equalBytes(core.ownerKey, ownerKey));
+
+/** The passcode in an active fleet decides: what a retiring one still has is older. */
+async function stateOf(account: Account, isOwn: (passcode: Registration) => boolean): Promise<KeyState> {
+  for (const at of inAllFleets(await account.home())) {
+    const { registration } = await readRecord(at, PASSCODE);
+    if (registration !== undefined) return isOwn(registration) ? 'current' : 'replaced';
+  }
+  return 'nothing';
+}
+
+export async function usesOwner(account: Account, ownerKey: Uint8Array): Promise<boolean> {
+  const mayName = ({ registration, isLost }: Slot): boolean =>
+    isLost || (registration !== undefined && equalBytes(registration.core.ownerKey, ownerKey));
+  // In the direction of a move, so that none can carry the key past this reading.
+  const fleets = [...inAllFleets(account)].sort((a, b) => Number(a.isActive) - Number(b.isActive));
+  for (const at of fleets) if ((await readSlots(at)).some(mayName)) return true;
+  return false;
+}
+
+export async function lastRotation(account: Account): Promise<RotationState> {
+  const passcode = await account.client.registration(PASSCODE);
+  if (passcode === undefined || !isFromRotation(passcode)) return 'none';
+  const others = [
+    await account.client.registration(KEY_HISTORY).catch(unlessLost),
+    ...(await readMethods(account)).map(({ registration }) => registration),
+  ];
+  const isDone = others.every((one) => one && equalBytes(one.core.ownerKey, passcode.core.ownerKey));
+  return isDone ? 'rotated' : 'interrupted';
+}
+
+export async function residualAccess(account: Account, key: BackupKey): Promise<readonly AccountItem[]> {
+  const slots: Slot[] = [];
+  for (const at of inAllFleets(account)) slots.push(...(await readSlots(at)));
+  const owning = slots.filter((slot) => slot.way !== KEY_HISTORY && isOccupied(slot));
+  return itemsOf(
+    owning.filter(({ registration }) => !isMadeWith(registration, key)),
+    [],
+  );
+}

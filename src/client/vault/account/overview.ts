@@ -1,0 +1,105 @@
+/** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
+import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
+import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
+import { ALL_WAYS, PASSCODE, type WayIn } from '#protocol/registration';
+import { conflictsMember } from '../../fleet-restore/conflicts.ts';
+import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
+import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
+import { type ActiveWay, activeWayOf } from '../../passkeys/passkey-client.ts';
+import { type Account, skipFleet } from './account.ts';
+
+/** A recovery method of an account, or its secrets. */
+export interface RecoveryMethod extends ActiveWay {
+  /** The id of the fleet that has it. */
+  readonly fleet: Id;
+}
+
+/** An account as its nodes report it. */
+export interface Overview {
+  /** With the report of each node. */
+  readonly passcode: SlotStatus;
+  /** Absent without a passcode. `waitMs`: time until the next guess is counted. */
+  readonly guesses?: GuessCounts & { readonly waitMs: number };
+  /** Those of this fleet, and then those that are only in a retiring one. */
+  readonly methods: readonly RecoveryMethod[];
+  /** What waits for the owner's objection, also in retiring fleets. */
+  readonly waiting: readonly PendingChange[];
+  /** Of this fleet, the newest first. `way` is undefined for a slot that this release does not know. */
+  readonly events: readonly (SeenEvent & { readonly way: WayIn | undefined })[];
+  /** Other fleets that are retiring, and still have something of the passcode's key. */
+  readonly unmoved: readonly Id[];
+  /** Retiring fleets that did not answer. What they have is missing above. */
+  readonly unreached: readonly Id[];
+  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  readonly conflicts?: readonly Conflict[];
+}
+
+/** Leaves out what opens nothing because its record is lost. */
+export async function methodsIn({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
+  const statuses = await Promise.all(ALL_WAYS.map((way) => client.status(way).catch(unlessLost)));
+  return ALL_WAYS.flatMap((way, i) => {
+    const { registration, lost } = statuses[i] ?? {};
+    return registration?.core.tombstone !== false || lost
+      ? []
+      : { ...activeWayOf(way, registration), fleet: fleet.id };
+  });
+}
+
+/** Tells whether two methods open with the same input: a move has copied one of them. */
+export const isSameMethod = (one: ActiveWay, other: ActiveWay): boolean =>
+  equalBytes(one.registration.core.unlockKey, other.registration.core.unlockKey);
+
+const withoutCopies = (methods: readonly RecoveryMethod[]): readonly RecoveryMethod[] =>
+  methods.filter((method) => methods.find((one) => isSameMethod(one, method)) === method);
+
+export async function readMethods(account: Account): Promise<readonly RecoveryMethod[]> {
+  const elsewhere = account.elsewhere('retiring').map((at) => methodsIn(at).catch(skipFleet(at)));
+  const all = await Promise.all([methodsIn(account), ...elsewhere]);
+  return withoutCopies(all.flatMap((methods) => methods ?? []));
+}
+
+export async function readOverview(account: Account): Promise<Overview> {
+  const { client } = account;
+  const retiring = account.elsewhere('retiring');
+  const [passcode, here, ...others] = await Promise.all([
+    client.status(PASSCODE).then(requireRecord),
+    readFleet(account),
+    ...retiring.map((at) => readFleet(at).catch(skipFleet(at))),
+  ]);
+  // What was announced in a fleet that the account has left cannot come into force.
+  const occupied = others.flatMap((there) => (there?.methods.length ? there : []));
+  const left = occupied.flatMap(({ methods }) => methods);
+  const ownerKey = passcode.registration?.core.ownerKey ?? new Uint8Array();
+  const own = left.filter(({ registration }) => equalBytes(registration.core.ownerKey, ownerKey));
+  const hasPasscode = passcode.registration?.core.tombstone === false;
+  return {
+    passcode,
+    ...(hasPasscode && { guesses: await readGuesses(account, passcode, here.events) }),
+    methods: withoutCopies([...here.methods, ...left]),
+    waiting: [here, ...occupied].flatMap(({ waiting }) => waiting),
+    events: here.events,
+    ...(await conflictsMember(account.memos, client.slot(PASSCODE))),
+    unmoved: [...new Set(own.map(({ fleet }) => fleet))],
+    unreached: retiring.filter((_, i) => others[i] === undefined).map(({ fleet }) => fleet.id),
+  };
+}
+
+async function readFleet(at: Account): Promise<Pick<Overview, 'methods' | 'events' | 'waiting'>> {
+  const [methods, { events }] = await Promise.all([methodsIn(at), at.client.events(PASSCODE)]);
+  const ways = new Map(ALL_WAYS.map((way) => [at.client.slot(way), way]));
+  return {
+    methods,
+    events: events.map((event) => ({ ...event, way: ways.get(event.slot) })),
+    waiting: await pendingChanges(at.client, events),
+  };
+}
+
+async function readGuesses(
+  { client, listed }: Account,
+  status: SlotStatus,
+  events: readonly SeenEvent[],
+): Promise<NonNullable<Overview['guesses']>> {
+  const counts = countGuesses(listed, status, events);
+  const mayWait = counts.guessesLeft > 0 && (counts.guessesUsed > 0 || counts.guessesSkipped);
+  return { ...counts, waitMs: mayWait ? await client.wait(PASSCODE) : 0 };
+}

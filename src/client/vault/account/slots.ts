@@ -1,0 +1,218 @@
+/** Reads and writes the slots of a whole account, for a move or a rotation. Each write is a compare-and-swap. */
+import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
+import { type Deposited, isAtMost, openKept, ownerOf, type Status } from '#protocol/client';
+import {
+  ALL_WAYS,
+  KEY_HISTORY,
+  PASSCODE,
+  type Policy,
+  type Registration,
+  UNLIMITED_GUESSES,
+  type WayIn,
+} from '#protocol/registration';
+import { publicKeyOf } from '#protocol/statements';
+import { sleep } from '../../transport/abort.ts';
+import { allEnded } from '../../transport/all-settled.ts';
+import { forgetChange } from '../interrupted.ts';
+import { fleetForClosing, isRemoval } from '../move/tombstones.ts';
+import { type Account, type BackupKey, keeps } from './account.ts';
+
+/** One slot of an account in one fleet. */
+export interface Slot {
+  readonly at: Account;
+  readonly way: WayIn;
+  /** Undefined if the slot is empty, or its record is lost. */
+  readonly registration: Registration | undefined;
+  /** The generation in force, also of a deletion. */
+  readonly generation: number;
+  /** The nodes count a registration whose record they have lost. */
+  readonly isLost: boolean;
+  /** It has a tombstone that is neither from a move nor only closes votes. */
+  readonly isRemoved: boolean;
+  /** Empty if the record is lost, or the nodes run a release without this slot. */
+  readonly reports: readonly Status[];
+}
+
+/** For a coordinator that has missed the latest registration. */
+const CATCH_UP_PAUSES_MS = [0, 500, 2000];
+
+/** @throws `no-quorum` unless a quorum signs that nothing later is in force than what is shown */
+export async function readSlot(at: Account, way: WayIn, pausesMs = CATCH_UP_PAUSES_MS): Promise<Slot> {
+  const status = await at.client.status(way).catch(unlessLost);
+  const generation = status?.registration?.generation ?? 0;
+  if (status && (status.reports.length === 0 || isAtMost(at, status, 'generation', generation))) {
+    const registration = status.registration?.core.tombstone ? undefined : status.registration;
+    const isRemoved = isRemoval(status.registration);
+    return { at, way, registration, generation, isLost: false, isRemoved, reports: status.reports };
+  }
+  if (status === undefined || status.lost)
+    return { at, way, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };
+  const [pauseMs, ...later] = pausesMs;
+  if (pauseMs === undefined) fail('no-quorum', `the nodes that answer disagree about the latest ${way.kind}`);
+  await sleep(pauseMs, at.signal);
+  return readSlot(at, way, later);
+}
+
+/** As `readSlot`. @throws `record-lost` */
+export async function readRecord(at: Account, way: WayIn): Promise<Slot> {
+  const slot = await readSlot(at, way);
+  return slot.isLost ? fail('record-lost', RECORD_LOST) : slot;
+}
+
+/**
+ * Reads the passcode last. A rotation changes it first, so no slot of the result is of a later key.
+ * @returns all slots, the passcode first
+ */
+export async function readSlots(at: Account): Promise<readonly Slot[]> {
+  const ways = [...ALL_WAYS.filter((way) => way !== PASSCODE), KEY_HISTORY];
+  const reading = ways.map((way) => readSlot(at, way));
+  // No request may outlive this call's turn.
+  await allEnded(reading);
+  const others = await Promise.all(reading);
+  return [await readSlot(at, PASSCODE), ...others];
+}
+
+/** @param slots from `readSlots` */
+export const slotOf = (slots: readonly Slot[], way: WayIn): Slot =>
+  slots.find((slot) => slot.way === way) as Slot;
+
+export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
+
+export const isCodeSlot = ({ kind }: WayIn): boolean => kind === 'recovery-code' || kind === 'contacts';
+
+/**
+ * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older fleets.
+ * Secrets are never given up unseen, and a passkey has no fixed slot.
+ */
+export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.way) && slot.isRemoved;
+
+export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
+  slots.flatMap(({ registration }) => registration ?? []);
+
+/** Tells whether somebody with this key made a registration. Anybody can name its public owner key. */
+export function isMadeWith(
+  registration: Registration | undefined,
+  key: BackupKey,
+): registration is Registration {
+  if (registration === undefined) return false;
+  const { unlockKey, kdf, secret, kept } = registration.core;
+  const opened = openKept(key, { slot: registration.slot, unlockKey, salt: kdf.salt, secret }, kept);
+  if (opened === undefined || !keeps(registration, key)) return false;
+  // A thief may have encrypted bytes that are no scalars. Every later use of them would throw.
+  const [unlock, oprf] = [opened.unlock, opened.oprfKey].map(pointOf);
+  return oprf !== undefined && unlock !== undefined && equalBytes(unlock, unlockKey);
+}
+
+function pointOf(scalar: Secret<Uint8Array>): Uint8Array | undefined {
+  try {
+    return publicKeyOf(scalar);
+  } catch {
+    return undefined;
+  }
+}
+
+const DAY_SECONDS = 86_400;
+
+/**
+ * Repeats a deposit with the nearest waiting time that the tenant allows: its limits change, and differ between
+ * fleets. Refusals are not signed, so they never shorten it to less than a day.
+ */
+export async function withinLimits(
+  policy: Policy,
+  deposit: (policy: Policy) => Promise<Deposited>,
+): Promise<Deposited> {
+  const done = await deposit(policy);
+  const { minSeconds, maxSeconds } = (done.kind === 'refused' && done.agreed?.evidence) || {};
+  if (typeof minSeconds !== 'number' || typeof maxSeconds !== 'number') return done;
+  const coolingOffSeconds = Math.min(
+    Math.max(policy.coolingOffSeconds, minSeconds),
+    Math.max(maxSeconds, DAY_SECONDS),
+  );
+  return coolingOffSeconds === policy.coolingOffSeconds ? done : deposit({ ...policy, coolingOffSeconds });
+}
+
+function copyWithinLimits(
+  old: Registration,
+  deposit: (old: Registration) => Promise<Deposited>,
+): Promise<Deposited> {
+  return withinLimits(old.core.policy, (policy) => deposit({ ...old, core: { ...old.core, policy } }));
+}
+
+type Target = Pick<Slot, 'at' | 'way' | 'generation'> & Partial<Pick<Slot, 'isLost'>>;
+
+/** A lost record has nothing that a write could be based on. */
+export const basedOn = ({ generation, isLost }: Target): { basedOn?: number } =>
+  isLost ? {} : { basedOn: generation };
+
+/** Writes a slot that only carries data. Nobody keeps its input, so it recovers nothing. */
+export function writeData(
+  slot: Target,
+  key: BackupKey,
+  credential: Uint8Array,
+  policy: Policy,
+): Promise<Deposited> {
+  const { client, tools } = slot.at;
+  const options = { kdf: { kind: 'none' }, credential, ...basedOn(slot) } as const;
+  return withinLimits({ ...policy, guesses: UNLIMITED_GUESSES }, (allowed) =>
+    client.deposit(slot.way, key, new Secret(tools.random(32)), { ...options, policy: allowed }),
+  );
+}
+
+/** Deals a registration again into this slot. What opened it before opens the copy. */
+export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
+  return copyWithinLimits(registration, (old) =>
+    slot.at.client.depositAgain(slot.way, old, key, undefined, basedOn(slot)),
+  );
+}
+
+export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Promise<Deposited> {
+  const options = { owner: ownerOf(approver), ...basedOn(slot), ...(movedTo && { movedTo }) };
+  return slot.at.client.remove(slot.way, options);
+}
+
+/**
+ * Begins an account with a copy of its passcode. Votes for another first deposit make it wait for an hour, and
+ * that time counts only for the same bytes. So then the device saves them.
+ */
+export async function beginWithCopy(
+  slot: Slot,
+  registration: Registration,
+  key: BackupKey,
+): Promise<Deposited> {
+  const { client, memos } = slot.at;
+  const note = `copy of ${registration.digest}`;
+  if ((await memos.load(client.slot(PASSCODE))).deposit?.note !== note) {
+    const done = await writeCopy(slot, registration, key);
+    if (done.kind !== 'waiting') return done;
+    await forgetChange(slot.at, PASSCODE);
+  }
+  return copyWithinLimits(registration, (old) => client.depositAgain(PASSCODE, old, key, note));
+}
+
+/**
+ * Makes open votes worthless. It leaves the account's owner keys as they are, because nodes let none go while
+ * another slot has open votes. The slot goes on working only if one of the keys made it, and the fleet is active.
+ */
+export function overwriteVotes(
+  slot: Slot,
+  keys: readonly BackupKey[],
+  approver: BackupKey,
+): Promise<Deposited> {
+  if (slot.registration === undefined)
+    return deleteSlot(slot, approver, fleetForClosing(slot.at.fleet.id, slot.isRemoved));
+  const { at, registration } = slot;
+  const maker = keys.find((key) => isMadeWith(registration, key));
+  if (maker !== undefined && at.isActive) return writeCopy(slot, registration, maker);
+  return writePlaceholder(slot, registration, approver);
+}
+
+/** Writes what names the owner key of a registration, and opens with nothing. */
+export function writePlaceholder(
+  slot: Target,
+  registration: Registration,
+  approver: BackupKey,
+): Promise<Deposited> {
+  return copyWithinLimits(registration, (old) =>
+    slot.at.client.depositPlaceholder(old, { owner: ownerOf(approver), ...basedOn(slot) }),
+  );
+}

@@ -1,0 +1,16 @@
+/** All that changes a vault. A page that only recovers never loads it. */
+
+export { usePrimitives } from '#protocol/native';
+export { dismissConflicts } from '../fleet-restore/records.ts';
+export { announced, cancelAll, cancelWithKey } from './account/announcements.ts';
+export { deleteAccount, deleteWithKey, removeMethod } from './account/delete.ts';
+export { readHealth } from './account/health.ts';
+export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './account/key-state.ts';
+export { readMethods, readOverview } from './account/overview.ts';
+export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
+export { move } from './move/move.ts';
+export { planMove } from './move/move-plan.ts';
+export { readEarlierKeys } from './rotation/earlier-keys.ts';
+export { rotate } from './rotation/rotate.ts';
+export { readSecrets, setSecret } from './secrets.ts';
+export { addPasskey, store, storeCode } from './store.ts';

@@ -1,0 +1,206 @@
+/** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
+
+import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
+import type { Argon2id, Memo } from '#protocol/client';
+import { fleetById, fleetsBeside } from '#protocol/fleet';
+import type { VaultPrimitives } from '#protocol/native';
+import { checkPolicy, clientKeyJwk, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/registration';
+import { checkedStores } from '../device-state/checked-stores.ts';
+import { memoryMemos } from '../device-state/pending-store.ts';
+import { type Stores, storesIn } from '../device-state/stores.ts';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import type { LearnOptions } from '../fleet-keys/learn.ts';
+import { loadFleetKeys, membersOf, type Profile, parseProfile } from '../fleet-keys/profile.ts';
+import { payloadOf } from '../login/access-token.ts';
+import type { ClientKey } from '../login/client-key.ts';
+import { nonceFor, passFor } from '../login/id-token.ts';
+import { findFleet, newestFirst } from '../low-level/find-fleet.ts';
+import { DEFAULT_POLICY, type SessionOptions } from '../low-level/options.ts';
+import { PasskeyClient } from '../passkeys/passkey-client.ts';
+import { abortable } from '../transport/abort.ts';
+import type { Account, VaultPolicy } from './account/account.ts';
+import { checkPlatform } from './check-platform.ts';
+import { changes } from './connection.ts';
+import { settle } from './interrupted.ts';
+import { Vault } from './vault.ts';
+
+/** What a login may need to bind its token to this device. */
+export interface LoginRequest {
+  /** The thumbprint of the client key (RFC 7638), for the claim `nonce` or `cnf.jkt`. */
+  readonly nonce: string;
+  /** The public client key. */
+  readonly clientKey: PublicJwk;
+  /** Set if an earlier access token no longer serves: that token. Do not return a cached token then. */
+  readonly refused?: string;
+}
+
+/** Options of `connect`. */
+export interface ConnectOptions
+  extends Pick<SessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
+    Pick<LearnOptions, 'report' | 'callLimitMs'> {
+  /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
+  readonly profile: Profile | string | object;
+  /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */
+  readonly login: (request: LoginRequest) => Promise<string> | string;
+  /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
+  readonly storage?: TextStorage;
+  /** Stores of your own, instead of `storage`. Their errors pass through. */
+  readonly stores?: Stores;
+  /** The id of a fleet, or `active` for one that takes keys. Default: the fleet that keeps the account. */
+  readonly fleet?: Id | 'active';
+  /** The guesses, waiting times and shortest PIN of the passcodes that this app stores. */
+  readonly policy?: VaultPolicy;
+  /** Native P-256 and SHA-256. They are checked against known answers, and then used by the whole process. */
+  readonly primitives?: VaultPrimitives | undefined;
+  /** Replaces what is damaged in the storage. An unfinished guess may then count twice. */
+  readonly resetStorage?: boolean;
+  /**
+   * Called when a call goes on without another fleet, usually a retiring one. What that fleet still has of the
+   * account is missing from the result, and what the call removed may still work there until `move`.
+   */
+  readonly onUnreached?: (fleet: Id, error: HoldfastError) => void;
+  /** Ends `connect` with the error `aborted`. Later calls take a signal of their own. */
+  readonly signal?: AbortSignal;
+}
+
+/** What a platform has by itself. */
+interface Platform {
+  readonly stores?: Stores;
+  readonly argon2id?: Argon2id;
+}
+
+/**
+ * Connects to the vault of the person who is logged in. It checks the platform, verifies the fleet's keys,
+ * logs in, and finds the fleet of the account. It uses no guess.
+ * @param options the profile and the login; on React Native also `storage` and `argon2id`
+ * @returns the vault; keep it while this person is logged in
+ * @throws `configuration` for a wrong profile or an unfit platform; `untrusted-bundle`; `pass-refused`;
+ *   `account-service-away`; `no-quorum`; `device-storage`, `device-storage-damaged`; what `login` throws
+ * @example
+ * const vault = await connect({ profile, login: () => login() });
+ */
+export function connect(options: ConnectOptions): Promise<Vault> {
+  return connectOn({}, options);
+}
+
+export function connectOn(platform: Platform, { signal, ...options }: ConnectOptions): Promise<Vault> {
+  return abortable(() => open(platform, options), signal);
+}
+
+async function open(platform: Platform, options: ConnectOptions): Promise<Vault> {
+  const { profile: given, login: _, storage, stores: own, fleet: wanted, ...rest } = options;
+  const { policy: asked = {}, resetStorage = false, onUnreached, primitives, ...replacements } = rest;
+  const policy = checkedPolicy(asked);
+  const profile = parseProfile(given);
+  const stores =
+    own ??
+    checkedStores(
+      (storage ? storesIn(storage, resetStorage) : platform.stores) ??
+        fail(
+          'configuration',
+          'this platform has no storage of its own: pass `storage`, such as AsyncStorage',
+        ),
+      resetStorage,
+    );
+  const argon2id = options.argon2id ?? platform.argon2id;
+  if (argon2id === undefined && 'HermesInternal' in globalThis)
+    fail('configuration', 'Argon2id in JavaScript takes minutes on Hermes: pass a native one as `argon2id`');
+  await checkPlatform(options.argon2id);
+  const native = primitives && { verify: (await changes()).usePrimitives(primitives) };
+  const replaced = { ...native, ...replacements };
+  const { entry, learned } = await loadFleetKeys({ ...replaced, profile, stores, fleet: wanted ?? 'active' });
+  const clientKey = await stores.clientKey();
+  const logIn = loginOf(options, profile, clientKey);
+  const { tenant, allowSimulated = false, passkeyOrigins = [], subjectClaim = 'sub' } = profile;
+  const session = {
+    ...replaced,
+    ...(learned === undefined ? { entry, allowSimulated } : { learned }),
+    ...(argon2id && { argon2id }),
+    tenant,
+    subjectClaim,
+    passkeyOrigins,
+    clientKey,
+    pass: await logIn(),
+    renewPass: logIn,
+  };
+  // The checks of a bundle have judged the tokens already.
+  const tolerance = { allowSimulated: allowSimulated || learned !== undefined };
+  const isNamed = wanted !== undefined && wanted !== 'active';
+  const fleet = isNamed
+    ? wanted
+    : await findFleet({ ...session, memos: memoryMemos() }, wanted && ['active']);
+  const opened = new Map<Id, Pick<Account, 'client' | 'memos'>>();
+  const accountAt = (id: Id, signal?: AbortSignal): Account => {
+    const memos = opened.get(id)?.memos ?? stores.memos(id);
+    const client = opened.get(id)?.client ?? new PasskeyClient({ ...session, fleet: id, memos });
+    opened.set(id, { client, memos });
+    const at = fleetById(entry, id, tolerance);
+    return {
+      client: client.withSignal(signal),
+      fleet: at.fleet,
+      listed: at,
+      isActive: at.state === 'active',
+      memos,
+      policy,
+      tools: { random: systemRandom, ...(argon2id && { argon2id }) },
+      signal,
+      onUnreached,
+      elsewhere: (...states) =>
+        newestFirst(fleetsBeside(entry, id))
+          .filter(({ state }) => states.some((one) => one === state))
+          .map((other) => accountAt(other.fleet.id, signal)),
+      home: async () => {
+        const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);
+        return accountAt(await abortable(find, signal), signal);
+      },
+    };
+  };
+  await sendConfirmations(accountAt(fleet));
+  const device = {
+    name: toHex(clientKey.publicKey),
+    isFleetNamed: isNamed,
+    account: (signal?: AbortSignal, id: Id = fleet) => accountAt(id, signal),
+    flush: async () =>
+      (await Promise.all([...opened.values()].map(({ client }) => client.flush()))).every(Boolean),
+  };
+  return new Vault(device, entry, fleetById(entry, fleet, tolerance), learned);
+}
+
+/** A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts. */
+async function sendConfirmations(account: Account): Promise<void> {
+  const { client, memos } = account;
+  for (const way of [PASSCODE, RECOVERY_CODE]) {
+    const { confirmation } = await memos.load(client.slot(way)).catch((error: unknown): Memo => {
+      if (error instanceof HoldfastError && !error.code.startsWith('device-storage')) return {};
+      throw error;
+    });
+    if (confirmation === undefined) continue;
+    try {
+      await settle(account, way);
+      await client.push(way);
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
+    }
+  }
+}
+
+/** @throws `configuration` */
+function checkedPolicy(given: VaultPolicy): VaultPolicy {
+  const policy: VaultPolicy = membersOf(given);
+  if (!Object.values(policy).every(Number.isInteger)) fail('configuration', 'policy: expected whole numbers');
+  if (![4, 5, 6].includes(policy.pinDigits ?? 6)) fail('configuration', 'policy: pinDigits: expected 4 to 6');
+  asConfiguration(() => checkPolicy('passcode', { ...DEFAULT_POLICY, ...policy }));
+  return policy;
+}
+
+function loginOf(options: ConnectOptions, { exchange }: Profile, clientKey: ClientKey) {
+  const { login, fetch: send = (url, init) => fetch(url, init) } = options;
+  const request = { nonce: nonceFor(clientKey.publicKey), clientKey: clientKeyJwk(clientKey.publicKey) };
+  return async (refused?: Secret<string>): Promise<Secret<string>> => {
+    const token = await login({ ...request, ...(refused && { refused: refused.reveal() }) });
+    const isPass = payloadOf(token)['cnf'] !== undefined;
+    return new Secret(
+      await passFor(token, { clientKey, fetch: send, exchange: isPass ? undefined : exchange }),
+    );
+  };
+}

@@ -1,0 +1,169 @@
+/** Recovery contacts. `Vault` documents these calls. */
+import { fail, HoldfastError } from '#protocol/base';
+import {
+  type ContactList,
+  checkContacts,
+  combineContacts,
+  contactKeyOf,
+  dealToContacts,
+  generateRecoveryCode,
+  openContactList,
+  ownerOf,
+  type Recovered,
+} from '#protocol/client';
+import { CONTACTS, type Policy, type Registration, UNLIMITED_GUESSES } from '#protocol/registration';
+import { maxFaulty } from '#protocol/votes';
+import { generateClientScalar } from '../login/client-key.ts';
+import { type Account, type BackupKey, keeps, requireKey } from './account/account.ts';
+import { isMadeWith } from './account/slots.ts';
+import { type Held, read, rewrite } from './data-slots.ts';
+import { loadNote, saveNote } from './interrupted.ts';
+
+/** The recovery contacts of an account. */
+export interface Contacts {
+  /** What the owner calls them. Nodes cannot read it. */
+  readonly names: readonly string[];
+  /** How many must help; 0 without contacts. */
+  readonly needed: number;
+  /** How long a recovery waits, so that the owner can object. */
+  readonly waitSeconds: number;
+  /** Set if there are contacts that open an earlier key. Their names are unknown, and `addContact` ends them. */
+  readonly ofEarlierKey?: true;
+}
+
+/** What holds for all contacts from now on. By default it stays as it is. */
+export interface ContactRules {
+  /** How many must help. At first one. */
+  readonly needed?: number | undefined;
+  /** At first as long as a replacement of the passcode waits. The tenant sets limits. */
+  readonly waitSeconds?: number | undefined;
+}
+
+/** The result of a recovery with the help of contacts. */
+export type RecoveredByContacts =
+  | Extract<Recovered, { kind: 'opened' | 'nothing' | 'unfinished' }>
+  /** The codes are from `accepted` contacts, and at least `needed` must help. Nothing was asked for. */
+  | { readonly kind: 'too-few'; readonly accepted: number; readonly needed: number }
+  /** The owner is told. Call again with the codes after this time, on this device. */
+  | { readonly kind: 'waiting'; readonly waitMs: number }
+  /** The owner objected. Another call would ask again, and wait again. */
+  | { readonly kind: 'cancelled' };
+
+const NONE: ContactList = { needed: 1, contacts: [] };
+
+const listIn = ({ registration }: Held, key: BackupKey): ContactList =>
+  (registration && openContactList([key], registration)) ?? NONE;
+
+export async function listContacts(account: Account, key: BackupKey): Promise<Contacts> {
+  const held = await read(account, CONTACTS);
+  const { needed, contacts } = listIn(held, key);
+  const waitSeconds = held.registration?.core.policy.coolingOffSeconds ?? 0;
+  if (contacts.length > 0) return { names: contacts.map(({ name }) => name), needed, waitSeconds };
+  return { names: [], needed: 0, waitSeconds, ...(held.registration && { ofEarlierKey: true }) };
+}
+
+function write(
+  { client, tools }: Account,
+  { generation: basedOn }: Held,
+  key: BackupKey,
+  list: ContactList,
+  policy: Policy,
+) {
+  if (list.contacts.length === 0) return client.remove(CONTACTS, { owner: ownerOf(key), basedOn });
+  const { input, credential } = dealToContacts(key, client.slot(CONTACTS), list, tools.random);
+  const how = { policy: { ...policy, guesses: UNLIMITED_GUESSES }, kdf: { kind: 'none' } } as const;
+  return client.deposit(CONTACTS, key, input, { ...how, credential, basedOn });
+}
+
+interface Edit extends ContactRules {
+  readonly name: string;
+  /** Of a new contact. Without it the contact is removed. */
+  readonly code?: string;
+  readonly onUnknown?: (() => void) | undefined;
+}
+
+function edited({ needed, contacts }: ContactList, { name, code, ...rules }: Edit): ContactList {
+  const others = contacts.filter((one) => one.name !== name);
+  const added = code === undefined ? [] : [{ name, publicKey: contactKeyOf(code) }];
+  return { needed: rules.needed ?? needed, contacts: [...others, ...added] };
+}
+
+/** Makes the code of a new contact, unless the contact would be refused. */
+export async function newContactCode(account: Account, key: BackupKey, edit: Edit): Promise<string> {
+  account.client.requireRegistering();
+  await requireKey(account, key);
+  const code = generateRecoveryCode(account.tools.random).reveal();
+  checkContacts(edited(listIn(await read(account, CONTACTS), key), { ...edit, code }));
+  return code;
+}
+
+export async function editContacts(account: Account, key: BackupKey, edit: Edit): Promise<void> {
+  const ofPasscode = await requireKey(account, key);
+  await rewrite(account, CONTACTS, key, (held, isFirstTry) => {
+    const list = listIn(held, key);
+    const isNamed = list.contacts.some(({ name }) => name === edit.name);
+    if (!isNamed && isFirstTry) edit.onUnknown?.();
+    if (edit.code === undefined && !isNamed && (list === NONE || (isFirstTry && held.isSettled)))
+      return undefined;
+    // A thief with an earlier key may have chosen the waiting time.
+    const policy = isMadeWith(held.registration, key) ? held.registration.core.policy : ofPasscode;
+    const coolingOffSeconds = edit.waitSeconds ?? policy.coolingOffSeconds;
+    return write(account, held, key, edited(list, edit), { ...policy, coolingOffSeconds });
+  });
+}
+
+/** Lets the contacts of the old key open this one, with the codes that they have. That ends all recoveries. */
+export async function handOverContacts(account: Account, old: BackupKey, key: BackupKey): Promise<void> {
+  if (!keeps(await account.client.registration(CONTACTS), old)) return;
+  await rewrite(account, CONTACTS, old, (held) => {
+    const list = held.registration && openContactList([old, key], held.registration);
+    return list && held.registration && write(account, held, key, list, held.registration.core.policy);
+  });
+}
+
+/**
+ * Ends this device's recovery once there is a new passcode. Until then it can be repeated without waiting. If
+ * that fails, it stays announced, and the owner can cancel it.
+ */
+export async function endRecovery(account: Account, key: BackupKey): Promise<void> {
+  try {
+    if ((await loadNote(account, CONTACTS)).begun === undefined) return;
+    await handOverContacts(account, key, key);
+    await saveNote(account, CONTACTS, {});
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+  }
+}
+
+export async function recoverWithContacts(
+  here: Account,
+  codes: readonly string[],
+): Promise<RecoveredByContacts> {
+  const { registration, at: account } = await read(here, CONTACTS);
+  if (registration === undefined) return { kind: 'nothing' };
+  const { input, ...counts } = combineContacts(codes, registration);
+  if (input === undefined) return { kind: 'too-few', ...counts };
+  const got = await account.client.recover(CONTACTS, input, { blind: await blindFor(account, registration) });
+  if (got.kind === 'opened' || got.kind === 'nothing') return got;
+  if (got.kind !== 'unfinished')
+    return fail('stale-generation', 'the contacts were changed meanwhile: try again');
+  const refusedWith = (code: string) => got.refusals.filter(({ refusal }) => refusal.refused === code);
+  if (refusedWith('cancelled').length > maxFaulty(account.fleet)) {
+    await saveNote(account, CONTACTS, {});
+    return { kind: 'cancelled' };
+  }
+  const waits = refusedWith('cooling-off').map(
+    ({ refusal }) => Number(refusal.evidence?.['secondsLeft']) || 0,
+  );
+  const seconds = Math.min(Math.max(...waits), registration.core.policy.coolingOffSeconds);
+  return waits.length > 0 ? { kind: 'waiting', waitMs: 1000 * seconds } : got;
+}
+
+/** Nodes count the time for one blinded element, so the device keeps its blind. It is of no use without the codes. */
+async function blindFor(account: Account, { generation }: Registration): Promise<Uint8Array> {
+  const { begun } = await loadNote(account, CONTACTS);
+  if (begun?.blind !== undefined && begun.before === generation) return begun.blind;
+  const blind = generateClientScalar().reveal();
+  await saveNote(account, CONTACTS, { begun: { before: generation, blind } });
+  return blind;
+}

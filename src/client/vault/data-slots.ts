@@ -1,0 +1,89 @@
+/**
+ * Reads and changes the slots whose registration carries data: the app's secrets, and the contacts. A change
+ * is a compare-and-swap, so devices that write at the same time lose nothing.
+ */
+import { fail } from '#protocol/base';
+import { type Deposited, isAtMost } from '#protocol/client';
+import { PASSCODE, type Registration, type WayIn } from '#protocol/registration';
+import { mergeAppSecrets, openAppSecrets } from '../attachments/app-secrets.ts';
+import { sleep } from '../transport/abort.ts';
+import { randomFraction } from '../transport/call-fleet.ts';
+import { type Account, type BackupKey, requireDeposited, skipFleet } from './account/account.ts';
+import { deleteSlot, endsOriginals, isMadeWith, readRecord, readSlot, type Slot } from './account/slots.ts';
+
+const TRIES_MAX = 8;
+/** About as long as one write takes, doubled for each try. */
+const PAUSE_MS = 100;
+
+/** A slot in the fleet that has it: a move may have been cut short after the passcode. */
+export interface Held extends Slot {
+  /** False while another write may be under way. */
+  readonly isSettled: boolean;
+}
+
+/** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in a silent fleet */
+export async function read(account: Account, way: WayIn): Promise<Held> {
+  const slot = await readRecord(account, way);
+  if (slot.reports.length === 0)
+    fail('not-allowed', `these nodes run an earlier release, which keeps no ${way.kind}: tell the operator`);
+  const here = { ...slot, isSettled: isAtMost(account, slot, 'voted', slot.generation) };
+  if (slot.registration !== undefined || slot.isRemoved) return here;
+  for (const at of account.elsewhere('retiring')) {
+    const there = await readRecord(at, way);
+    if (there.registration !== undefined) return { ...there, isSettled: true };
+    if (endsOriginals(there) && !(await readSlot(at, PASSCODE)).isRemoved) break;
+  }
+  return here;
+}
+
+/** Deletes what an interrupted move has left of a slot. It would outlive a change of the copy, and undo a removal. */
+export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
+  const { at: account, way, registration } = copy;
+  if (!account.isActive || !(endsOriginals(copy) || isMadeWith(registration, key))) return;
+  const deleteIn = async (at: Account): Promise<void> => {
+    const original = await readSlot(at, way);
+    if (!isMadeWith(original.registration, key)) return;
+    if (registration === undefined || isCopied(original.registration, registration, key))
+      requireDeposited(await deleteSlot(original, key, account.fleet.id));
+  };
+  for (const at of account.elsewhere('retiring')) await deleteIn(at).catch(skipFleet(at));
+}
+
+/** A newer code or list of contacts replaces the older one. Secrets add up. */
+function isCopied(original: Registration, copy: Registration, key: BackupKey): boolean {
+  if (original.core.place.way.kind !== 'secrets') return true;
+  const [before, copied] = [openAppSecrets([key], original), openAppSecrets([key], copy)];
+  return (
+    before !== undefined && copied !== undefined && mergeAppSecrets(before, copied)?.size === copied.size
+  );
+}
+
+/**
+ * @param write deposits with the option `basedOn`. It is called again if another device came between, and may
+ *   then find its own change. On the first try it can return nothing, to change nothing.
+ */
+export async function rewrite(
+  account: Account,
+  way: WayIn,
+  key: BackupKey,
+  write: (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined> | undefined,
+): Promise<void> {
+  for (let tries = 0; tries < TRIES_MAX; tries += 1) {
+    const held = await read(account, way);
+    if (held.at !== account)
+      fail(
+        'held-elsewhere',
+        `the ${way.kind} are still in a fleet that is being retired: finish the move first`,
+      );
+    await deleteOriginals(held, key);
+    const done = await write(held, tries === 0);
+    if (done === undefined) return;
+    if (done.kind !== 'superseded') {
+      requireDeposited(done);
+      // Keeps a copy on this device, in case the nodes lose theirs.
+      return void (await account.client.status(way).catch(() => undefined));
+    }
+    await sleep(PAUSE_MS * 2 ** tries * randomFraction(), account.signal);
+  }
+  fail('stale-generation', `other devices change the ${way.kind} all the time: try again`);
+}

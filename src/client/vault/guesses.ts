@@ -1,0 +1,135 @@
+/** The calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents them. */
+
+import { fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
+import {
+  guessesLeft,
+  type Input,
+  isInputOf,
+  type Recovered,
+  type RecoveredByPasskey,
+  readRecoveryCode,
+} from '#protocol/client';
+import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/registration';
+import { loadKept } from '../device-state/kept-registration.ts';
+import { conflictsMember } from '../fleet-restore/conflicts.ts';
+import type { RecoverOptions } from '../low-level/options.ts';
+import { hasCode, passcodeInputs, refuseCode, refuseTooShort } from '../passcode/encoding.ts';
+import type { PasskeyOptions } from '../passkeys/passkey-client.ts';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import { type Account, type BackupKey, keeps, refuseKey } from './account/account.ts';
+import { refuseIfChanged, settle, told } from './interrupted.ts';
+import type { VaultStatus } from './results.ts';
+
+export async function readStatus(account: Account): Promise<VaultStatus> {
+  const { client, fleet } = account;
+  const outcomes = [await settle(account, PASSCODE), await settle(account, RECOVERY_CODE)] as const;
+  const { registration, reports, locked, fromSnapshot } = requireRecord(await client.status(PASSCODE));
+  const isStored = registration !== undefined && !registration.core.tombstone;
+  const left = isStored ? guessesLeft(fleet, registration, reports, 0) : 0;
+  const waitMs =
+    isStored && !locked && left < registration.core.policy.guesses ? await client.wait(PASSCODE) : 0;
+  // Last, because the app does not get what is told before an error.
+  await told(account, PASSCODE, outcomes[0]);
+  await told(account, RECOVERY_CODE, outcomes[1]);
+  const notices = {
+    ...(outcomes[0] && { interrupted: outcomes[0] }),
+    ...(outcomes[1] && { interruptedCode: outcomes[1] }),
+    ...(fromSnapshot && { fromSnapshot }),
+    ...(await conflictsMember(account.memos, client.slot(PASSCODE))),
+  };
+  if (!isStored) return { kind: 'nothing', ...notices };
+  return locked ? { kind: 'locked', ...notices } : { kind: 'stored', guessesLeft: left, waitMs, ...notices };
+}
+
+export async function prepare(account: Account, options: RecoverOptions): Promise<void> {
+  await settle(account, PASSCODE);
+  await account.client.prepare(PASSCODE, options);
+}
+
+export async function guessPasscode(
+  account: Account,
+  passcode: string | Input,
+  { confirmLater = false, onRestored }: RecoverOptions,
+): Promise<Recovered> {
+  const { client } = account;
+  const isText = typeof passcode === 'string';
+  const [input] = isText
+    ? await passcodeInputs(utf8(passcode), () => client.registration(PASSCODE))
+    : [passcode];
+  await refuseIfChanged(account, PASSCODE);
+  const text = fromUtf8(input.reveal());
+  await refuseRecoveryCode(account, text);
+  if (isText) await refuseTooShort(text, () => client.registration(PASSCODE));
+  return client.recover(PASSCODE, input, { confirmLater, onRestored });
+}
+
+async function refuseRecoveryCode(account: Account, text: string): Promise<void> {
+  // The registration does not say whether the passcode looks like a code. A guess at the code costs nothing.
+  if (
+    hasCode(text) &&
+    (await guessCode(account, readRecoveryCode(text)).catch(ignoreFleetFailure))?.kind === 'opened'
+  )
+    refuseCode();
+}
+
+/** A code may still be in a retiring fleet: a move was cut short, or the code opens an earlier key. */
+export async function guessCode(account: Account, input: Input): Promise<Recovered> {
+  const guess = async (at: Account): Promise<Recovered> => {
+    await refuseIfChanged(at, RECOVERY_CODE);
+    return at.client.recover(RECOVERY_CODE, input);
+  };
+  let got = await guess(account);
+  for (const at of account.elsewhere('retiring')) {
+    if (got.kind === 'nothing') got = await guess(at);
+    else if (got.kind === 'wrong') {
+      const there = await guess(at).catch(ignoreFleetFailure);
+      if (there?.kind === 'opened') return there;
+    }
+  }
+  return got;
+}
+
+/** An assertion serves one fleet. So if two have passkeys, the person may be asked twice. */
+export async function askPasskey(account: Account, options?: PasskeyOptions): Promise<RecoveredByPasskey> {
+  let refusal: HoldfastError | undefined;
+  for (const { client } of [account, ...account.elsewhere('retiring')]) {
+    try {
+      const got = await client.recoverByPasskey(options);
+      if (got.kind !== 'nothing') return got;
+    } catch (error) {
+      if (!(error instanceof HoldfastError) || error.code !== 'passkey-refused') throw error;
+      refusal = error;
+    }
+  }
+  if (refusal !== undefined) throw refusal;
+  return { kind: 'nothing' };
+}
+
+export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
+  const registration = await knownRegistration(account, key);
+  const input = await inputFor(registration, passcode);
+  return input !== undefined && isInputOf(registration, key, input, account.tools);
+}
+
+/** Spells a passcode as `recover` would. @returns undefined if it cannot be the registered one */
+export async function inputFor(registration: Registration, passcode: string): Promise<Input | undefined> {
+  const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
+    if (error instanceof HoldfastError) return undefined;
+    throw error;
+  });
+  return inputs?.[0];
+}
+
+/** The registration of the passcode as this device last saw it. Asks the fleet only if it has none of this key. */
+async function knownRegistration(account: Account, key: BackupKey): Promise<Registration> {
+  const { client } = account;
+  if (await client.hasUnfinished(PASSCODE)) await settle(account, PASSCODE);
+  const known = await keptPasscode(account);
+  const registration = keeps(known, key) ? known : await client.registration(PASSCODE);
+  return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
+}
+
+async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
+  const kept = await loadKept(memos, client.slot(PASSCODE));
+  return kept && parseRegistration(kept.registration, fleet);
+}

@@ -1,0 +1,48 @@
+/**
+ * A fleet admits an account only if one key controls it in all other fleets (docs/spec/protocol.md, "Accounts that
+ * exist in another fleet"). An unfinished rotation may have left an older fleet with only an earlier key.
+ */
+import { hasOpenVote } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
+import { type BackupKey, keeps, requireDeposited } from '../account/account.ts';
+import {
+  isMadeWith,
+  isOccupied,
+  overwriteVotes,
+  type Slot,
+  slotOf,
+  writePlaceholder,
+} from '../account/slots.ts';
+import { unopenedAmong } from '../rotation/consent.ts';
+
+/**
+ * Makes this key an owner in those fleets, with a placeholder where the earlier passcode was. They cannot be
+ * emptied yet: they may have the only copy of the secrets, and only the new fleet takes those.
+ * @param slots of the other fleets, the newest first
+ * @param keys all known keys
+ * @param mayLoseUnopened whether a slot of an unknown key may be overwritten
+ */
+export async function claimOlderFleets(
+  slots: readonly Slot[],
+  key: BackupKey,
+  keys: readonly BackupKey[],
+  mayLoseUnopened = false,
+): Promise<void> {
+  const current = slots.find((slot) => slot.way === PASSCODE && isOccupied(slot))?.registration;
+  if (!isMadeWith(current, key)) return;
+  for (const at of new Set(slots.map((slot) => slot.at))) {
+    const there = slots.filter((slot) => slot.at === at && slot.way !== KEY_HISTORY);
+    const isOwner = (one: BackupKey): boolean => there.some(({ registration }) => keeps(registration, one));
+    const approver = keys.find(isOwner);
+    if (approver === undefined || isOwner(key)) continue;
+    const passcode = slotOf(there, PASSCODE);
+    const open = there.filter((one) => one !== passcode && hasOpenVote(one));
+    if (unopenedAmong([passcode, ...open], keys).length > 0 && !mayLoseUnopened) continue;
+    for (const slot of open) requireDeposited(await overwriteVotes(slot, keys, approver));
+    requireDeposited(await writePlaceholder(passcode, current, approver));
+  }
+}
+
+/** Tells whether a slot has the placeholder of `claimOlderFleets`. */
+export const isClaim = ({ way, registration }: Slot, key: BackupKey): boolean =>
+  way === PASSCODE && keeps(registration, key) && !isMadeWith(registration, key);

@@ -1,0 +1,35 @@
+/** Finds out what a move would take along, before anybody is asked for the key. */
+import { equalBytes } from '#protocol/base';
+import { PASSCODE, SECRETS } from '#protocol/registration';
+import type { Account } from '../account/account.ts';
+import type { RecoveryMethod } from '../account/overview.ts';
+
+/** The result of `AccountManager.planMove`. */
+export interface MovePlan {
+  /** What retiring fleets have. `isOwn` is false if it belongs to another key than the passcode. */
+  readonly unmoved: readonly (RecoveryMethod & { readonly isOwn: boolean })[];
+  /** The recovery methods that give the key for `Vault.move`. Empty if nothing of that key is left to move. */
+  readonly unlockWith: readonly RecoveryMethod[];
+}
+
+export async function planMove(account: Account): Promise<MovePlan> {
+  const home = await account.home();
+  home.client.requireRegistering();
+  const here = await requireMethods(home);
+  const left: RecoveryMethod[] = [];
+  for (const at of home.elsewhere('retiring')) left.push(...(await requireMethods(at)));
+  const all = [...left, ...here];
+  // An interrupted move may have moved the passcode already.
+  const decisive = all.find(({ way }) => way === PASSCODE) ?? left[0];
+  const isOwn = ({ registration }: RecoveryMethod): boolean =>
+    decisive !== undefined && equalBytes(registration.core.ownerKey, decisive.registration.core.ownerKey);
+  return {
+    unmoved: left.map((method) => ({ ...method, isOwn: isOwn(method) })),
+    unlockWith: left.some(isOwn) ? all.filter((method) => isOwn(method) && method.way !== SECRETS) : [],
+  };
+}
+
+/** A fleet that is silent, or has lost a record, is never taken for empty. */
+async function requireMethods({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
+  return (await client.activeWays()).map((method) => ({ ...method, fleet: fleet.id }));
+}

@@ -1,0 +1,175 @@
+/**
+ * Moves a whole account out of retiring fleets (docs/spec/protocol.md, "Moving without the passcode"). It copies
+ * all before it deletes anything, and keeps no state: after a cut, the next call sees what is left.
+ */
+
+import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/registration';
+import { withEarlierKeys } from '../../attachments/key-history.ts';
+import { type Account, type BackupKey, requireDeposited } from '../account/account.ts';
+import { type AccountItem, itemsOf } from '../account/items.ts';
+import {
+  beginWithCopy,
+  deleteSlot,
+  endsOriginals,
+  isCodeSlot,
+  isMadeWith,
+  isOccupied,
+  readSlot,
+  readSlots,
+  registrationsOf,
+  type Slot,
+  slotOf,
+  writeCopy,
+} from '../account/slots.ts';
+import type { MoveOptions } from '../results.ts';
+import { unopenedAmong } from '../rotation/consent.ts';
+import { addEarlierKeys } from '../rotation/earlier-keys.ts';
+import { addSecrets, secretsIn } from '../secrets.ts';
+import { claimOlderFleets, isClaim } from './admission.ts';
+
+/** The result of `Vault.move`. */
+export interface Moved {
+  /** The id of the fleet that has the account now. */
+  readonly fleet: Id;
+  /** What this call moved, each with the fleet that it came from. */
+  readonly moved: readonly AccountItem[];
+  /** What this call deleted without a copy, because of `endSuperseded`. */
+  readonly ended: readonly AccountItem[];
+  /** What stays in a retiring fleet and ends with it: it belongs to another key, or conflicts with the new fleet's. */
+  readonly left: readonly AccountItem[];
+  /**
+   * The recovery code and contacts among `left` that a newer fleet has removed or replaced. They still work, because
+   * the fleets cannot tell which came last. Ask the person, and call again with `endSuperseded`.
+   */
+  readonly superseded: readonly AccountItem[];
+}
+
+export async function move(
+  account: Account,
+  key: BackupKey,
+  { beforeDeletion, endSuperseded }: MoveOptions,
+): Promise<Moved> {
+  const home = await account.home();
+  await prepareAdmission(home, key);
+  const deletable: Slot[] = [];
+  const left: Slot[] = [];
+  const superseded: Slot[] = [];
+  const sources: (readonly Slot[])[] = [];
+  for (const from of home.elsewhere('retiring')) {
+    const source = await readSlots(from);
+    sources.push(source);
+    const occupied = source.filter(isOccupied);
+    const isOwned = occupied.some(({ way }) => way !== KEY_HISTORY);
+    // A client of 0.4 leaves the history behind.
+    if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
+    if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
+    const done = await copyAccount(source, home, key, sources.slice(0, -1));
+    const mayGo = endSuperseded ? [...done.copied, ...done.superseded] : done.copied;
+    const unneeded = occupied.filter((slot) => mayGo.includes(slot) || isClaim(slot, key));
+    if (unneeded.some(({ way }) => way !== KEY_HISTORY)) deletable.push(...unneeded);
+    superseded.push(...done.superseded);
+    left.push(...occupied.filter((slot) => !unneeded.includes(slot)));
+  }
+  // The key approves only while another slot names it, so the history goes first and the passcode last.
+  for (const slot of [...deletable].reverse()) {
+    await beforeDeletion?.(slot.way.kind);
+    requireDeposited(await deleteSlot(slot, key, home.fleet.id));
+  }
+  const moved = deletable.filter((slot) => !superseded.includes(slot) && !isClaim(slot, key));
+  return {
+    fleet: home.fleet.id,
+    moved: itemsOf(moved, [key]),
+    ended: endSuperseded ? itemsOf(superseded, [key]) : [],
+    superseded: endSuperseded ? [] : itemsOf(superseded, [key]),
+    left: itemsOf(left, [key]),
+  };
+}
+
+async function prepareAdmission(home: Account, key: BackupKey): Promise<void> {
+  const retiring = home.elsewhere('retiring');
+  if (retiring.length < 2 || isOccupied(await readSlot(home, PASSCODE))) return;
+  const slots: Slot[] = [];
+  for (const at of retiring) slots.push(...(await readSlots(at)));
+  await claimOlderFleets(slots, key, withEarlierKeys([key], registrationsOf(slots)));
+}
+
+/**
+ * Copies what this key made in one fleet. What it has made in the same slot at home is newer, and stays.
+ * @param source from `readSlots`
+ * @param between the slots of each retiring fleet that is newer than the source
+ * @returns the slots of the source that are at home now, and those that a newer fleet has removed or replaced
+ * @throws `not-allowed` unless the account's passcode has this key
+ */
+export async function copyAccount(
+  source: readonly Slot[],
+  home: Account,
+  key: BackupKey,
+  between: readonly (readonly Slot[])[] = [],
+): Promise<{ copied: readonly Slot[]; superseded: readonly Slot[] }> {
+  let target = await readSlots(home);
+  const passcode = slotOf(target, PASSCODE).registration ?? slotOf(source, PASSCODE).registration;
+  if (passcode === undefined)
+    fail('not-allowed', 'an account begins with a passcode: store this key under one in the new fleet first');
+  if (!isMadeWith(passcode, key))
+    fail('not-allowed', 'this account has another backup key: nothing was moved, and nothing was deleted');
+  const { policy } = passcode.core;
+  const keys = withEarlierKeys([key], registrationsOf([...target, ...source]));
+  const write = async (slot: Slot, writing: Promise<Deposited> | undefined): Promise<void> => {
+    if (writing === undefined) return;
+    requireDeposited(await writing);
+    const written = await readSlot(home, slot.way);
+    target = target.map((one) => (one === slot ? written : one));
+  };
+
+  // The tombstones of a deleted account say nothing about this one.
+  const newer = [target, ...between].filter((slots) => !slotOf(slots, PASSCODE).isRemoved).flat();
+  const successorsOf = ({ way }: Slot): readonly Slot[] => newer.filter((slot) => slot.way === way);
+  const made = source.filter(({ registration }) => isMadeWith(registration, key));
+  const superseded = made.filter(
+    (slot) => successorsOf(slot).some(endsOriginals) || isReplacedBy(slot, slotOf(target, slot.way), key),
+  );
+  const own = made.filter((slot) => !superseded.includes(slot));
+  const stay: Slot[] = [];
+  for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
+    const registration = slot.registration as Registration;
+    const place = placeFor(registration, slotOf(target, slot.way), target, successorsOf(slot));
+    const copy = slot.way === PASSCODE ? beginWithCopy : writeCopy;
+    if (place !== undefined && !isOccupied(place)) await write(place, copy(place, registration, key));
+    else if (!isMadeWith(place?.registration, key)) stay.push(slot);
+  }
+
+  const history = slotOf(target, KEY_HISTORY);
+  await write(history, addEarlierKeys(history, key, keys, policy));
+
+  const [from, to] = [slotOf(source, SECRETS), slotOf(target, SECRETS)];
+  const secrets = secretsIn(from, keys);
+  if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
+  const isWritable = !isOccupied(to) || secretsIn(to, keys) !== undefined;
+  if (secrets !== undefined && isWritable) await write(to, addSecrets(to, key, keys, secrets, policy));
+  return { copied: own.filter((slot) => !stay.includes(slot)), superseded };
+}
+
+/** A copy has the unlock key of its original. */
+function isReplacedBy({ way, registration }: Slot, { registration: other }: Slot, key: BackupKey): boolean {
+  if (!isCodeSlot(way) || registration === undefined || !isMadeWith(other, key)) return false;
+  return !equalBytes(registration.core.unlockKey, other.core.unlockKey);
+}
+
+/** A passkey that was added in the new fleet may have the slot of one that is still in the old fleet. */
+function placeFor(
+  { core }: Registration,
+  same: Slot,
+  target: readonly Slot[],
+  successors: readonly Slot[],
+): Slot | undefined {
+  if (same.way.kind !== 'passkey') return same;
+  const places = [same, ...target.filter(({ way }) => way.kind === 'passkey')];
+  const copy = places.find(
+    ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
+  );
+  // A deletion does not say which passkey it removed. A copy, its deletion and another passkey take three generations.
+  const mayBeRemoved = successors.some((slot) => (isOccupied(slot) ? slot.generation >= 3 : slot.isRemoved));
+  return copy ?? (mayBeRemoved ? undefined : places.find((slot) => !isOccupied(slot)));
+}

@@ -1,0 +1,108 @@
+/** The options and results of the calls of a `Vault`. */
+import type { Conflict, FromSnapshot, Owner } from '#protocol/client';
+import type { Policy, ResetOrder } from '#protocol/registration';
+import type { Key } from './account/account.ts';
+import type { AccountItem } from './account/items.ts';
+import type { ContactRules } from './contacts.ts';
+import type { Interrupted } from './interrupted.ts';
+
+/** Whether a passcode opens the vault. */
+export type VaultStatus = (
+  | { readonly kind: 'nothing' }
+  /** `waitMs`: time until the next guess is counted. */
+  | { readonly kind: 'stored'; readonly guessesLeft: number; readonly waitMs: number }
+  | { readonly kind: 'locked' }
+) & {
+  /** Set if this device's last change of the passcode did not return. `took-effect` is told once. */
+  readonly interrupted?: Interrupted;
+  /** The same for the recovery code. */
+  readonly interruptedCode?: Interrupted;
+  /** Set if the passcode is from before the fleet was restored. Say so before you ask for it. */
+  readonly fromSnapshot?: FromSnapshot;
+  /** Set if this device knows of changes that a restored fleet lacks. Then discard no key. */
+  readonly conflicts?: readonly Conflict[];
+};
+
+/**
+ * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
+ * may be outdated: the key then opens your backups, but must not encrypt new ones.
+ */
+export type WithKey<T> = T extends { readonly kind: 'opened' }
+  ? T & { readonly key: string; readonly stale: boolean }
+  : T;
+
+/** What the account's passcode opens: this key, another one, or nothing because there is no passcode. */
+export type KeyState = 'current' | 'replaced' | 'nothing';
+
+/** Whether a rotation made the account's key, and whether an earlier key still has a part of the account. */
+export type RotationState = 'none' | 'interrupted' | 'rotated';
+
+/** Options of every call. */
+export interface CallOptions {
+  /** Ends the call with the error `aborted`, as a lost connection would. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of `Vault.store`. */
+export interface StoreOptions extends CallOptions {
+  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
+  readonly about?: readonly string[];
+  /**
+   * Replaces another key in the vault, whose backups the passcode then no longer opens. With that key this
+   * happens at once, and secrets and contacts go over to the new one. With `true` it is announced, and the
+   * owner has a week to object. After a theft use `rotate`: this leaves the old key its power.
+   */
+  readonly replace?: Key | boolean;
+  /** With the other key as `replace`: false leaves the contacts with that key. */
+  readonly keepContacts?: boolean;
+  /** With `replace: true`: the owner key of the other key, if this device keeps it. Then nothing waits. */
+  readonly owner?: Owner;
+  /** With `replace: true`: the tenant's order to reset the account, which names `owner`. */
+  readonly freed?: ResetOrder;
+  /** For this passcode, in place of the app's policy. */
+  readonly policy?: Partial<Policy>;
+  /** With `replace`: gets the result of `residualAccess` once the key is in force, or undefined if that fails. */
+  readonly report?: (ofOldKey: readonly AccountItem[] | undefined) => void;
+}
+
+/** Options of `Vault.move`. */
+export interface MoveOptions extends CallOptions {
+  /** The person agrees to end what an earlier call listed in `superseded`. */
+  readonly endSuperseded?: boolean | undefined;
+  /** Called before each deletion in a retiring fleet. All is copied by then. It must not call the vault. */
+  readonly beforeDeletion?: (kind: AccountItem['kind']) => unknown;
+}
+
+/** Options of `Vault.rotate`. */
+export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> {
+  /**
+   * The new key, from `generateKey`, for an app that saves it before the call. A repeated call then needs no
+   * guess, and works also if somebody has locked the new passcode meanwhile.
+   */
+  readonly newKey?: Key;
+  /** The old passcode, if the person has typed it. Then it is refused in every spelling, and not only in the usual ones. */
+  readonly oldPasscode?: string | undefined;
+  /** Further keys to keep, such as the one that `recoverWithCode` gave for a code from before a replacement. */
+  readonly earlierKeys?: readonly Key[];
+  /** The person agrees to lose what belongs to a key that they cannot give. */
+  readonly deleteUnopened?: boolean;
+  /** The person agrees to lose the earlier keys beyond the latest 150. */
+  readonly dropOldestKeys?: boolean;
+}
+
+/** Options of `Vault.addRecoveryCode`. */
+export interface CodeOptions extends CallOptions {
+  /** Shows the code. It takes effect only after this has resolved, so none is in force that nobody has seen. */
+  readonly show?: (code: string) => unknown;
+  /** A code from `generateRecoveryCode` that the person has seen already, in place of a new one. */
+  readonly code?: string;
+}
+
+/** Options of `Vault.addContact`. */
+export interface ContactOptions extends Required<Pick<CodeOptions, 'show'>>, ContactRules, CallOptions {}
+
+/** Options of `Vault.removeContact`. */
+export interface RemoveContactOptions extends ContactRules, CallOptions {
+  /** Called if no contact has this name. That is no error, because a repeated call finds none. */
+  readonly onUnknown?: () => void;
+}

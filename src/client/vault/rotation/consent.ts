@@ -1,0 +1,38 @@
+/** Finds what a rotation would lose for good, so that the person decides (docs/spec/rotation.md, law 3). */
+import { fail } from '#protocol/base';
+import { KEY_HISTORY, SECRETS } from '#protocol/registration';
+import { type AppSecrets, mergeAppSecrets } from '../../attachments/app-secrets.ts';
+import { type BackupKey, keeps } from '../account/account.ts';
+import { isOccupied, type Slot } from '../account/slots.ts';
+import { secretsIn } from '../secrets.ts';
+
+/**
+ * Returns the slots that may be the only way to a key or to secrets, and cannot come along.
+ * @param slots of one or more fleets, those at home first
+ */
+export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]): readonly Slot[] {
+  const occupied = slots.filter(isOccupied);
+  let carried: AppSecrets = new Map();
+  return occupied.filter((slot) => {
+    if (slot.way === SECRETS) {
+      const secrets = secretsIn(slot, keys);
+      const merged = secrets && mergeAppSecrets(carried, secrets);
+      carried = merged ?? carried;
+      return merged === undefined;
+    }
+    // What a client of 0.4 has left of a deleted account.
+    if (slot.way === KEY_HISTORY && !occupied.some((one) => one !== slot && one.at === slot.at)) return false;
+    return !keys.some((key) => keeps(slot.registration, key));
+  });
+}
+
+/** @throws `not-allowed`, with the kinds of these slots in the evidence `unopened` */
+export function requireConsent(slots: readonly Slot[], hasConsent: boolean): void {
+  if (slots.length === 0 || hasConsent) return;
+  const unopened = [...new Set(slots.map(({ way }) => way.kind))].join(', ');
+  fail(
+    'not-allowed',
+    `a part of this account cannot come along (${unopened}), because it belongs to another key or differs between two fleets: give that key, or agree to lose it`,
+    { unopened },
+  );
+}

@@ -1,0 +1,61 @@
+/** Reads and writes the earlier backup keys of an account (docs/spec/rotation.md). */
+import { fail, RECORD_LOST } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration } from '#protocol/registration';
+import {
+  distinctKeys,
+  EARLIER_KEYS_MAX,
+  sealKeyHistory,
+  withEarlierKeys,
+} from '../../attachments/key-history.ts';
+import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from '../account/account.ts';
+import { isMadeWith, readSlot, registrationsOf, type Slot, writeData } from '../account/slots.ts';
+
+/** @returns the newest first @throws `not-allowed` unless this key has a passcode or a history */
+export async function readEarlierKeys(account: Account, key: BackupKey): Promise<readonly BackupKey[]> {
+  const slots: Slot[] = [];
+  const isOwn = ({ registration }: Slot): boolean => isMadeWith(registration, key);
+  for (const at of inAllFleets(account)) {
+    try {
+      slots.push(await readSlot(at, PASSCODE), await readSlot(at, KEY_HISTORY));
+    } catch (error) {
+      if (!slots.some(isOwn)) throw error;
+      skipFleet(at)(error);
+    }
+    // The history has all of them.
+    if (slots.some((slot) => slot.way === KEY_HISTORY && isOwn(slot))) break;
+  }
+  const earlier = withEarlierKeys([key], registrationsOf(slots)).slice(1);
+  if (earlier.length > 0) return earlier;
+  if (slots.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
+  return slots.some(isOwn) ? [] : refuseKey();
+}
+
+/** @throws `not-allowed` unless the nodes know the slot */
+export function requireKeyHistory({ reports, isLost }: Slot): void {
+  if (reports.length === 0 && !isLost)
+    fail(
+      'not-allowed',
+      'these nodes run a release before 0.5, which keeps no earlier keys: tell the operator',
+    );
+}
+
+/**
+ * Adds keys to the history of this key.
+ * @param earlier the newest first
+ * @returns undefined if it has them already
+ */
+export function addEarlierKeys(
+  slot: Slot,
+  key: BackupKey,
+  earlier: readonly BackupKey[],
+  policy: Policy,
+): Promise<Deposited> | undefined {
+  const own: Registration[] = isMadeWith(slot.registration, key) ? [slot.registration] : [];
+  const stored = withEarlierKeys([key], own);
+  const wanted = distinctKeys([...stored, ...earlier]).slice(1, 1 + EARLIER_KEYS_MAX);
+  if (wanted.length === stored.length - 1) return undefined;
+  requireKeyHistory(slot);
+  const { client, tools } = slot.at;
+  return writeData(slot, key, sealKeyHistory(key, client.slot(KEY_HISTORY), wanted, tools.random), policy);
+}

@@ -1,0 +1,184 @@
+/** Takes all power from the old keys once a new one is in force: steps 4 to 8 of docs/spec/rotation.md. */
+import { fail } from '#protocol/base';
+import { type Deposited, hasOpenVote, isSettled, ownerOf } from '#protocol/client';
+import { isDataSlot, KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
+import type { AppSecrets } from '../../attachments/app-secrets.ts';
+import { cancelChanges, pendingChanges } from '../../low-level/pending-changes.ts';
+import { sleep } from '../../transport/abort.ts';
+import { type Account, type BackupKey, keeps, requireDeposited } from '../account/account.ts';
+import { type AccountItem, itemsOf } from '../account/items.ts';
+import {
+  deleteSlot,
+  isMadeWith,
+  isOccupied,
+  overwriteVotes,
+  readSlot,
+  readSlots,
+  type Slot,
+  slotOf,
+} from '../account/slots.ts';
+import { copyAccount } from '../move/move.ts';
+import { addSecrets } from '../secrets.ts';
+import { requireConsent, unopenedAmong } from './consent.ts';
+import { addEarlierKeys } from './earlier-keys.ts';
+
+export interface Revocation {
+  readonly home: Account;
+  readonly old: BackupKey;
+  /** The new key. */
+  readonly key: BackupKey;
+  /** The new key, and then the earlier ones. */
+  readonly keys: readonly BackupKey[];
+  /** The secrets before the rotation, in case the thief deletes them meanwhile. */
+  readonly secrets: AppSecrets;
+  readonly deleteUnopened: boolean;
+}
+
+const ROUNDS_MAX = 12;
+/** For a member to catch up. The pauses grow, and add up to more than its longest interval. */
+const PAUSE_MS = 400;
+
+/** Another device wrote first, so the account must be read again. */
+class Overtaken extends Error {}
+
+/** Makes one write, if there is any. */
+type Write = (writing: Promise<Deposited> | undefined) => Promise<void>;
+
+/** @returns what ended */
+export async function revokeAtHome(revocation: Revocation): Promise<readonly AccountItem[]> {
+  const { home, key, keys, secrets } = revocation;
+  const ended: AccountItem[] = [];
+  let hasCancelled = false;
+  await repeatUntilSettled(home, revocation, async (slots, write) => {
+    const { registration } = slotOf(slots, PASSCODE);
+    if (!isMadeWith(registration, key))
+      fail(
+        'stale-generation',
+        'another device has changed the passcode or the key of this account meanwhile',
+      );
+    const { policy } = registration.core;
+    ended.push(...itemsToEnd(slots, unopenedAmong(slots, keys), revocation));
+    const history = addEarlierKeys(slotOf(slots, KEY_HISTORY), key, keys, policy);
+    if (history !== undefined) return write(history);
+
+    const open = openVotes(home, slots, revocation);
+    for (const slot of open) await write(overwriteVotes(slot, keys, key));
+    if (open.length > 0) return;
+
+    const foreign = slots.filter((slot) => isOccupied(slot) && !isMadeWith(slot.registration, key));
+    const slot = slotOf(slots, SECRETS);
+    for (const one of foreign) if (one !== slot) await write(deleteSlot(one, key));
+    // This deletion is no removal: a fleet that does not answer may have further secrets.
+    if (!isMadeWith(slot.registration, key))
+      await write(
+        addSecrets(slot, key, keys, secrets, policy) ??
+          (isOccupied(slot) ? deleteSlot(slot, key, home.fleet.id) : undefined),
+      );
+    if (foreign.length > 0 || hasCancelled) return;
+
+    // Only once: what is announced later, a login alone has announced.
+    const { client } = home;
+    const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+    await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
+    hasCancelled = true;
+  });
+  return ended;
+}
+
+/** Brings home what must stay, and deletes all in another fleet. @returns what ended */
+export async function emptyFleet(at: Account, revocation: Revocation): Promise<readonly AccountItem[]> {
+  const { home, key, keys } = revocation;
+  const ended: AccountItem[] = [];
+  await repeatUntilSettled(at, revocation, async (slots, write) => {
+    const owning = slots.filter((slot) => slot.way !== KEY_HISTORY && isOccupied(slot));
+    const approver = approverAmong(owning, revocation);
+    if (owning.length > 0) {
+      const unopened = unopenedAmong([await readSlot(home, SECRETS), ...slots], keys);
+      ended.push(...itemsToEnd(slots, unopened, revocation));
+      await copyAccount(slots, home, key);
+    }
+    const open = openVotes(at, slots, revocation);
+    for (const slot of open) await write(overwriteVotes(slot, keys, approver));
+    if (open.length > 0 || owning.length === 0) return;
+
+    // The key approves only while a slot names it.
+    const last = owning.find(({ registration }) => keeps(registration, approver)) as Slot;
+    const others = slots.filter((slot) => slot !== last && isOccupied(slot));
+    for (const slot of [...others, last]) await write(deleteSlot(slot, approver, home.fleet.id));
+  });
+  // (Attack: nodes say, unsigned, that their release has no slot for contacts. The old key would stay there.)
+  if ((await at.client.hasOwner()) !== false)
+    fail('no-quorum', 'too few nodes confirm that the account is gone from this fleet');
+  return ended;
+}
+
+/** In an empty account, the old key may have begun a deposit. */
+function approverAmong(owning: readonly Slot[], { old, keys }: Revocation): BackupKey {
+  if (owning.length === 0) return old;
+  return (
+    keys.find((key) => owning.some(({ registration }) => keeps(registration, key))) ??
+    fail(
+      'not-allowed',
+      'the account has only another key in this fleet, and nothing else can delete it at once',
+    )
+  );
+}
+
+/** @throws as `requireConsent` */
+function itemsToEnd(
+  slots: readonly Slot[],
+  unopened: readonly Slot[],
+  { key, keys, deleteUnopened }: Revocation,
+): readonly AccountItem[] {
+  requireConsent(unopened, deleteUnopened);
+  const ends = (slot: Slot): boolean =>
+    slot.way === PASSCODE || isDataSlot(slot.way)
+      ? unopened.includes(slot)
+      : isOccupied(slot) && !isMadeWith(slot.registration, key);
+  return itemsOf(slots.filter(ends), keys);
+}
+
+/** Another fleet may run an earlier release with fewer slots, and its history no longer counts. */
+function decisive(slots: readonly Slot[], { home }: Revocation): readonly Slot[] {
+  return slots.filter(({ at, way, reports }) => at === home || (way !== KEY_HISTORY && reports.length > 0));
+}
+
+/** Returns the slots whose votes must be overwritten. Those of a minority need not be, and may be lies. */
+export function openVotes(
+  { fleet }: Account,
+  slots: readonly Slot[],
+  revocation: Revocation,
+): readonly Slot[] {
+  const counted = decisive(slots, revocation);
+  return isSettled(fleet, counted, counted) ? [] : counted.filter(hasOpenVote);
+}
+
+/** Reads the account and lets `correct` write, until two readings in a row need no write and are final. */
+async function repeatUntilSettled(
+  at: Account,
+  revocation: Revocation,
+  correct: (slots: readonly Slot[], write: Write) => Promise<void>,
+): Promise<void> {
+  let before: readonly Slot[] | undefined;
+  for (let round = 0; round < ROUNDS_MAX; round += 1) {
+    const slots = await readSlots(at);
+    let hasWritten = false;
+    try {
+      await correct(slots, async (writing) => {
+        if (writing === undefined) return;
+        hasWritten = true;
+        const done = await writing;
+        if (done.kind === 'superseded') throw new Overtaken();
+        requireDeposited(done);
+      });
+    } catch (error) {
+      if (!(error instanceof Overtaken)) throw error;
+    }
+    if (before !== undefined && !hasWritten) {
+      if (isSettled(at.fleet, decisive(before, revocation), decisive(slots, revocation))) return;
+      await sleep(PAUSE_MS * round, at.signal);
+    }
+    before = hasWritten ? undefined : slots;
+  }
+  fail('stale-generation', 'another device keeps changing this account, or too few nodes are up to date');
+}

@@ -1,0 +1,318 @@
+/** Replaces the backup key of a whole account: steps 1 to 3 of docs/spec/rotation.md. revoke.ts has the others. */
+
+import {
+  type Code,
+  fail,
+  fromUtf8,
+  HoldfastError,
+  type Id,
+  RECORD_LOST,
+  Secret,
+  toHex,
+  withoutInvisible,
+} from '#protocol/base';
+import { failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/registration';
+import {
+  distinctKeys,
+  EARLIER_KEYS_MAX,
+  isSuccessorOf,
+  sealLatestKeys,
+  withEarlierKeys,
+} from '../../attachments/key-history.ts';
+import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import { passcodeInputs } from '../../passcode/encoding.ts';
+import { choosePasscode, PIN_DIGITS_MIN } from '../../passcode/passcode.ts';
+import { isFleetFailure } from '../../transport/fleet-failure.ts';
+import {
+  type Account,
+  type BackupKey,
+  inAllFleets,
+  keeps,
+  refuseKey,
+  requireDeposited,
+  secretOf,
+  textOf,
+} from '../account/account.ts';
+import type { AccountItem } from '../account/items.ts';
+import {
+  basedOn,
+  beginWithCopy,
+  isMadeWith,
+  overwriteVotes,
+  readSlots,
+  registrationsOf,
+  type Slot,
+  slotOf,
+  withinLimits,
+} from '../account/slots.ts';
+import { forgetChange } from '../interrupted.ts';
+import { claimOlderFleets } from '../move/admission.ts';
+import type { RotateOptions } from '../results.ts';
+import { secretsOfAll } from '../secrets.ts';
+import { requireConsent, unopenedAmong } from './consent.ts';
+import { requireKeyHistory } from './earlier-keys.ts';
+import {
+  forgetPasscodes,
+  refuseExposed,
+  rememberPasscodes,
+  requireOtherPasscode,
+} from './exposed-passcodes.ts';
+import { emptyFleet, openVotes, type Revocation, revokeAtHome } from './revoke.ts';
+
+/** The result of `Vault.rotate`. */
+export interface Rotated {
+  /** The new backup key, 64 hex digits. */
+  readonly key: string;
+  /** The id of the fleet that has the account now. */
+  readonly fleet: Id;
+  /** True if an earlier call had put this key in force, and this one finished its work. */
+  readonly resumed: boolean;
+  /** The recovery codes, passkeys and contacts that this call ended, and what it deleted unopened. */
+  readonly ended: readonly AccountItem[];
+  /** Other fleets in which the old key may still have power, each with the error. Repeat the call later. */
+  readonly unfinished: readonly { readonly fleet: Id; readonly code: Code; readonly message: string }[];
+}
+
+/** The account before the call has changed anything. */
+interface Survey {
+  /** The slots of all fleets that answer, those at home first. */
+  readonly slots: readonly Slot[];
+  /** The passcodes that this device had seen last. */
+  readonly remembered: readonly Registration[];
+  readonly failures: ReadonlyMap<Id, HoldfastError>;
+}
+
+export async function rotate(
+  account: Account,
+  old: BackupKey,
+  passcode: string,
+  options: RotateOptions,
+): Promise<Rotated> {
+  const given = (options.earlierKeys ?? []).map(secretOf);
+  const chosen = options.newKey === undefined ? undefined : secretOf(options.newKey);
+  const input = await choosePasscode(withoutInvisible(passcode), options.about, account.policy.pinDigits);
+  if (options.oldPasscode !== undefined) requireOtherPasscode(textOf(options.oldPasscode), passcode);
+  const home = await account.home();
+  home.client.requireRegistering();
+  const survey = await surveyAccount(home);
+  const { slots } = survey;
+  const current = currentPasscode(survey, old);
+  const exposed = withEarlierKeys([old, ...given], registrationsOf(slots));
+  const passcodes = [...registrationsOf(slots.filter(({ way }) => way === PASSCODE)), ...survey.remembered];
+  await refuseExposed(home, passcodes, exposed, fromUtf8(input.reveal()));
+  if (chosen !== undefined && distinctKeys([chosen, ...exposed]).length === exposed.length)
+    fail('malformed', '`newKey` is a key that the account has had: make one with generateKey()');
+
+  const resumed = current !== undefined && !keeps(current.registration, old);
+  const key = resumed
+    ? await findSuccessor(current, old, input, chosen)
+    : (chosen ?? new Secret(home.tools.random(32)));
+  const keys = keysToKeep([key, old], given, slots, options.dropOldestKeys === true);
+  const secrets = secretsOfAll(slots, keys);
+  const revocation = { home, old, key, keys, secrets, deleteUnopened: options.deleteUnopened === true };
+  requireConsent(unopenedAmong(slots, keys), revocation.deleteUnopened);
+
+  const approver = resumed ? key : old;
+  const policy = cautiousPolicy(home, current?.registration);
+  await closeVotes(
+    slots.filter(({ at }) => at === home),
+    revocation,
+    approver,
+  );
+  if (current?.at !== home) {
+    const elsewhere = slots.filter(({ at }) => at !== home);
+    await claimOlderFleets(elsewhere, approver, keys, revocation.deleteUnopened);
+  }
+  const generation = await beginAtHome(slotOf(slots, PASSCODE), current, approver, policy);
+  try {
+    // Without a guess it is not known that the passcode in force is this one, and has guesses left.
+    if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, generation });
+    return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const message = `${error.message}. The old key may still have power, and the new passcode may be in force: repeat the rotation with the same passcode`;
+    return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+  }
+}
+
+async function surveyAccount(home: Account): Promise<Survey> {
+  const slots: Slot[] = [];
+  const remembered: Registration[] = [];
+  const failures = new Map<Id, HoldfastError>();
+  for (const at of inAllFleets(home)) {
+    remembered.push(...(await rememberPasscodes(at)));
+    try {
+      slots.push(...(await readSlots(at)));
+    } catch (error) {
+      if (at === home || !isFleetFailure(error)) throw error;
+      failures.set(at.fleet.id, error);
+    }
+  }
+  requireKeyHistory(slotOf(slots, KEY_HISTORY));
+  return { slots, remembered, failures };
+}
+
+/** @returns undefined if the account has none, but another slot of the old key */
+function currentPasscode({ slots, failures }: Survey, old: BackupKey): Slot | undefined {
+  const current = slots.find(({ way, registration, isLost }) => way === PASSCODE && (registration || isLost));
+  if (current?.isLost) fail('record-lost', RECORD_LOST);
+  if (current !== undefined) return current;
+  const [failure] = failures.values();
+  if (failure !== undefined) throw failure;
+  const isOwner = slots.some(({ way, registration }) => way !== KEY_HISTORY && keeps(registration, old));
+  return isOwner ? undefined : refuseKey();
+}
+
+/** Gets the key that an interrupted rotation has put in force. */
+async function findSuccessor(
+  { at, registration, reports }: Slot,
+  old: BackupKey,
+  input: Input,
+  chosen: BackupKey | undefined,
+): Promise<BackupKey> {
+  if (registration === undefined || !isSuccessorOf(registration, ownerOf(old).publicKey))
+    return fail('not-allowed', 'this account has another backup key now: recover that one, and rotate it');
+  if (chosen !== undefined && keeps(registration, chosen)) return chosen;
+  const rotated = 'this key has been rotated out already';
+  const left = guessesLeft(at.fleet, registration, reports, 0);
+  if (left <= 1 && left < registration.core.policy.guesses)
+    fail('not-allowed', `${rotated}, and the new passcode has no guess to spare: recover the new key first`);
+  const [spelled] = await passcodeInputs(input.reveal(), async () => registration);
+  const got = await at.client.recover(PASSCODE, spelled);
+  if (got.kind === 'opened') return new Secret(got.opened.secret);
+  if (got.kind === 'unfinished') return failWithCause(got, 'the rotation is not finished: try again');
+  if (got.kind === 'waiting')
+    fail('rate-limited', `${rotated}, and it is too soon for a guess at the new passcode`, {
+      secondsLeft: Math.ceil(got.waitMs / 1000),
+    });
+  if (got.kind !== 'wrong')
+    fail('stale-generation', `${rotated}, and the new passcode was locked or deleted meanwhile`);
+  if (!got.sure) fail('no-quorum', 'too few nodes answered correctly: try again');
+  return fail('wrong-passcode', `${rotated}, under another passcode. That was a guess`, {
+    guessesLeft: got.guessesLeft,
+  });
+}
+
+/** @returns all known keys. Those that do not fit into the history come last, and are none of the given ones. */
+function keysToKeep(
+  latest: readonly BackupKey[],
+  given: readonly BackupKey[],
+  slots: readonly Slot[],
+  mayDrop: boolean,
+): readonly BackupKey[] {
+  const registrations = registrationsOf(slots);
+  const all = distinctKeys([
+    ...withEarlierKeys(latest, registrations),
+    ...withEarlierKeys(given, registrations),
+  ]);
+  const earlierKeys = all.length - 1;
+  if (earlierKeys <= EARLIER_KEYS_MAX) return all;
+  if (!mayDrop)
+    fail(
+      'too-large',
+      `an account keeps ${EARLIER_KEYS_MAX} earlier keys, so the oldest would be lost: that needs consent`,
+      { earlierKeys },
+    );
+  return distinctKeys([...latest, ...given, ...all]);
+}
+
+/** If the passcode is the old key's only slot, nodes replace it only while no other slot has open votes. */
+async function closeVotes(
+  slots: readonly Slot[],
+  revocation: Revocation,
+  approver: BackupKey,
+): Promise<void> {
+  for (const slot of openVotes(revocation.home, slots, revocation))
+    if (slot.way !== PASSCODE && slot.way !== KEY_HISTORY)
+      await overwriteVotes(slot, revocation.keys, approver);
+}
+
+/** (Attack: the thief sets the waiting time to nothing. Then a login alone deletes the new key at once.) */
+function cautiousPolicy(
+  { policy: { pinDigits: _, ...asked } }: Account,
+  before: Registration | undefined,
+): Policy {
+  const { coolingOffSeconds = 0, graceSeconds = 0 } = before?.core.policy ?? {};
+  return {
+    guesses: DEFAULT_POLICY.guesses,
+    coolingOffSeconds: Math.max(coolingOffSeconds, DEFAULT_POLICY.coolingOffSeconds),
+    graceSeconds: Math.max(graceSeconds, DEFAULT_POLICY.graceSeconds),
+    ...asked,
+  };
+}
+
+/** @param slot of the passcode at home @returns its generation, once it has this key */
+async function beginAtHome(
+  slot: Slot,
+  current: Slot | undefined,
+  key: BackupKey,
+  policy: Policy,
+): Promise<number> {
+  if (current === slot) return slot.generation;
+  const { client, tools } = slot.at;
+  // Never under the new passcode, which the old key would then reveal.
+  const done = isMadeWith(current?.registration, key)
+    ? await beginWithCopy(slot, current.registration, key)
+    : await client.deposit(PASSCODE, key, new Secret(tools.random(32)), { policy, ...basedOn(slot) });
+  return requireDeposited(done).generation;
+}
+
+interface NewPasscode {
+  readonly approver: BackupKey;
+  readonly input: Input;
+  readonly policy: Policy;
+  /** Of the passcode that it replaces. */
+  readonly generation: number;
+}
+
+async function registerNewKey(
+  { home, old, key, keys }: Revocation,
+  { approver, input, policy, generation }: NewPasscode,
+): Promise<void> {
+  const { client, tools } = home;
+  const options = {
+    owner: ownerOf(approver),
+    credential: sealLatestKeys(
+      key,
+      client.slot(PASSCODE),
+      ownerOf(old).publicKey,
+      keys.slice(1),
+      tools.random,
+    ),
+    pinDigits: home.policy.pinDigits ?? PIN_DIGITS_MIN,
+    basedOn: generation,
+  };
+  const done = await withinLimits(policy, (allowed) =>
+    client.deposit(PASSCODE, key, input, { ...options, policy: allowed }),
+  );
+  if (done.kind === 'waiting')
+    fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
+  // If another write came between, the next reading shows which one is in force.
+  if (done.kind !== 'superseded') requireDeposited(done);
+}
+
+async function revoke(
+  revocation: Revocation,
+  survey: Survey,
+): Promise<Pick<Rotated, 'ended' | 'unfinished'>> {
+  const { home } = revocation;
+  // This device must not take up again what it began with the old key.
+  for (const at of inAllFleets(home)) for (const way of SINGLE_WAYS) await forgetChange(at, way);
+  const ended = [...(await revokeAtHome(revocation))];
+  const failures = new Map(survey.failures);
+  for (const at of home.elsewhere('active', 'retiring').filter(({ fleet }) => !failures.has(fleet.id))) {
+    try {
+      ended.push(...(await emptyFleet(at, revocation)));
+    } catch (error) {
+      if (!isFleetFailure(error)) throw error;
+      failures.set(at.fleet.id, error);
+    }
+  }
+  for (const at of inAllFleets(home)) await forgetPasscodes(at);
+  const distinct = new Map(ended.map((item) => [`${item.kind} ${item.name}`, item]));
+  return {
+    ended: [...distinct.values()],
+    unfinished: [...failures].map(([fleet, { code, message }]) => ({ fleet, code, message })),
+  };
+}

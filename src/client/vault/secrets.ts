@@ -1,0 +1,131 @@
+/** The app's own secrets. `Vault` documents these calls. */
+import { equalBytes, fail } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { PASSCODE, type Policy, SECRETS } from '#protocol/registration';
+import { tryVerify } from '#protocol/statements';
+import {
+  type AppSecrets,
+  mergeAppSecrets,
+  openAppSecrets,
+  sealAppSecrets,
+} from '../attachments/app-secrets.ts';
+import { withEarlierKeys } from '../attachments/key-history.ts';
+import { type Account, type BackupKey, keeps, requireKey } from './account/account.ts';
+import { isMadeWith, type Slot, writeData } from './account/slots.ts';
+import { type Held, read, rewrite } from './data-slots.ts';
+
+async function open(
+  { client }: Account,
+  { registration }: Held,
+  keys: readonly BackupKey[],
+): Promise<AppSecrets> {
+  if (registration === undefined) return new Map();
+  const secrets = openAppSecrets(keys, registration);
+  if (secrets !== undefined) return secrets;
+  // A rotation may have been cut short before the secrets.
+  const passcode = await client.registration(PASSCODE);
+  return (
+    openAppSecrets(withEarlierKeys(keys, passcode ? [passcode] : []), registration) ??
+    fail('not-allowed', 'the secrets are under another key: store this one with that key as `replace`')
+  );
+}
+
+/** @param keys those that are to open the secrets; the first is the owner's */
+function write(
+  slot: Pick<Slot, 'at' | 'generation'>,
+  keys: readonly [BackupKey, ...BackupKey[]],
+  secrets: AppSecrets,
+  policy: Policy,
+): Promise<Deposited> {
+  const { client, tools } = slot.at;
+  const credential = sealAppSecrets(keys, client.slot(SECRETS), secrets, tools.random);
+  return writeData({ ...slot, way: SECRETS }, keys[0], credential, policy);
+}
+
+/** @returns undefined if the slot is empty, or none of these keys opens it */
+export function secretsIn({ registration }: Slot, keys: readonly BackupKey[]): AppSecrets | undefined {
+  return registration && tryVerify(() => openAppSecrets(keys, registration));
+}
+
+/** Adds the secrets whose names are missing, as far as they fit. */
+function withMissing(secrets: AppSecrets, added: AppSecrets): AppSecrets {
+  return [...added].reduce((all, secret) => mergeAppSecrets(all, new Map([secret])) ?? all, secrets);
+}
+
+/** @param slots of several fleets. Of two values for one name, the first counts. */
+export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[]): AppSecrets {
+  const each = slots.filter(({ way }) => way === SECRETS).flatMap((slot) => secretsIn(slot, keys) ?? []);
+  return each.reduce(withMissing, new Map());
+}
+
+/**
+ * Puts the secrets of a slot under this key, and adds those whose names it lacks, if they fit.
+ * @param keys to open the slot
+ * @returns undefined if there is nothing to write
+ */
+export function addSecrets(
+  slot: Slot,
+  key: BackupKey,
+  keys: readonly BackupKey[],
+  added: AppSecrets,
+  policy: Policy,
+): Promise<Deposited> | undefined {
+  const stored = secretsIn(slot, keys) ?? new Map();
+  const all = withMissing(stored, added);
+  const underKey = isMadeWith(slot.registration, key) ? stored.size : 0;
+  return all.size === underKey ? undefined : write(slot, [key], all, policy);
+}
+
+export async function readSecrets(account: Account, key: BackupKey): Promise<AppSecrets> {
+  const held = await read(account, SECRETS);
+  const secrets = await open(account, held, [key]);
+  if (held.isSettled || secrets.size === 0 || !account.isActive) return secrets;
+  // An app may act on what it reads. So a write that another one could still overwrite is made final first.
+  return changeSecrets(account, key, (current) => current);
+}
+
+async function changeSecrets(
+  account: Account,
+  key: BackupKey,
+  changed: (secrets: AppSecrets) => AppSecrets,
+): Promise<AppSecrets> {
+  const policy = await requireKey(account, key);
+  let secrets: AppSecrets = new Map();
+  await rewrite(account, SECRETS, key, async (held) => {
+    secrets = changed(await open(account, held, [key]));
+    return write(held, [key], secrets, policy);
+  });
+  return secrets;
+}
+
+/** @param value undefined removes the secret */
+export async function setSecret(
+  account: Account,
+  key: BackupKey,
+  name: string,
+  value: Uint8Array | undefined,
+  mayReplace: boolean,
+): Promise<void> {
+  await changeSecrets(account, key, (secrets) => {
+    const kept = secrets.get(name);
+    if (kept && value && !mayReplace && !equalBytes(kept, value))
+      fail('not-allowed', 'the vault has another secret of this name: read that one, or pass `replace`');
+    return new Map(value ? [...secrets, [name, value]] : [...secrets].filter(([other]) => other !== name));
+  });
+}
+
+/** Lets these keys open the secrets of the old key, if it has any. */
+export async function handOverSecrets(
+  account: Account,
+  old: BackupKey,
+  keys: readonly [BackupKey, ...BackupKey[]],
+): Promise<void> {
+  if (!keeps(await account.client.registration(SECRETS), old) && account.elsewhere('retiring').length === 0)
+    return;
+  await rewrite(account, SECRETS, old, async (held) => {
+    const { registration } = held;
+    return (
+      registration && write(held, keys, await open(account, held, [old, ...keys]), registration.core.policy)
+    );
+  });
+}

@@ -1,0 +1,161 @@
+/** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
+import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
+import {
+  credibleMax,
+  type Owner,
+  ownerFrom,
+  ownerOf,
+  ownerScalar,
+  readRecoveryCode,
+  type SlotStatus,
+  type UnreportedOwner,
+} from '#protocol/client';
+import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
+import { DEFAULT_POLICY } from '../low-level/options.ts';
+import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
+import type { NewPasskey } from '../passkeys/passkey-client.ts';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import {
+  type Account,
+  type BackupKey,
+  keeps,
+  requireDeposited,
+  requireKey,
+  skipFleet,
+} from './account/account.ts';
+import { deleteAccount } from './account/delete.ts';
+import { residualAccess } from './account/key-state.ts';
+import { readSlot } from './account/slots.ts';
+import { endRecovery, handOverContacts } from './contacts.ts';
+import { deleteOriginals } from './data-slots.ts';
+import { change, changeWay, loadNote, settle } from './interrupted.ts';
+import type { StoreOptions } from './results.ts';
+import { handOverSecrets } from './secrets.ts';
+
+interface Storing extends Omit<StoreOptions, 'replace'> {
+  readonly replace: BackupKey | boolean;
+}
+
+export async function store(account: Account, passcode: string, key: BackupKey, how: Storing): Promise<void> {
+  const { client } = account;
+  const { pinDigits = PIN_DIGITS_MIN, ...asked } = account.policy;
+  const input = await choosePasscode(withoutInvisible(passcode), how.about, pinDigits);
+  client.requireRegistering();
+  const old = typeof how.replace === 'boolean' ? undefined : how.replace;
+  const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
+  await settle(account, PASSCODE).catch(tolerate);
+  const freed = how.freed?.statementsFor(account.fleet.id);
+  // Otherwise the stranger's other recovery methods would still control the account.
+  if (how.freed && freed)
+    await deleteAccount(account, {
+      freed: how.freed,
+      owners: [how.owner ?? ownerOf(key)],
+      keepPasscode: true,
+    });
+  const unreported = (await loadNote(account, PASSCODE)).begun?.owners ?? [];
+  const note = toHex(account.tools.random(16));
+  const isStored = async (): Promise<boolean> => {
+    const status = (await client.status(PASSCODE).catch(tolerate)) ?? { reports: [], locked: false };
+    const { registration, reports } = status;
+    const core = registration?.core.tombstone === false ? registration.core : undefined;
+    const owner = (freed && how.owner) ?? approver(account, status, old ? [key, old] : [key], unreported);
+    if (core !== undefined && owner === undefined && how.replace !== true)
+      fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
+    const isNew = !keeps(registration, key);
+    if (old && isNew) await handOverSecrets(account, old, [old, key]);
+    const options = {
+      owner: owner ?? how.owner ?? ownerOf(key),
+      ...(freed && { freed }),
+      policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy },
+      note,
+      pinDigits,
+      // The latest earlier keys, if this key came from a rotation.
+      ...(!isNew && core && { credential: core.credential }),
+    };
+    const generation = Math.max(0, ...reports.map(({ voted }) => voted)) + 1;
+    const what = {
+      before: registration?.generation ?? 0,
+      owner: isNew ? { scalar: ownerScalar(key).reveal(), generation } : undefined,
+      continues: how.replace === true || core === undefined,
+    };
+    const done = await change(account, PASSCODE, what, () => client.deposit(PASSCODE, key, input, options));
+    return done.note === note;
+  };
+  // The client first finishes an announced deposit, or one that was not made by a `Vault`.
+  if (!(await isStored()) && !(await isStored()))
+    fail('stale-generation', 'another call stores a key at the same time');
+  await (old ? handOver(account, old, key, how) : endRecovery(account, key));
+  if (how.replace) how.report?.(await residualAccess(account, key).catch(ignoreFleetFailure));
+}
+
+/**
+ * Finds the owner key that the nodes ask for. That may be the key of an earlier `store` that threw: an app may
+ * make a new key for each try, and no backup has one that no call reported and nobody has tried to recover.
+ */
+function approver(
+  { fleet }: Account,
+  { registration, reports }: SlotStatus,
+  keys: readonly BackupKey[],
+  unreported: readonly UnreportedOwner[],
+): Owner | undefined {
+  const ownersOf = (some: readonly UnreportedOwner[]) =>
+    some.map(({ scalar }) => ownerFrom(new Secret(scalar)));
+  if (registration === undefined || registration.core.tombstone) {
+    // The first deposit that members voted for decides, although it is not in force.
+    const voted = credibleMax(
+      reports.map((one) => one.voted),
+      fleet,
+    );
+    return ownersOf(unreported.filter(({ generation }) => generation <= voted)).pop();
+  }
+  const isUnused = reports.every(({ tried }) => tried === 0);
+  const known = [...keys.map(ownerOf), ...(isUnused ? ownersOf(unreported) : [])];
+  return known.find(({ publicKey }) => equalBytes(publicKey, registration.core.ownerKey));
+}
+
+async function handOver(
+  account: Account,
+  old: BackupKey,
+  key: BackupKey,
+  { keepContacts = true }: Storing,
+): Promise<void> {
+  try {
+    // A rotation carries nothing over that a thief may have chosen.
+    if (isFromRotation(await account.client.registration(PASSCODE))) return;
+    await handOverSecrets(account, old, [key]);
+    if (keepContacts) await handOverContacts(account, old, key);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    const message = `${error.message}. The new key is in force: call again with the same keys, to retire the old one`;
+    fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+  }
+}
+
+export async function storeCode(account: Account, key: BackupKey, code: string): Promise<void> {
+  const { client } = account;
+  const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
+  const options = { policy, kdf: { kind: 'none' } } as const;
+  const deposit = () => client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
+  await changeWay(account, RECOVERY_CODE, async () => {
+    // The client would finish a deposit of its own in place of this one.
+    await client.finish(RECOVERY_CODE);
+    return deposit();
+  });
+  const retiring = account.elsewhere('retiring');
+  if (retiring.length === 0) return;
+  try {
+    await deleteOriginals(await readSlot(account, RECOVERY_CODE), key);
+  } catch (error) {
+    // The new code is in force, so the call must not fail. A move reports the old one.
+    for (const at of retiring) skipFleet(at)(error);
+  }
+}
+
+export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {
+  for (const way of PASSKEYS) {
+    if ((await client.finish(way))?.kind !== 'deposited') continue;
+    // An earlier call for this passkey was cut short.
+    if ((await client.passkeys()).some((one) => one.way === way && one.name === options.name)) return;
+  }
+  requireDeposited(await client.addPasskey(key, options));
+}

@@ -1,0 +1,25 @@
+/** What a token refuses while it cannot know the fleet's accounts (docs/spec/restore.md, "Before the fleet opens"). */
+
+import type { Id } from '#protocol/base';
+import { type Refusal, refuse } from '#protocol/member';
+import type { MemberParts } from '../member/dependencies.ts';
+import type { Driver } from '../member/driver.ts';
+
+/** @param slot the one that a request reads; undefined if it brings a record, or names no slot */
+export async function refuseWhileClosed(
+  { token: { counters } }: MemberParts,
+  driver: Driver,
+  slot?: Id,
+): Promise<Refusal | undefined> {
+  if (!driver.restore.isLoaded) await driver.restore.load();
+  while (!driver.limits.isLoaded) await driver.limits.load();
+  if (driver.restore.isPending && counters.quarantined) return tryLater('is being restored from a snapshot');
+  if (driver.absence.isReturning) return tryLater('has missed a restore, and resynchronises');
+  const isDeferred = slot !== undefined && driver.deferred.has(slot);
+  if (!driver.isNewSuccessor && !isDeferred) return undefined;
+  const isKnown = slot !== undefined && (await counters.read(slot)).active > 0;
+  return isKnown ? undefined : tryLater('has replaced a token, and does not know all accounts yet');
+}
+
+/** Every release of the client knows this code. */
+const tryLater = (why: string): Refusal => refuse('no-quorum', `this member ${why}`, { starting: true });

@@ -1,0 +1,60 @@
+/**
+ * The peers' records that a new successor or a healing member has left out (late-records.ts). It fetches them once it votes, because a
+ * readmission would leave it without them. Until then its cursors stay in memory, so a restart finds them again.
+ */
+import type { Id } from '#protocol/base';
+import type { MemberParts } from '../member/dependencies.ts';
+import type { ServerPort } from '../ports.ts';
+
+type Parts = Pick<MemberParts, 'fleet' | 'self' | 'isAbsent' | 'store' | 'token'>;
+
+export class DeferredRecords {
+  readonly #parts: Parts;
+  /** By slot. */
+  readonly #generations = new Map<Id, number>();
+  /** By peer. */
+  readonly #cursors = new Map<Id, number>();
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  get isEmpty(): boolean {
+    return this.#generations.size === 0;
+  }
+
+  has(slot: Id): boolean {
+    return this.#generations.has(slot);
+  }
+
+  add(slot: Id, generation: number): void {
+    this.#generations.set(slot, Math.max(generation, this.#generations.get(slot) ?? 0));
+  }
+
+  cursor(peer: Id): Promise<number> {
+    const unsaved = this.#cursors.get(peer);
+    return unsaved === undefined ? this.#parts.store.cursor(peer) : Promise.resolve(unsaved);
+  }
+
+  keepCursor(peer: Id, cursor: number): Promise<void> {
+    if (this.isEmpty) {
+      this.#cursors.delete(peer);
+      return this.#parts.store.keepCursor(peer, cursor);
+    }
+    this.#cursors.set(peer, cursor);
+    return Promise.resolve();
+  }
+
+  /** Gives a record up only when all peers have answered, because just one may have it. Ends early if none does. */
+  async fetch(server: Pick<ServerPort, 'pull'>, stop: AbortSignal): Promise<void> {
+    const { fleet, self, isAbsent, token } = this.#parts;
+    const peers = fleet.nodes.filter(({ id }) => id !== self && !isAbsent?.(id)).length;
+    for (const [slot, generation] of this.#generations) {
+      if (stop.aborted) return;
+      const hasArrived = async (): Promise<boolean> => (await token.counters.read(slot)).active >= generation;
+      const answered = (await hasArrived()) ? peers : await server.pull(slot);
+      if (answered === 0) return;
+      if (answered >= peers || (await hasArrived())) this.#generations.delete(slot);
+    }
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Imports the approved snapshot, one page for each call (docs/spec/restore.md, "Restoring"). Counters only rise, so
+ * an import may end at any step and begin again.
+ */
+import { SnapshotCipher } from '#hsm/token';
+import { oneAtATime } from '#platform/system';
+import { type Code, fail, HoldfastError, type Id, utf8 } from '#protocol/base';
+import type { Restored } from '#protocol/fleet';
+import {
+  type LostSlot,
+  nextPartDigest,
+  type SnapshotPart,
+  type VerifiedPart,
+  verifySnapshot,
+} from '#protocol/fleet-snapshots';
+import { importLostSlot, importProof, type Proof, type ProvenRegistration } from '#protocol/member';
+import { hash } from '#protocol/statements';
+import { registrationOf } from '#protocol/votes';
+import { reservedSlots } from '../counters/token-limits.ts';
+import type { MemberParts } from '../member/dependencies.ts';
+import type { Driver } from '../member/driver.ts';
+import { completedProof, newParts, slotsOf } from '../member/proof-diff.ts';
+import type { SnapshotRequest } from './api.ts';
+
+const CENSUS = hash(utf8('restore'));
+const INVALID_PROOF: readonly Code[] = [
+  'malformed',
+  'too-large',
+  'not-certified',
+  'not-signed',
+  'wrong-fleet',
+];
+
+interface ImporterParts extends MemberParts {
+  readonly syncToken?: () => void;
+}
+
+/** A part that is being read. */
+interface Cursor {
+  readonly part: VerifiedPart;
+  readonly cipher: SnapshotCipher;
+  index: number;
+  digest: Id;
+  readonly lost: LostSlot[];
+}
+
+export class SnapshotImporter {
+  readonly #parts: ImporterParts;
+  readonly #driver: Driver;
+  readonly #inTurn = oneAtATime();
+  #job: { readonly snapshot: Id; readonly takenMs: number; readonly cursors: readonly Cursor[] } | undefined;
+
+  constructor(parts: ImporterParts, driver: Driver) {
+    this.#parts = parts;
+    this.#driver = driver;
+  }
+
+  begin(given: readonly SnapshotPart[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const { fleet, self, token, verify } = this.#parts;
+      const { digest, parts, takenMs } = verifySnapshot(fleet, given, verify);
+      await this.#requireApproved(digest);
+      const open = async (part: VerifiedPart): Promise<Cursor> => {
+        const cipher = await SnapshotCipher.open(part.key, self, ({ sealed, context, copy }, element) =>
+          token.evaluate(sealed, context, element, copy),
+        );
+        return { part, cipher, index: 0, digest: part.first, lost: [] };
+      };
+      this.#job = { snapshot: digest, takenMs, cursors: await Promise.all(parts.map(open)) };
+    });
+  }
+
+  add({ first, index, page }: SnapshotRequest<'restorePage'>): Promise<void> {
+    return this.#inTurn(async () => {
+      const cursor =
+        this.#job?.cursors.find((one) => one.part.first === first && one.index === index) ??
+        fail(
+          'superseded',
+          'another import has begun at this node, or it has restarted: run the command again',
+        );
+      const proofs = cursor.cipher.decrypt(index, page);
+      await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
+      cursor.lost.push(...proofs.flatMap(({ lost }) => lost ?? []));
+      cursor.index += 1;
+      cursor.digest = nextPartDigest(cursor.digest, page);
+    });
+  }
+
+  end(): Promise<void> {
+    return this.#inTurn(async () => {
+      const job = this.#job;
+      if (!job?.cursors.every(({ part, digest }) => digest === part.last))
+        return fail('not-allowed', 'this node has not imported the whole snapshot');
+      const restored = await this.#requireApproved(job.snapshot);
+      const lostBefore = await this.#importLostSlots(job.cursors);
+      const { slots, unnamed } = await this.#driver.missing.count(CENSUS);
+      const lost = unnamed + slots.filter((slot) => !lostBefore.has(slot)).length;
+      if (lost > 0)
+        fail('store-unavailable', 'the store lacks records that the token counts: run the command again', {
+          lost,
+        });
+      // Otherwise a power cut could keep the mark, and lose counts.
+      this.#parts.syncToken?.();
+      await this.#driver.restore.markImported(restored, job.takenMs);
+      this.#job = undefined;
+      this.#parts.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
+    });
+  }
+
+  /** These have no proof, so they count only once the parts have ended in their signed digests. */
+  async #importLostSlots(cursors: readonly Cursor[]): Promise<ReadonlySet<Id>> {
+    const reports = cursors.flatMap(({ part: { signer }, lost }) => lost.map((one) => ({ ...one, signer })));
+    const bySlot = Map.groupBy(reports, ({ slot }) => slot);
+    for (const slot of reservedSlots(this.#parts.fleet)) bySlot.delete(slot);
+    for (const [slot, all] of bySlot) {
+      const byNode = new Map(all.map((report) => [report.signer, report]));
+      await this.#driver.run([slot], (member) => importLostSlot(member, slot, [...byNode.values()]));
+      this.#driver.missing.withoutRow.add(slot);
+    }
+    return new Set(bySlot.keys());
+  }
+
+  async #requireApproved(snapshot: Id): Promise<Restored> {
+    const { restore } = this.#driver;
+    await restore.load();
+    const { own, isPending } = restore;
+    if (own?.snapshot !== snapshot)
+      return fail('not-allowed', 'the fleet entry approves no restore of this snapshot by this token');
+    return isPending ? own : fail('not-allowed', 'this token has used the approval already');
+  }
+
+  /** Skips an invalid proof, or one lying node could spoil the whole snapshot. */
+  async #learn(proof: Proof, peer: Id): Promise<void> {
+    const { fleet, logEvent } = this.#parts;
+    const slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, fleet).slot;
+    try {
+      const known = proof.standing && (await this.#driver.load(slotOf(proof.standing)));
+      // The token must count the guesses of a lock, also if the record has that lock already.
+      const unknown = proof.lock ? proof : newParts(completedProof(known), proof);
+      if (unknown) await this.#driver.run(slotsOf(unknown, slotOf), (member) => importProof(member, unknown));
+    } catch (error) {
+      if (!(error instanceof HoldfastError && INVALID_PROOF.includes(error.code))) throw error;
+      logEvent('proof-refused', { peer, code: error.code, why: error.message });
+    }
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * How far this token is with the restore that the fleet entry states (docs/spec/restore.md). Reserved slots keep
+ * that where no server can change it. The generation of `RESTORE_SLOTS` is the number of the entry that began the restore.
+ */
+import { NO_ID } from '#protocol/base';
+import type { Restored } from '#protocol/fleet';
+import { type Member, type Moment, passedMs, SAVE_PROGRESS_MS, type WaitProgress } from '#protocol/member';
+import { incarnationOf } from '#protocol/statements';
+import { afterActivation, NEW_COUNTERS } from '#protocol/votes';
+import { RESTORE_SLOTS, restoredTokenSlot } from '../counters/token-limits.ts';
+import type { MemberParts } from '../member/dependencies.ts';
+
+export class RestoreState {
+  readonly #parts: MemberParts;
+  readonly #now: () => Moment;
+  /** What the token remembers of its last import: all but the snapshot's digest. */
+  #imported: Restored | undefined;
+  #takenSeconds = 0;
+  #hasRead = false;
+  /** The time since this token first voted after the restore. */
+  #clock: (WaitProgress & { readonly entry: number }) | undefined;
+
+  constructor(parts: MemberParts, now: () => Moment) {
+    this.#parts = parts;
+    this.#now = now;
+  }
+
+  /** Only a successor can have imported anything. */
+  get isLoaded(): boolean {
+    return this.#hasRead || incarnationOf(this.#parts) === 0;
+  }
+
+  /**
+   * The fleet's latest restore. Valid only if `isLoaded`. (Attack: the host starts the core with an entry from before
+   * the restore, so that a revived key need not wait.)
+   */
+  get latest(): Restored | undefined {
+    const stated = this.#parts.restored?.();
+    return (stated?.entry ?? 0) < this.#importedEntry ? this.#imported : stated;
+  }
+
+  get #importedEntry(): number {
+    return this.#imported?.entry ?? 0;
+  }
+
+  /** The restore, if it names this very token. */
+  get own(): Restored | undefined {
+    const restored = this.latest;
+    const named = restored?.tokens.find(({ node }) => node === this.#parts.self);
+    return named?.incarnation === incarnationOf(this.#parts) ? restored : undefined;
+  }
+
+  /** Whether the import is still to come. It errs towards yes until `load`. */
+  get isPending(): boolean {
+    return (this.own?.entry ?? 0) > this.#importedEntry;
+  }
+
+  /** Whether this token has imported a snapshot, and followed its readmission. */
+  get isComplete(): boolean {
+    return this.#imported !== undefined && this.#parts.token.counters.readmitted >= this.#imported.entry;
+  }
+
+  /** The time of the latest restore's snapshot; 0 unless this token imported it. Release 0.5 did not keep it. */
+  get takenSeconds(): number {
+    return this.latest?.entry === this.#importedEntry ? this.#takenSeconds : 0;
+  }
+
+  get forMember(): Member['restore'] {
+    const [own, clock] = [this.own, this.#clock];
+    return (
+      own && { tokens: own.tokens, passedMs: clock?.entry === own.entry ? passedMs(clock, this.#now()) : 0 }
+    );
+  }
+
+  async load(): Promise<void> {
+    if (this.isLoaded && !this.isPending) return;
+    const {
+      fleet,
+      token: { counters },
+    } = this.#parts;
+    const { active: entry, tried: takenSeconds } = await counters.read(RESTORE_SLOTS.imported);
+    const tokens: Restored['tokens'][number][] = [];
+    for (const { id: node } of entry > 0 ? fleet.nodes : []) {
+      const { active: incarnation } = await counters.read(restoredTokenSlot(node));
+      if (incarnation > 0) tokens.push({ node, incarnation });
+    }
+    if (entry > this.#importedEntry) {
+      this.#imported = { entry, snapshot: NO_ID, tokens };
+      this.#takenSeconds = takenSeconds;
+    }
+    this.#hasRead = true;
+  }
+
+  async markImported({ entry, tokens }: Restored, takenMs: number): Promise<void> {
+    const { counters } = this.#parts.token;
+    for (const { node, incarnation } of tokens) {
+      const slot = restoredTokenSlot(node);
+      if ((await counters.read(slot)).active < incarnation)
+        await counters.commit(slot, afterActivation(NEW_COUNTERS, incarnation));
+    }
+    await counters.commit(RESTORE_SLOTS.imported, {
+      ...afterActivation(NEW_COUNTERS, entry),
+      tried: takenMs / 1000,
+    });
+    await this.load();
+  }
+
+  /**
+   * Starts the clock once this token votes, and saves its seconds now and then, until no account waits any more.
+   * @returns false while the clock has yet to start
+   */
+  async tick(votes: boolean): Promise<boolean> {
+    const {
+      token: { counters },
+      rulesOf,
+    } = this.#parts;
+    await this.load();
+    const entry = this.own?.entry;
+    if (entry === undefined) return true;
+    if (!votes || (this.isPending && counters.readmitted < entry)) return false;
+    const saved = await counters.read(RESTORE_SLOTS.clock);
+    const savedMs = saved.active === entry ? 1000 * saved.tried : 0;
+    if (this.#clock?.entry !== entry) this.#clock = { entry, passedMs: savedMs, noted: this.#now() };
+    const nowMs = passedMs(this.#clock, this.#now());
+    if (nowMs - savedMs >= SAVE_PROGRESS_MS && savedMs < 1000 * rulesOf().coolingOff.maxSeconds)
+      await counters.commit(RESTORE_SLOTS.clock, {
+        ...afterActivation(saved, entry),
+        tried: Math.floor(nowMs / 1000),
+      });
+    return true;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Drops the records of a returning token that the restored fleet has overruled (docs/spec/restore.md, "A node
+ * returns"). It runs only inside a resynchronisation, which then gives those slots the others' counts.
+ */
+import { fail, type Id } from '#protocol/base';
+import { accountSlots, perform } from '#protocol/member';
+import { slotId } from '#protocol/registration';
+import type { MergedSlot } from '#protocol/resync';
+import { isByLaterTokens, NEW_COUNTERS, sideOfRestore, weakQuorum } from '#protocol/votes';
+import type { MemberParts } from '../member/dependencies.ts';
+import type { Driver } from '../member/driver.ts';
+import type { ServerPort } from '../ports.ts';
+
+type Parts = MemberParts & { readonly server: Pick<ServerPort, 'pull'> };
+
+const PAGE = 64;
+const TRIES_PER_SLOT = 3;
+
+export class StaleRecords {
+  readonly #parts: Parts;
+  readonly #driver: Driver;
+  readonly #listed = new Set<Id>();
+  /** Slots in which this token is ahead of the lists, with what those say of them. */
+  readonly #ahead = new Map<Id, MergedSlot | undefined>();
+
+  constructor(parts: Parts, driver: Driver) {
+    this.#parts = parts;
+    this.#driver = driver;
+  }
+
+  /** Call it for each slot of the lists, before its counters are raised. */
+  async dropIfOverwritten(merged: MergedSlot): Promise<void> {
+    const { slot, active } = merged.target;
+    this.#listed.add(slot);
+    // Lists have no digests, and both sides of the restore may have used the same generation.
+    await this.#pull(slot);
+    if (this.#driver.absence.overwritten.has(slot)) await this.#drop(slot);
+    const { counters } = await this.#driver.run([slot], () => perform('load', { slot }));
+    if (counters.active > active) this.#ahead.set(slot, merged);
+  }
+
+  /**
+   * Call it when the lists have ended. In an account that has not changed, a late record stays, and spreads.
+   * @returns the slots whose counters must be raised again
+   */
+  async dropInChangedAccounts(stop: AbortSignal): Promise<readonly MergedSlot[]> {
+    await this.#addUnlisted(stop);
+    const dropped: MergedSlot[] = [];
+    for (const [slot, merged] of this.#ahead) {
+      stop.throwIfAborted();
+      if (!(await this.#hasAccountChanged(slot))) continue;
+      await this.#drop(slot);
+      if (merged !== undefined) dropped.push(merged);
+    }
+    return dropped;
+  }
+
+  async #addUnlisted(stop: AbortSignal): Promise<void> {
+    let after: Id | undefined;
+    do {
+      stop.throwIfAborted();
+      const { records, next } = await this.#parts.store.recordsAfter(after, PAGE);
+      for (const { slot } of records) if (!this.#listed.has(slot)) this.#ahead.set(slot, undefined);
+      after = next;
+    } while (after !== undefined);
+  }
+
+  async #hasAccountChanged(slot: Id): Promise<boolean> {
+    const record = await this.#driver.load(slot);
+    if (record?.standing === undefined) return false;
+    const restored = this.#driver.restore.latest;
+    for (const other of accountSlots(record.place).map(slotId)) {
+      const standing = (await this.#driver.load(other))?.standing;
+      if (standing === undefined || !isByLaterTokens(standing, record.standing)) continue;
+      // After an ordinary takeover, one of this token's own late records may be by later tokens than another.
+      if (!this.#ahead.has(other) || (restored && sideOfRestore(restored, standing) === 'after')) return true;
+    }
+    return false;
+  }
+
+  async #drop(slot: Id): Promise<void> {
+    const { token, store, logEvent } = this.#parts;
+    await this.#driver.locks.hold([slot], async () => {
+      const record = await store.load(slot);
+      // The token comes first. After a crash it catches up with the row, and the next run drops both.
+      await token.counters.commit(slot, NEW_COUNTERS);
+      if (record !== undefined) await store.save(slot, { place: record.place });
+      this.#driver.absence.overwritten.delete(slot);
+    });
+    logEvent('record-dropped', { slot });
+    await this.#pull(slot);
+  }
+
+  async #pull(slot: Id): Promise<void> {
+    const { fleet, server } = this.#parts;
+    for (let tries = 0; tries < TRIES_PER_SLOT; tries += 1)
+      if ((await server.pull(slot)) >= weakQuorum(fleet)) return;
+    fail('no-quorum', 'too few nodes show their records: the resynchronisation begins again');
+  }
+}

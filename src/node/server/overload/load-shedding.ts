@@ -1,0 +1,49 @@
+/**
+ * Refuses people in lasting overload without asking the core. To check an access token and look a slot up, only to
+ * refuse it, would take the time of those who are served.
+ */
+import { decodeJwt } from 'jose';
+import { type Admission, add } from './admission.ts';
+
+interface Issuer {
+  readonly tenant: string;
+  /** Its access tokens that have a first request here now, with the number of those. A device sends several at once. */
+  readonly passes: Map<string, number>;
+}
+
+export class LoadShedder {
+  readonly #admission: Admission;
+  /** By `iss`. Only verified access tokens add one, so a stranger cannot fill it. */
+  readonly #issuers = new Map<unknown, Issuer>();
+
+  constructor(admission: Admission) {
+    this.#admission = admission;
+  }
+
+  /** Call it when the core has verified an access token. */
+  learn(pass: string, tenant: string): void {
+    const iss = issuerOf(pass);
+    if (!this.#issuers.has(iss)) this.#issuers.set(iss, { tenant, passes: new Map() });
+  }
+
+  /**
+   * Runs a first request. Its access token is not verified yet, so that decides only whether to refuse it.
+   * @throws `overloaded` without having called `perform`
+   */
+  async run(pass: string, perform: () => Promise<void>): Promise<void> {
+    const issuer = this.#issuers.get(issuerOf(pass));
+    if (issuer === undefined) return perform();
+    const { tenant, passes } = issuer;
+    if (!passes.has(pass)) this.#admission.requireRoom(tenant, passes.size);
+    add(passes, pass, 1);
+    await perform().finally(() => add(passes, pass, -1));
+  }
+}
+
+function issuerOf(pass: string): unknown {
+  try {
+    return decodeJwt(pass).iss;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,312 @@
+/** Starts all that a server has on the network: TLS, connections to peers, three listeners, and their tasks. */
+
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Address, Listener } from '#platform/http';
+import { fastVerify } from '#platform/openssl';
+import { type LogOutput, servePages } from '#platform/server';
+import type { Closers, SignedHttpMessage } from '#platform/system';
+import { fileCredentials, tokenKey } from '#platform/tls';
+import { systemClock as clock, fail, type Id } from '#protocol/base';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
+import type { Signed } from '#protocol/statements';
+import { parseBundle, parseSignedEntry } from '#protocol/trust';
+import type { WithdrawalVotes } from '#protocol/votes';
+import type { Config } from '../../core/config/config.ts';
+import { publicationPolicy } from '../../core/fleet/bundle-check.ts';
+import { requirePeers } from '../../core/fleet/entry-check.ts';
+import { pinMembers } from '../../core/fleet/incarnation.ts';
+import { type LogEvent, messageOf, type NodeNames } from '../../core/log.ts';
+import type { Call } from '../../core/socket/channel.ts';
+import type { CoreOperations } from '../../core/socket/protocol.ts';
+import { Tasks } from '../../core/tasks/tasks.ts';
+import type { CoreClient } from '../core-socket/core-client.ts';
+import { SnapshotAges } from '../fleet-snapshots/ages.ts';
+import type { TokenHealth } from '../http/ports.ts';
+import { startPublicListener } from '../http/public-listener.ts';
+import { logReadiness } from '../http/readiness.ts';
+import { tooFewDescriptors, watchHost } from '../monitoring/host-health.ts';
+import { operatorPages } from '../monitoring/metrics.ts';
+import { createMetrics } from '../monitoring/request-metrics.ts';
+import { type SelfCheck, startSelfCheck } from '../monitoring/self-check.ts';
+import { Admission } from '../overload/admission.ts';
+import { tokenBucket } from '../overload/token-bucket.ts';
+import { connectPeers } from '../peers/client.ts';
+import { comparePeerClocks } from '../peers/clock-skew.ts';
+import { leafCredentials } from '../peers/credentials.ts';
+import { startPeerListener } from '../peers/listener.ts';
+import { startBundleTask } from '../replication/bundle.ts';
+import type { Healing } from '../replication/healing.ts';
+import { KnownSpares, sparesTask } from '../replication/spares.ts';
+import { NodeService } from '../service.ts';
+import { startDelivery } from '../webhooks/notices.ts';
+import type { Starting } from './starting.ts';
+
+/** `startNetwork` sets these, for the core's calls. */
+export interface Hooks {
+  service?: NodeService;
+  onNotice?: () => void;
+}
+
+/** A server that has its store and its core. */
+export interface OpenServer {
+  readonly config: Config;
+  readonly entry: FleetEntry;
+  readonly entryFleet: EntryFleet;
+  readonly self: Id;
+  readonly tlsKey: Uint8Array;
+  readonly names: NodeNames;
+  readonly log: LogOutput;
+  readonly logEvent: LogEvent;
+  readonly core: CoreClient;
+  readonly call: Call<CoreOperations>;
+  readonly healer: Healing | undefined;
+  readonly parts: Closers;
+  readonly stop: AbortSignal;
+  readonly hooks: Hooks;
+  readonly starting: Starting;
+  readonly databaseCertificateEndsMs: () => number | undefined;
+}
+
+const TOKEN_RETRY_MS = 2_000;
+
+export async function startNetwork(server: OpenServer) {
+  const { config, entry, entryFleet, self, names, log, logEvent, core, call, healer, parts, hooks } = server;
+  const [{ fleet }, { logger }, { passes, publication }, { timing, tenants }] = [
+    entryFleet,
+    log,
+    core,
+    config,
+  ];
+  const { toPeers, toClients, peers, clocks } = await connect(server);
+  const verify = fastVerify();
+  const { served } = publication;
+  const successions = pinMembers(
+    config,
+    entryFleet,
+    served ? parseSignedEntry(parseBundle(served.text).entry).entry : entry,
+  );
+  // Earlier cores lack the operation.
+  const exchange = (known: readonly WithdrawalVotes[]) => call('withdrawals', known).catch(() => []);
+  const spares = new KnownSpares(fleet, verify, config.dataDir, await exchange([]));
+  // The token that withdrew a spare may have died before it told anybody.
+  for (const { spare, withdrawn } of successions.flatMap(({ steps }) => steps))
+    if (withdrawn)
+      spares.learn(
+        [spare],
+        withdrawn.map(({ votes }) => votes),
+      );
+  const vault = parts.add(
+    new NodeService({
+      fleet,
+      self,
+      core,
+      peers,
+      clock,
+      verify,
+      spares,
+      logEvent,
+      timing,
+      healing: healer,
+      // Earlier cores lack the operation.
+      othersAbsent: async () => (await call('restoreState', {}).catch(() => undefined))?.othersAbsent ?? 0,
+      tokenSessions: config.tokenSessions,
+    }),
+    (it) => it.close(),
+  );
+  const { catchUpIntervalMs: intervalMs, peerLimitMs: limitMs } = timing;
+  const own = () => call('spare', undefined);
+  parts
+    .add(new Tasks(logEvent, undefined), (it) => it.stop())
+    .start(
+      'spares',
+      sparesTask(spares, { own, exchange, peers, others: vault.members.others, intervalMs, limitMs }),
+      intervalMs,
+    );
+  if (config.transparency !== undefined) {
+    const pace = { intervalMs: config.transparency.intervalMs, limitMs };
+    parts.add(
+      startBundleTask({ publication, peers, others: vault.members.others, ...pace, logEvent }),
+      (it) => it.stop(),
+    );
+  }
+  const delivery = parts.add(startDelivery({ tenants, notices: core.notices, clock, logEvent }), (it) =>
+    it.stop(),
+  );
+  Object.assign(hooks, { service: vault, onNotice: delivery.wake } satisfies Hooks);
+
+  let [stopping, stopByMs] = [false, 0];
+  let selfCheck: SelfCheck | undefined;
+  const closeListener = (it: Listener) => it.close(Math.max(0, stopByMs - clock()));
+  const forPeers = {
+    credentials: toPeers,
+    passes,
+    forward: core.forward,
+    publication,
+    ...config.peer,
+    address: config.peer,
+    trace: logger,
+  };
+  const peer = parts.add(await startPeerListener(vault, forPeers), closeListener);
+  // Each report of the core replaces `latest`, and the listeners must read the newest.
+  const token = new Proxy(core.latest.token, {
+    get: (_, name: keyof TokenHealth) => core.latest.token[name],
+  });
+  const admission = new Admission(config.public.latencyTargetMs);
+  const meter = createMetrics(token, admission);
+  const node = {
+    vault,
+    passes,
+    limitTenant: limitTenants(config),
+    admission,
+    tenants: {
+      accountServices: () => core.latest.accountServices,
+      notices: () =>
+        [...core.latest.notices].map(([tenant, counts]) => ({
+          tenant,
+          trouble: delivery.trouble(tenant),
+          ...counts,
+        })),
+    },
+    voteWithdrawal: (request: Signed) => call('voteWithdrawal', request),
+    entryLine: entry.line,
+    lostSharesAccepted: config.lostSharesAccepted,
+    pinnedRoot: publicationPolicy(config)?.root,
+    databaseCertificateEndsMs: server.databaseCertificateEndsMs,
+    publication,
+    token,
+    clock,
+    stopping: () => stopping,
+    clocks,
+    deaf: () => selfCheck?.deaf(),
+    names,
+    trace: {
+      get dropped() {
+        return log.dropped + core.latest.droppedLogLines;
+      },
+    },
+    surroundings: parts.add(
+      watchHost(config, () => String(toClients.current().cert)),
+      (it) => it.stop(),
+    ),
+  };
+  parts.add(logReadiness(node, logger), (stop) => stop());
+  const support = ({ headers, body }: SignedHttpMessage) =>
+    call('support', {
+      headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
+      body,
+    });
+  const { measurement } = core.latest.member;
+  const isAppliance = process.env['HOLDFAST_QUOTES'] !== undefined;
+  const image = isAppliance ? measurement : undefined;
+  const ages = new SnapshotAges({ image, fleet, verify, spares, names, dataDir: config.dataDir });
+  const forSnapshots = { call, spares, ages, secretDigest: config.snapshotSecretDigest };
+  const pages = operatorPages(meter, node, support, config.dataDir, forSnapshots);
+  const forClients = {
+    ...config.public,
+    address: config.public,
+    credentials: toClients,
+    trace: logger,
+    meter,
+    ...(config.public.operatorRoutes && { operator: { pages, secretDigest: config.snapshotSecretDigest } }),
+  };
+  const clients = parts.add(await startPublicListener(node, forClients), closeListener);
+  selfCheck = parts.add(startSelfCheck(clients.address, logEvent), (it) => it.stop());
+  await server.starting.close();
+  const metrics = config.metrics && parts.add(await servePages(pages, config.metrics), closeListener);
+  // Last, because the core takes it as the sign that this server could start.
+  await vault.start();
+  const addresses = { public: clients.address, peer: peer.address };
+  logger.info({ fleet: fleet.id, self, measurement, ...addresses, metrics: metrics?.address }, 'started');
+  return {
+    addresses,
+    /** Makes `/ready` say no. */
+    drain: () => {
+      stopping = true;
+    },
+    /** Sets how long running requests may take when the listeners close. */
+    setDeadline: (ms: number) => {
+      stopByMs = clock() + ms;
+    },
+  };
+}
+
+/** Gets the TLS certificates, and connects to the other nodes. */
+async function connect({
+  config,
+  entryFleet,
+  self,
+  tlsKey,
+  log: { logger },
+  logEvent,
+  call,
+  parts,
+  stop,
+}: OpenServer) {
+  const { fleet } = entryFleet;
+  const addresses = peerAddresses(config, entryFleet, self);
+  const { key } = parts.add(
+    tokenKey(tlsKey, (bytes) => call('handshake', bytes)),
+    (it) => it.close(),
+  );
+  const failed = (error: unknown) => logger.warn({ why: messageOf(error) }, 'TLS renewal failed');
+  const issue = () => call('certificate', undefined);
+  // A server that starts while the HSM is away waits for it. If it ended, its parent would lose the PIN.
+  const firstLeaf = async () => {
+    for (;;) {
+      const credentials = await leafCredentials(issue, clock, { key }, failed).catch(failed);
+      if (credentials) return credentials;
+      await pause(TOKEN_RETRY_MS, undefined, { signal: stop });
+    }
+  };
+  const toPeers = parts.add(await firstLeaf(), (it) => it.stop());
+  const toClients = parts.add(await fileCredentials(config.public, { key }, failed), (it) => it.stop());
+  const clocks = comparePeerClocks((peer, aheadMs) =>
+    logEvent('clock-differs', { peer, aheadSeconds: Math.round(aheadMs / 1000) }),
+  );
+  const toOthers = (config.peerCalls.connectionsMax + 1) * (fleet.nodes.length - 1);
+  const tooFew = tooFewDescriptors(config.public.connectionsMax + config.peer.connectionsMax + toOthers);
+  if (tooFew)
+    logger.warn(
+      tooFew,
+      'the limit of open files is too low for connectionsMax: raise it, as with LimitNOFILE of systemd',
+    );
+  const options = {
+    fleet,
+    self,
+    addresses,
+    credentials: toPeers,
+    callLimitMs: config.timing.limitMs,
+    clocks,
+  };
+  const peers = parts.add(await connectPeers({ ...options, ...config.peerCalls }), (it) => it.close());
+  return { toPeers, toClients, peers, clocks };
+}
+
+function peerAddresses(config: Config, entryFleet: EntryFleet, self: Id): Map<Id, Address> {
+  requirePeers(config, entryFleet);
+  const addresses = new Map<Id, Address>();
+  for (const { id, name } of entryFleet.nodes) {
+    const text = config.peers[name];
+    if (id === self || text === undefined) continue;
+    const at = text.lastIndexOf(':');
+    addresses.set(id, {
+      host: text.slice(0, at).replace(/^\[(.*)\]$/, '$1'),
+      port: Number(text.slice(at + 1)),
+    });
+  }
+  return addresses;
+}
+
+/** @returns a function to call for each request of a tenant's people; it throws `rate-limited` */
+function limitTenants({ tenants }: Config): (name: string) => void {
+  const limits = new Map(
+    tenants.map(({ name, requestsPerMinute }) => [
+      name,
+      tokenBucket(requestsPerMinute, requestsPerMinute / 60),
+    ]),
+  );
+  return (name) => {
+    if (limits.get(name)?.(name) === false)
+      fail('rate-limited', 'this service makes too many requests at the moment', { secondsLeft: 1 });
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * Posts notices to a tenant's service, in order, until the service accepts each with a 2xx status
+ * (docs/integrate/notifications.md). Other messages are retried with growing pauses.
+ *
+ * If the service answers one notice with errors for an hour, although it accepts an empty message, that
+ * notice counts as lost, and the others get their turn. The account's own history still has the event.
+ */
+
+import { HttpClient } from '#platform/http';
+import { readAuthorities } from '#platform/system';
+import type { Clock } from '#protocol/base';
+import type { TenantConfig } from '../../core/config/tenants.ts';
+import { type LogEvent, messageOf } from '../../core/log.ts';
+import type { NoticeMessage, NoticesPort } from '../../core/ports.ts';
+import { startLoop } from '../../core/tasks/loop.ts';
+import { systemTimer } from '../../core/timers.ts';
+
+/** How long to wait after the first notice for more, so that they share one message. */
+const GATHER_MS = 500;
+/** A new notice ends this pause. */
+const IDLE_MS = 60_000;
+const RETRY_MIN_MS = 1_000;
+const RETRY_MAX_MS = 300_000;
+const REFUSED_MAX_MS = 3_600_000;
+const ANSWER_MS = 10_000;
+/** Notices in one message. */
+const BATCH = 100;
+
+export interface Delivery {
+  readonly tenant: string;
+  readonly url: string;
+  /** The authorities for its TLS certificate, in PEM. */
+  readonly ca?: string | undefined;
+  readonly notices: NoticesPort;
+  readonly clock: Clock;
+  readonly logEvent: LogEvent;
+}
+
+export interface Deliverer {
+  /** Sends once. @returns the time until the next turn, in milliseconds */
+  turn(stop: AbortSignal): Promise<number>;
+  /** Why the service does not accept notices now. */
+  readonly trouble: string | undefined;
+}
+
+export function deliverer({ tenant, url, ca, notices, clock, logEvent }: Delivery): Deliverer {
+  const client = new HttpClient({ tls: { ca } });
+  let trouble: string | undefined;
+  let failures = 0;
+  /** The first notice that waits, if the service answered it with an error. */
+  let refused: { readonly number: number; readonly sinceMs: number } | undefined;
+
+  async function post(
+    { headers, body, numbers }: NoticeMessage,
+    stop: AbortSignal,
+  ): Promise<string | undefined> {
+    try {
+      const signal = AbortSignal.any([stop, AbortSignal.timeout(ANSWER_MS)]);
+      const answer = await client.request(url, { method: 'POST', headers, body, signal });
+      answer.body.resume();
+      const { status } = answer;
+      if (status >= 200 && status < 300) return undefined;
+      const number = numbers[0] ?? 0;
+      if (refused?.number !== number) refused = { number, sinceMs: clock() };
+      return `it answers with status ${status}`;
+    } catch (error) {
+      refused = undefined;
+      // If a name has several addresses, the error of all of them has a code and no message.
+      return messageOf(error) || String((error as NodeJS.ErrnoException).code);
+    }
+  }
+
+  /**
+   * Tells whether the first notice causes the errors. A load balancer answers with errors too, while the
+   * service behind it is down. Then the hour begins again.
+   */
+  async function isAtFault(stop: AbortSignal): Promise<boolean> {
+    const empty = await notices.next(tenant, 0);
+    const works = empty !== undefined && (await post(empty, stop)) === undefined;
+    if (!works) refused = undefined;
+    return works;
+  }
+
+  return {
+    get trouble() {
+      return trouble;
+    },
+    async turn(stop) {
+      // After an error the first notice goes alone: it may be the one that the service rejects.
+      const most = refused === undefined ? BATCH : 1;
+      const message = await notices.next(tenant, most);
+      if (message === undefined) return IDLE_MS;
+      const why = await post(message, stop);
+      if (stop.aborted) return IDLE_MS;
+      const isOverdue =
+        why !== undefined && refused !== undefined && clock() - refused.sinceMs >= REFUSED_MAX_MS;
+      const isLost = isOverdue && (await isAtFault(stop));
+      if (why === undefined || isLost) {
+        await notices.remove(tenant, message.numbers, isLost);
+        if (isLost) logEvent('notice-lost', { tenant, why, ...namesOf(message) });
+        else if (trouble !== undefined) logEvent('notices-taken', { tenant });
+        refused = undefined;
+        failures = 0;
+        trouble = undefined;
+        // Each message costs a signature and a request, so a busy node lets the next ones gather, too.
+        return message.numbers.length < most ? GATHER_MS : 0;
+      }
+      if (trouble === undefined) logEvent('notices-wait', { tenant, why });
+      trouble = why;
+      failures += 1;
+      return Math.min(RETRY_MIN_MS * 2 ** (failures - 1), RETRY_MAX_MS);
+    },
+  };
+}
+
+/** What an operator needs to find a lost notice at other nodes and at the service. It names no account. */
+function namesOf({ body }: NoticeMessage): { id: string; event: string } {
+  const { id, event } = JSON.parse(body).notices[0] ?? {};
+  return { id: String(id), event: String(event) };
+}
+
+export interface DeliveryOptions extends Omit<Delivery, 'tenant' | 'url'> {
+  readonly tenants: readonly Pick<TenantConfig, 'name' | 'eventsUrl' | 'eventsCaFile'>[];
+}
+
+/** Starts a delivery for each tenant with a service that wants notices. */
+export function startDelivery({ tenants, ...parts }: DeliveryOptions) {
+  const { logEvent } = parts;
+  const failed = (error: unknown) => logEvent('task-failed', { task: 'notices', why: messageOf(error) });
+  const running = tenants.flatMap(({ name: tenant, eventsUrl: url, eventsCaFile }) => {
+    if (url === undefined) return [];
+    const ca = eventsCaFile && readAuthorities(eventsCaFile, 'eventsCaFile');
+    const delivery = deliverer({ ...parts, tenant, url, ca });
+    return { tenant, delivery, loop: startLoop(delivery.turn, failed, RETRY_MIN_MS) };
+  });
+  let isGathering = false;
+  return {
+    /** Call it when a notice was written. */
+    wake: (): void => {
+      if (isGathering) return;
+      isGathering = true;
+      systemTimer(GATHER_MS, () => {
+        isGathering = false;
+        // While a service is failing, a new notice does not shorten the pause before the next retry.
+        for (const { delivery, loop } of running) if (delivery.trouble === undefined) loop.wake();
+      });
+    },
+    trouble: (tenant: string) => running.find((one) => one.tenant === tenant)?.delivery.trouble,
+    stop: () => Promise.all(running.map(({ loop }) => loop.stop())),
+  };
+}

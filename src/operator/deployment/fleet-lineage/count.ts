@@ -1,0 +1,110 @@
+/** Asks the nodes of a fleet how many keys they have, and which fleets they know. */
+import { existsSync } from 'node:fs';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { fail, HoldfastError, jsonText } from '#protocol/base';
+import { type EntryFleet, fleetById } from '#protocol/fleet';
+import * as v from '#protocol/schema';
+import type { Endpoint } from '../../clients/node-pages.ts';
+import { fetchCounts } from '../../clients/shares.ts';
+import {
+  readSnapshotSecret,
+  type SnapshotNode,
+  snapshotNode,
+  snapshotNodes,
+  unreachableNode,
+} from '../../fleet-snapshots/client.ts';
+import type { Deployment } from '../deployment.ts';
+import { CEREMONIES, SNAPSHOT_SECRET } from '../layout.ts';
+import { reachSites } from '../node-access.ts';
+import { unfinishedRestore } from '../restore/progress.ts';
+import { isReady, runningEntry, servedEntry } from '../site-state.ts';
+import { isPinned } from '../snapshots.ts';
+import { nodeEntryOf } from './entries.ts';
+import { type Folder, readLineage, shortId } from './lineage.ts';
+import { type Answer, type Remaining, remainingOf } from './remaining.ts';
+
+/** The most keys that a count has found, in any state. */
+const TOTAL = `${CEREMONIES}/keys-counted.json`;
+
+export const listedFleet = ({ history }: Folder): EntryFleet =>
+  fleetById(history.entry, history.fleetId, { allowSimulated: true });
+
+export interface Listener extends SnapshotNode {
+  readonly endpoint?: Endpoint;
+}
+
+export async function listenersOf({ deployment }: Folder, metrics?: readonly string[]): Promise<Listener[]> {
+  const secretFile = deployment.at(SNAPSHOT_SECRET);
+  if (metrics !== undefined) return snapshotNodes({ metrics, secretFile });
+  const secret = readSnapshotSecret(secretFile, 'the secret');
+  return (await reachSites(deployment)).map(({ site, endpoint, whyNoTls }) =>
+    endpoint === undefined
+      ? unreachableNode(site.url, `${site.name}: ${whyNoTls}`)
+      : { ...snapshotNode(endpoint, secret), endpoint },
+  );
+}
+
+/** A listener may be a tunnel to any fleet, so only its answer says which node it is. */
+async function ask(listener: Listener): Promise<Answer> {
+  const { node, votes, isPending } = await listener.call('restoreState', {});
+  return { node, votes, isPending, counts: await fetchCounts([listener.endpoint ?? listener.url]) };
+}
+
+/** Keys that have vanished since an earlier count are among those left: a snapshot may have them. @throws `no-quorum` */
+export async function countRemaining(
+  folder: Folder,
+  listeners: readonly Listener[],
+  excused: readonly string[],
+): Promise<Remaining> {
+  const restore = unfinishedRestore(folder.deployment);
+  if (restore !== undefined)
+    fail('no-quorum', `fleet ${shortId(folder)} is being restored: finish that with "${restore.command}"`);
+  const results = await Promise.allSettled(listeners.map(ask));
+  const answers = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  const causes = results.flatMap((result) => (result.status === 'rejected' ? result.reason.message : []));
+  try {
+    return withVanished(folder.deployment, remainingOf(listedFleet(folder), answers, excused));
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    return fail(error.code, [error.message, ...causes].join('\n'));
+  }
+}
+
+function withVanished({ at }: Deployment, counted: Remaining): Remaining {
+  const before = existsSync(at(TOTAL)) ? readConfiguration(at(TOTAL), v.int(0)).value : 0;
+  if (counted.total <= before)
+    return { ...counted, left: counted.left + before - counted.total, total: before };
+  writeAtomically(at(TOTAL), jsonText(counted.total), { isPublic: true });
+  return counted;
+}
+
+async function sitesWhere(
+  { sites }: Deployment,
+  holds: (name: string) => Promise<boolean>,
+): Promise<string[]> {
+  const results = await Promise.all(sites.map(({ name }) => holds(name)));
+  return sites.filter((_, i) => results[i]).map(({ name }) => name);
+}
+
+export const readySites = ({ deployment }: Folder): Promise<string[]> =>
+  sitesWhere(deployment, (name) => isReady(deployment, name));
+
+export const runningSites = ({ deployment }: Folder): Promise<string[]> =>
+  sitesWhere(deployment, async (name) => (await runningEntry(deployment, name)) !== undefined);
+
+/** The sites that do not show the fleets and states of this lineage, also the silent ones. */
+export function outdatedSites(folder: Folder): Promise<string[]> {
+  const { deployment } = folder;
+  if (isPinned(deployment)) {
+    const { digest } = nodeEntryOf(folder);
+    return sitesWhere(deployment, async (name) => (await runningEntry(deployment, name)) !== digest);
+  }
+  const wanted = readLineage(folder).all.filter((member) => !isPinned(member.deployment));
+  return sitesWhere(deployment, async (name) => {
+    const { fleets = [] } = (await servedEntry(deployment, name)) ?? {};
+    return wanted.some(({ history, state }) => {
+      const shown = fleets.find(({ fleet }) => fleet.id === history.fleetId)?.state;
+      return shown !== (state === 'joining' ? 'active' : state);
+    });
+  });
+}

@@ -1,0 +1,102 @@
+/**
+ * A fleet with those before and after it. Their states follow from what has happened, and never from a
+ * deployment file, so no edit undoes them.
+ */
+import { existsSync } from 'node:fs';
+import { fail } from '#protocol/base';
+import { History } from '../ceremony-history.ts';
+import type { Deployment } from '../deployment.ts';
+import { readDeployment } from '../read.ts';
+import { isSameFile, predecessorsOf, readSuccessor, SUCCESSOR_FILE } from './links.ts';
+
+export interface Folder {
+  readonly deployment: Deployment;
+  readonly history: History;
+}
+
+/**
+ * A fleet passes through these in order. While it is `planned`, its folder can be thrown away. While it is `joining`,
+ * the earlier nodes get to know it.
+ */
+export const STATES = ['planned', 'joining', 'active', 'retiring', 'retired'] as const;
+
+export interface Member extends Folder {
+  readonly state: (typeof STATES)[number];
+}
+
+export interface Lineage {
+  /** Each list has the oldest first. */
+  readonly all: readonly Member[];
+  readonly earlier: readonly Member[];
+  readonly own: Member;
+  readonly later: readonly Member[];
+}
+
+const open = (deployment: Deployment): Folder => ({ deployment, history: new History(deployment) });
+
+export const takesUsers = ({ state }: Member): boolean => state !== 'planned' && state !== 'joining';
+
+export const shortId = ({ history }: Pick<Folder, 'history'>): string => history.fleetId.slice(0, 8);
+
+/** Tells apart the cards of successive fleets, and has a fleet's transcript sign which one it succeeds. */
+export function firstCeremonyName(deployment: Deployment): string {
+  const predecessor = predecessorsOf(deployment).at(-1);
+  return predecessor ? `${deployment.name} after ${shortId(open(predecessor))}` : deployment.name;
+}
+
+/** @throws `configuration` if the folders contradict each other */
+export function readLineage({ deployment, history }: Folder): Lineage {
+  const predecessors = predecessorsOf(deployment).map(open);
+  const folders = [...predecessors, { deployment, history }, ...successorsOf(deployment)];
+  const all = folders.map((folder, i) => ({ ...folder, state: stateOf(folder, folders[i - 1]) }));
+  const earlier = all.slice(0, predecessors.length);
+  const [own = fail('alarm', 'a lineage without its fleet'), ...later] = all.slice(predecessors.length);
+  const unstarted = earlier.find((member) => !takesUsers(member));
+  if (unstarted !== undefined)
+    fail('configuration', `run "holdfast deploy succeed" in ${unstarted.deployment.folder} first`);
+  return { all, earlier, own, later };
+}
+
+function successorsOf(deployment: Deployment): Folder[] {
+  const link = readSuccessor(deployment);
+  if (link === undefined) return [];
+  const next = existsSync(link.file) ? readDeployment(link.file) : undefined;
+  if (next === undefined || !isSameFile(predecessorsOf(next).at(-1)?.file ?? '', deployment.file))
+    return fail(
+      'configuration',
+      `the fleet of ${deployment.file} has a successor, but ${link.file} is missing, or does not name this file in "succeeds". If a folder has moved, correct that key, and "file" in ${deployment.at(SUCCESSOR_FILE)}`,
+    );
+  return [open(next), ...successorsOf(next)];
+}
+
+function stateOf(folder: Folder, predecessor: Folder | undefined): Member['state'] {
+  requireSamePredecessor(folder, predecessor);
+  if (predecessor !== undefined && !hasSucceeded(folder, predecessor)) return 'planned';
+  if (folder.history.retirement !== undefined) return 'retired';
+  if (readSuccessor(folder.deployment) !== undefined) return 'retiring';
+  return predecessor && !readSuccessor(predecessor.deployment)?.isKnown ? 'joining' : 'active';
+}
+
+function requireSamePredecessor({ deployment, history }: Folder, predecessor: Folder | undefined): void {
+  if (history.name === undefined) return;
+  const made = history.name.split(' after ')[1];
+  if (made === (predecessor && shortId(predecessor))) return;
+  fail(
+    'configuration',
+    `${deployment.file}: succeeds: the fleet in ${history.folder} was made to succeed ${made ? `fleet ${made}` : 'no other'}, and that cannot change. A new fleet begins in a folder without ceremonies`,
+  );
+}
+
+function hasSucceeded({ deployment, history }: Folder, predecessor: Folder): boolean {
+  const link = readSuccessor(predecessor.deployment);
+  if (link === undefined) return false;
+  if (isSameFile(link.file, deployment.file) && link.fleet === history.fleetId) return true;
+  return fail(
+    'configuration',
+    `${deployment.file}: succeeds: that fleet has a successor already, fleet ${link.fleet.slice(0, 8)} of ${link.file}. Name the newest fleet. If only its folder has moved, correct ${predecessor.deployment.at(SUCCESSOR_FILE)}`,
+  );
+}
+
+/** It grows with each fleet that comes or goes, so that install.sh recognises a folder from before. */
+export const stageOf = ({ all, later }: Lineage): number =>
+  later.length + all.filter(({ state }) => state === 'retired').length;

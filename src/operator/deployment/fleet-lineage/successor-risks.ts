@@ -1,0 +1,27 @@
+/** A retirement ends the old fleet's snapshots. They may have the last copy of a key that has moved. */
+import { HoldfastError } from '#protocol/base';
+import { sitesWithRecentSnapshot } from '../../fleet-snapshots/duties.ts';
+import { countRemaining, listedFleet, listenersOf } from './count.ts';
+import { type Folder, type Lineage, shortId, takesUsers } from './lineage.ts';
+
+/** @returns why keys may not be safe in the later fleets */
+export async function successorRisks({ later }: Lineage): Promise<string[]> {
+  return (await Promise.all(later.filter(takesUsers).map(risksOf))).flat();
+}
+
+async function risksOf(folder: Folder): Promise<string[]> {
+  const risks: string[] = [];
+  const listeners = await listenersOf(folder);
+  // A count fails if a node is silent or has lost records.
+  await countRemaining(folder, listeners, []).catch((error) => {
+    if (!(error instanceof HoldfastError)) throw error;
+    risks.push(error.message);
+  });
+  const { fleet, nodes } = listedFleet(folder);
+  const saved = await sitesWithRecentSnapshot(listeners.flatMap(({ endpoint }) => endpoint ?? []));
+  if (nodes.filter(({ name }) => saved.includes(name)).length < fleet.quorum)
+    risks.push(
+      `fleet ${shortId(folder)} shows no recent snapshot that its spares can restore: run "holdfast deploy snapshot" in ${folder.deployment.folder}`,
+    );
+  return risks;
+}

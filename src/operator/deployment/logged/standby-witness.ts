@@ -1,0 +1,39 @@
+/** The standby witness that a deployment file asks for. */
+import { fail } from '#protocol/base';
+import { hasWitness, rootKeyId, type Standby } from '#protocol/publishing';
+import { WAIT_SECONDS } from '#protocol/trust';
+import type { History } from '../ceremony-history.ts';
+import type { Deployment } from '../deployment.ts';
+import { loggedOf, readPartners } from './partners.ts';
+import { signedRoots } from './roots.ts';
+
+/** As the next root names it. @throws `configuration` */
+export function standbyInFile(
+  deployment: Deployment,
+  { tpmCustody, nextNumber }: History,
+): Standby | undefined {
+  const { standby, thirdParties } = readPartners(deployment);
+  if (standby === undefined) return undefined;
+  const refuse = (why: string): never => fail('configuration', `${deployment.file}: logged.standby: ${why}`);
+  if (signedRoots(deployment).some((root) => hasWitness(root, rootKeyId(standby.log))))
+    refuse(
+      'this was the witness before. It needs new keys, from "holdfast witness init --standby" in a new folder',
+    );
+
+  const given = loggedOf(deployment).standby;
+  const isAboutToSeal = nextNumber === 1 && deployment.sites.some(({ custody }) => custody === 'tpm');
+  const terms = isAboutToSeal ? deployment.appliance : tpmCustody[0]?.appliance.terms;
+  // With a rule of its own, the log could move to a standby that the hosts never accept.
+  if (terms && (given?.threshold ?? given?.silenceSeconds) !== undefined)
+    refuse('under TPM custody the sealed threshold and waiting time apply, so give only "offer"');
+  const majority = Math.floor(thirdParties.length / 2) + 1;
+  const threshold = (terms ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
+  if (threshold > thirdParties.length) refuse('the threshold exceeds the number of cosigners');
+  return {
+    rootKey: standby.log.rootKey,
+    log: standby.log.vkey,
+    witness: standby.vkey,
+    threshold,
+    silenceSeconds: Math.max(1, terms?.waitSeconds ?? given?.silenceSeconds ?? WAIT_SECONDS),
+  };
+}

@@ -1,0 +1,52 @@
+/** Says what is left to do while one fleet succeeds another. */
+
+import { History } from '../deployment/ceremony-history.ts';
+import type { Deployment } from '../deployment/deployment.ts';
+import { outdatedSites, readySites, runningSites } from '../deployment/fleet-lineage/count.ts';
+import { type Member, readLineage, shortId, takesUsers } from '../deployment/fleet-lineage/lineage.ts';
+import { readSuccessor } from '../deployment/fleet-lineage/links.ts';
+import { requireCompatible } from '../deployment/fleet-lineage/rules.ts';
+import { requireNoRollback } from '../deployment/fleet-lineage/summary.ts';
+import { isPinned } from '../deployment/snapshots.ts';
+import type { Report } from '../report.ts';
+
+/** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */
+export async function checkLineage(report: Report, deployment: Deployment): Promise<boolean> {
+  if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;
+  const lineage = readLineage({ deployment, history: new History(deployment) });
+  const { all, own } = lineage;
+  requireCompatible(lineage);
+  requireNoRollback(own);
+  if (own.history.nextNumber === 1) return true;
+  for (const member of all) {
+    const subject = `fleet ${shortId(member)}`;
+    if (!takesUsers(member))
+      report.add(
+        'warning',
+        subject,
+        'it takes no users yet',
+        `Run "holdfast deploy succeed" in ${member.deployment.folder}.`,
+      );
+    else if (member.state === 'retiring')
+      report.add('warning', subject, 'it is retiring', 'Count its keys with "holdfast deploy remaining".');
+    else report.add('ok', subject, `it is ${member.state}`);
+  }
+  if (own.state === 'retired') return false;
+  if (takesUsers(own)) await checkEntries(report, own);
+  else await checkNewNodes(report, own);
+  return takesUsers(own);
+}
+
+async function checkNewNodes(report: Report, own: Member): Promise<void> {
+  const ready = await readySites(own);
+  for (const { name } of own.deployment.sites)
+    if (ready.includes(name)) report.add('ok', name, 'ready');
+    else report.add('error', name, 'not ready', 'Run "holdfast doctor /etc/holdfast/node.json" on its host.');
+}
+
+async function checkEntries(report: Report, own: Member): Promise<void> {
+  const running = await runningSites(own);
+  const next = isPinned(own.deployment) ? 'Install its folder of hosts.' : 'Run "holdfast operator publish".';
+  for (const name of await outdatedSites(own))
+    if (running.includes(name)) report.add('error', name, 'its fleet entry is outdated', next);
+}

@@ -1,0 +1,54 @@
+/** Checks that the standby witness could take over, if the newest root names one. */
+import { rootKeyId, standbyOf } from '#protocol/publishing';
+import { askCosigners, statementsIn, summariseReports } from '#transparency/witness';
+import type { History } from '../deployment/ceremony-history.ts';
+import type { Deployment } from '../deployment/deployment.ts';
+import { readPartners } from '../deployment/logged/partners.ts';
+import { signedRoots } from '../deployment/logged/roots.ts';
+import type { Report } from '../report.ts';
+
+export async function checkStandby(
+  report: Pick<Report, 'add'>,
+  deployment: Deployment,
+  { policy, tpmCustody }: History,
+): Promise<void> {
+  const root = signedRoots(deployment).at(-1);
+  if (root === undefined) return;
+  const standby = standbyOf(root);
+  if (tpmCustody.length > 0 && policy?.standby !== (standby && rootKeyId(standby)))
+    report.add(
+      'warning',
+      'standby',
+      'the sealed policy and the root differ in their standby witness',
+      'Run "holdfast appliance policy".',
+    );
+  if (standby === undefined) return;
+  const waitSeconds = tpmCustody[0]?.published.waitSeconds ?? 0;
+  if (standby.silenceSeconds < waitSeconds || standby.threshold < (policy?.threshold ?? 0))
+    report.add(
+      'warning',
+      'standby',
+      'the root lets it take over sooner, or with fewer cosigners, than the hosts demand, so they might never follow it',
+      'Run "holdfast deploy root", and then "holdfast appliance policy".',
+    );
+
+  const reports = await askCosigners(readPartners(deployment).thirdParties, root);
+  const summary = summariseReports(reports);
+  if (statementsIn(reports).length >= standby.threshold)
+    report.add(
+      'warning',
+      'standby',
+      `it can take over: ${summary}`,
+      'Name its offer in "logged.witness", remove "logged.standby", and run "holdfast deploy root".',
+    );
+  else if (
+    reports.filter(({ heard }) => heard && heard.rootVersion >= root.version).length < standby.threshold
+  )
+    report.add(
+      'warning',
+      'standby',
+      `too few cosigners could attest a loss of the witness: ${summary}`,
+      'Each must join with request.json, restart, and reach the witness directly.',
+    );
+  else report.add('ok', 'standby', summary);
+}

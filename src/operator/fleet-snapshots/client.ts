@@ -1,0 +1,79 @@
+/** Calls the routes of node/server/fleet-snapshots/routes.ts. */
+import {
+  type SnapshotOperation,
+  type SnapshotReply,
+  type SnapshotRequest,
+  snapshotApi,
+} from '#node/fleet-snapshots';
+import { readSecret } from '#platform/system';
+import { decodeText, encodeText } from '#protocol/api';
+import { fail, Secret } from '#protocol/base';
+import type * as v from '#protocol/schema';
+import { bearer, clientFor, type Endpoint, errorIn, pageUrl } from '../clients/node-pages.ts';
+
+/** One call may compare a whole store with its token. */
+const TIMEOUT_MS = 30 * 60_000;
+
+export interface SnapshotNode {
+  readonly url: string;
+  /** @throws `unreachable`, or the node's error */
+  call<Op extends SnapshotOperation>(op: Op, body: SnapshotRequest<Op>): Promise<SnapshotReply<Op>>;
+}
+
+export interface NodeAccess {
+  readonly metrics: readonly string[];
+  readonly secretFile: string;
+}
+
+/** @param key what errors call the file */
+export function readSnapshotSecret(secretFile: string, key: string): Secret<string> {
+  const secret = new Secret(readSecret(secretFile, key));
+  if (!/^[!-~]{32,256}$/.test(secret.reveal()))
+    fail(
+      'configuration',
+      `${secretFile}: expected 32 to 256 characters of ASCII, as from "openssl rand -hex 32"`,
+    );
+  return secret;
+}
+
+export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode[] {
+  const secret = readSnapshotSecret(secretFile, '--secret-file');
+  return [...new Set(metrics.map(originOf))].map((url) => snapshotNode(url, secret));
+}
+
+/** Stands for a node that cannot be asked, so that its cause is listed with those of the others. */
+export const unreachableNode = (url: string, why: string): SnapshotNode => ({
+  url,
+  call: async () => fail('unreachable', why),
+});
+
+export function snapshotNode(endpoint: Endpoint, secret: Secret<string>): SnapshotNode {
+  const client = clientFor(endpoint, TIMEOUT_MS);
+  const url = pageUrl(endpoint, '');
+  return {
+    url,
+    call: async (op, body) => {
+      const { request, reply }: Record<'request' | 'reply', v.Schema> = snapshotApi[op];
+      const headers = bearer(secret);
+      const answer = await client
+        .read(`${url}/snapshot/${op}`, { method: 'POST', headers, body: encodeText(request, body) })
+        .catch((cause: Error) => fail('unreachable', `${url} does not answer: ${cause.message}`, {}, cause));
+      const text = answer.body.toString();
+      if (answer.status === 200) return decodeText(reply, text, `the answer of ${url}`) as never;
+      const error =
+        errorIn(text) ??
+        fail(
+          'unreachable',
+          `${url} answers with status ${answer.status}: it is still starting, older than release 0.5, or no metrics listener`,
+        );
+      return fail(error.code, `${url}: ${error.message}`, error.evidence);
+    },
+  };
+}
+
+function originOf(text: string): string {
+  const url = URL.parse(text);
+  return url && /^https?:$/.test(url.protocol)
+    ? url.origin
+    : fail('configuration', '--metrics: expected a URL such as http://10.0.1.5:9464', { got: text });
+}

@@ -1,0 +1,102 @@
+/** For `doctor`: the ages of the last snapshot and of each spare's last drill. */
+
+import { jobReport, siteAges } from '#node/fleet-snapshots';
+import { decodeText } from '#protocol/api';
+import { isoSeconds, REMEDIES } from '#protocol/base';
+import type * as v from '#protocol/schema';
+import { type Endpoint, readPage } from '../clients/node-pages.ts';
+import { DAY_MS, type Duty } from '../report.ts';
+
+/** deploy/alerts.yml has the same days. */
+const KINDS = {
+  snapshotMs: {
+    days: 2,
+    warnDays: 0,
+    ifMissed: 'error',
+    command: REMEDIES['snapshot-old'],
+    otherwise: 'if most tokens die together, all later keys are gone',
+  },
+  drilledMs: {
+    days: 180,
+    warnDays: 30,
+    ifMissed: 'warning',
+    command: REMEDIES['drill-old'],
+    otherwise: 'a dead spare goes unnoticed',
+  },
+} as const;
+type Kind = keyof typeof KINDS;
+
+/**
+ * A node may have missed a report, so the newest time counts. Those of release 0.4 know none.
+ * @param runsSinceMs a time at which the fleet existed, from which the first snapshot is due
+ */
+export async function snapshotDuties(
+  metrics: readonly Endpoint[],
+  runsSinceMs = Date.now(),
+): Promise<Duty[]> {
+  const answers = await askAll(metrics, '/snapshots', siteAges);
+  if (answers.length === 0) {
+    const { command, otherwise } = KINDS.snapshotMs;
+    return [{ level: 'warning', what: 'last snapshot: no node tells it', command, otherwise }];
+  }
+  const sites = answers.flat();
+  const names = [...new Set(sites.map(({ name }) => name))].sort();
+  if (names.length === 0) return [];
+  const newest = (kind: Kind, name: string): number =>
+    Math.max(...sites.filter((one) => one.name === name).map((one) => one[kind]));
+  return [
+    duty(
+      'snapshotMs',
+      'last snapshot for all spares',
+      Math.min(...names.map((name) => newest('snapshotMs', name))),
+      runsSinceMs,
+    ),
+    ...names.map((name) =>
+      duty('drilledMs', `last drill of ${name}`, newest('drilledMs', name), runsSinceMs),
+    ),
+    ...(await retentionDuties(metrics)),
+  ];
+}
+
+/** The sites whose present spare opens a snapshot that is not overdue. */
+export async function sitesWithRecentSnapshot(endpoints: readonly Endpoint[]): Promise<string[]> {
+  const sinceMs = Date.now() - KINDS.snapshotMs.days * DAY_MS;
+  const sites = (await askAll(endpoints, '/snapshots', siteAges)).flat();
+  return sites.filter(({ snapshotMs }) => snapshotMs > sinceMs).map(({ name }) => name);
+}
+
+async function retentionDuties(endpoints: readonly Endpoint[]): Promise<Duty[]> {
+  const reports = await askAll(endpoints, '/snapshot-job', jobReport);
+  const overdue = Math.max(0, ...reports.map((report) => report.overdue));
+  if (overdue === 0) return [];
+  return [
+    {
+      level: 'warning',
+      what: `snapshots past their retention: ${overdue}`,
+      otherwise: 'they keep keys that people have deleted',
+      command: REMEDIES['snapshot-overdue'],
+    },
+  ];
+}
+
+/** @returns the answers that fit the schema */
+async function askAll<T>(endpoints: readonly Endpoint[], path: string, schema: v.Schema<T>): Promise<T[]> {
+  const answers = await Promise.allSettled(
+    endpoints.map(async (endpoint) => decodeText(schema, (await readPage(endpoint, path)).text, path)),
+  );
+  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+}
+
+function duty(kind: Kind, what: string, atMs: number, runsSinceMs: number): Duty {
+  const { days, warnDays, ifMissed, ...advice } = KINDS[kind];
+  const dueMs = (atMs || runsSinceMs) + days * DAY_MS;
+  const isMissed = dueMs <= Date.now();
+  if (atMs === 0) return { level: isMissed ? ifMissed : 'warning', what: `${what}: none`, ...advice };
+  const ifInTime = dueMs - Date.now() < warnDays * DAY_MS ? 'warning' : 'ok';
+  return {
+    level: isMissed ? ifMissed : ifInTime,
+    what: `${what}: ${isoSeconds(atMs)}`,
+    due: new Date(dueMs).toISOString(),
+    ...advice,
+  };
+}

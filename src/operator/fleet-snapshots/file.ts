@@ -1,0 +1,42 @@
+/** Reads the file of a snapshot. */
+import { open } from 'node:fs/promises';
+import { createInterface } from 'node:readline';
+import { Readable } from 'node:stream';
+import { fastVerify } from '#platform/openssl';
+import { readSnapshot, type SnapshotFile, type SnapshotPage } from '#protocol/fleet-snapshots';
+
+type OnPage = (page: SnapshotPage) => Promise<unknown>;
+type Scanned = Omit<SnapshotFile, 'pages'>;
+
+/** Reads and checks the whole file. @throws as `readSnapshot` */
+export async function scanSnapshot(path: string, onPage?: OnPage): Promise<Scanned> {
+  const file = await open(path);
+  try {
+    return await scanLines(file.readLines(), onPage);
+  } finally {
+    await file.close();
+  }
+}
+
+/** As `scanSnapshot`, and needs no room on a disk. */
+export async function scanSnapshotBytes(bytes: AsyncIterable<Uint8Array>): Promise<Scanned> {
+  const input = Readable.from(copiesOf(bytes), { objectMode: false });
+  // The iterator reports errors while it is read. A later one must not end the process.
+  const lines = createInterface({ input }).on('error', () => undefined);
+  try {
+    return await scanLines(lines);
+  } finally {
+    input.destroy();
+  }
+}
+
+/** A store reuses its buffers, and a stream reads ahead. */
+async function* copiesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) yield Buffer.from(chunk);
+}
+
+async function scanLines(lines: AsyncIterable<string>, onPage?: OnPage): Promise<Scanned> {
+  const { pages, ...snapshot } = await readSnapshot(lines, fastVerify());
+  for await (const page of pages) await onPage?.(page);
+  return snapshot;
+}

@@ -1,0 +1,13 @@
+/** Tells the nodes of a saved snapshot or a passed drill, for `doctor` and the alerts. */
+import type { SnapshotRequest } from '#node/fleet-snapshots';
+import type { SnapshotNode } from './client.ts';
+
+/** @returns the cause at each node that did not take it */
+export async function reportToNodes<Op extends 'report' | 'reportJob'>(
+  nodes: readonly SnapshotNode[],
+  op: Op,
+  report: SnapshotRequest<Op>,
+): Promise<string[]> {
+  const results = await Promise.allSettled(nodes.map((node) => node.call(op, report)));
+  return results.flatMap((one) => (one.status === 'rejected' ? (one.reason as Error).message : []));
+}

@@ -1,0 +1,140 @@
+/** Takes a snapshot of a running fleet. The file appears only when it is whole, checked and on the disk. */
+
+import { createReadStream, existsSync } from 'node:fs';
+import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { devNull } from 'node:os';
+import { dirname, join } from 'node:path';
+import { fastVerify } from '#platform/openssl';
+import { sync } from '#platform/system';
+import { fail, HoldfastError } from '#protocol/base';
+import type { EntryFleet, FleetEntry } from '#protocol/fleet';
+import {
+  encodeManifest,
+  firstPartDigest,
+  nextPartDigest,
+  type Snapshot,
+  type SnapshotPart,
+  verifySnapshot,
+} from '#protocol/fleet-snapshots';
+import { decodeMessage, incarnationOf, type Signed, typeOf } from '#protocol/statements';
+import { weakQuorum } from '#protocol/votes';
+import type { SnapshotNode } from './client.ts';
+import { scanSnapshot } from './file.ts';
+
+/** A deposit at the moment of the census looks like a lost record. */
+const TRIES = 3;
+
+export interface Taken extends Snapshot {
+  readonly records: number;
+  /** Whether the spares together open every registration in it. */
+  readonly sparesAreCurrent: boolean;
+  /** Whether, besides, it lacks none. */
+  readonly isRestorable: boolean;
+  readonly warnings: readonly string[];
+}
+
+/**
+ * @param afterPart if it fails, that node's part is left out
+ * @throws `configuration` if the file exists; `no-quorum` with the cause at each node
+ */
+export async function takeSnapshot(
+  { line }: Pick<FleetEntry, 'line'>,
+  entryFleet: EntryFleet,
+  nodes: readonly SnapshotNode[],
+  out: string,
+  afterPart?: (node: SnapshotNode) => Promise<void>,
+): Promise<Taken> {
+  const { fleet } = entryFleet;
+  if (existsSync(out)) fail('configuration', `${out} exists: give each snapshot a new name`);
+  const folder = await mkdtemp(`${out}.unfinished-`);
+  try {
+    const results = await Promise.allSettled(
+      nodes.map(async (node, i) => {
+        const part = await fetchPart(node, join(folder, `${i}`));
+        await afterPart?.(node);
+        return part;
+      }),
+    );
+    const fetched = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+    const failures = results.flatMap((one) =>
+      one.status === 'rejected' ? (one.reason as Error).message : [],
+    );
+    if (fetched.length < weakQuorum(fleet))
+      fail(
+        'no-quorum',
+        [`a snapshot needs the records of ${weakQuorum(fleet)} nodes`, ...failures].join('; '),
+      );
+    const whole = join(folder, 'whole');
+    const parts = fetched.map(({ part }) => part);
+    await writeFile(whole, `${encodeManifest(line, fleet.id, parts)}\n`, { mode: 0o600 });
+    for (const { file } of fetched) await writeFile(whole, createReadStream(file), { flag: 'a' });
+    sync(whole);
+    const snapshot = await scanSnapshot(whole);
+    await rename(whole, out);
+    sync(dirname(out));
+    return assess(entryFleet, snapshot, failures);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+}
+
+/** The time that the nodes sign for a snapshot, of which this keeps nothing. @throws if they give none */
+export async function signedTimeMs({ fleet }: EntryFleet, nodes: readonly SnapshotNode[]): Promise<number> {
+  const results = await Promise.allSettled(nodes.map((node) => fetchPart(node, devNull)));
+  const parts = results.flatMap((one) => (one.status === 'fulfilled' ? one.value.part : []));
+  return verifySnapshot(fleet, parts, fastVerify()).takenMs;
+}
+
+async function fetchPart(
+  node: SnapshotNode,
+  file: string,
+  tries = TRIES,
+): Promise<{ part: SnapshotPart; file: string }> {
+  try {
+    const key = await node.call('beginSnapshot', {});
+    await writeFile(file, '');
+    for (let digest = firstPartDigest(key); ; ) {
+      const { page, signed } = await node.call('snapshotPage', { digest });
+      if (signed !== undefined && tries > 1 && hasUnnamedLoss(signed))
+        return fetchPart(node, file, tries - 1);
+      if (signed !== undefined) return { part: { key, signed }, file };
+      if (page === undefined) return fail('malformed', `${node.url} sent no page`);
+      await appendFile(file, `${page}\n`);
+      digest = nextPartDigest(digest, page);
+    }
+  } catch (error) {
+    if (tries > 1 && error instanceof HoldfastError && error.code === 'store-unavailable')
+      return fetchPart(node, file, tries - 1);
+    throw error;
+  }
+}
+
+const hasUnnamedLoss = ({ bytes }: Signed): boolean =>
+  typeOf(bytes) === 'node/partial-snapshot' && decodeMessage('node/partial-snapshot', bytes).unnamed > 0;
+
+function assess({ fleet, nodes }: EntryFleet, snapshot: Snapshot, failures: readonly string[]): Taken {
+  const { parts, recipients } = snapshot;
+  const most = (count: 'records' | 'incomplete' | 'unrestorable'): number =>
+    Math.max(...parts.map((part) => part[count]));
+  // Until a successor has a spare, it is the recipient itself.
+  const spares = recipients.filter(
+    ({ node, incarnation }) =>
+      !parts.some(({ signer, signed }) => signer === node && incarnationOf(signed) >= incarnation),
+  );
+  const warnings = failures.map((why) => `left out: ${why}`);
+  for (const { id, name } of nodes)
+    if (!spares.some(({ node }) => node === id)) warnings.push(`no spare of ${name} opens this snapshot`);
+  for (const { signer, lost } of parts)
+    if (lost > 0)
+      warnings.push(`records that ${nodes.find(({ id }) => id === signer)?.name} has lost: ${lost}`);
+  if (most('incomplete') > 0)
+    warnings.push(`registrations that some spare cannot open: ${most('incomplete')}`);
+  if (most('unrestorable') > 0)
+    warnings.push(`registrations that too few spares can open: ${most('unrestorable')}`);
+  // Each node has counted for its own recipients, so its count holds only if all of those are spares.
+  const isCountExact = parts.every(({ key }) => key.recipients.length === spares.length);
+  const sparesAreCurrent =
+    spares.length >= fleet.quorum && most(isCountExact ? 'unrestorable' : 'incomplete') === 0;
+  const isRestorable = sparesAreCurrent && snapshot.lostRecords === 0;
+  return { ...snapshot, records: most('records'), sparesAreCurrent, isRestorable, warnings };
+}

@@ -1,3 +1,0 @@
-/** The elements of the plain web pages. Runs in browsers. */
-
-export { badge, button, card, disclosure, element, type Tone, table, verdict } from '../look/element.ts';

@@ -1,0 +1,21 @@
+/** The file with a fleet's records, encrypted for its spares. */
+
+export {
+  encodeManifest,
+  firstPartDigest,
+  isSnapshot,
+  nextPartDigest,
+  type PageItem,
+  pageItems,
+  readSnapshot,
+  type SealedSnapshotKey,
+  type Snapshot,
+  type SnapshotFile,
+  type SnapshotPage,
+  type SnapshotPart,
+  sealedSnapshotKey,
+  snapshotParts,
+  type VerifiedPart,
+  verifySnapshot,
+} from '../codec/fleet-snapshot.ts';
+export type { LostSlot } from '../quorum/record.ts';
