@@ -37,8 +37,8 @@ const newProgram = (): Command =>
     .exitOverride()
     .addHelpText('after', `\n${SIMILAR_COMMANDS}\n\n${EXIT_CODES}`);
 
-async function addCommands(program: Command, words: readonly string[]): Promise<void> {
-  const requested = words.find((word) => word !== 'help' && !word.startsWith('-'));
+async function addCommands(program: Command, args: readonly string[]): Promise<void> {
+  const requested = args.find((word) => word !== 'help' && !word.startsWith('-'));
   for (const [heading, listed] of Object.entries(commands))
     for (const [name, { about, load }] of Object.entries(listed)) {
       // Load only the requested command. For the others, the help needs only their one-line descriptions.
@@ -46,7 +46,7 @@ async function addCommands(program: Command, words: readonly string[]): Promise<
       program.addCommand(command.summary(about).helpGroup(`${heading}:`));
     }
   const fleet =
-    requested === 'fleet' ? inheriting(await loadOldFleetCommand(words), program) : new Command('fleet');
+    requested === 'fleet' ? inheriting(await loadOldFleetCommand(args), program) : new Command('fleet');
   program.addCommand(fleet, { hidden: true });
 }
 
@@ -65,9 +65,9 @@ export async function runProgram(): Promise<void> {
   watchOutput();
   try {
     const program = newProgram();
-    const words = await readArguments();
-    await addCommands(program, words);
-    await program.parseAsync(words, { from: 'user' });
+    const args = await readArguments();
+    await addCommands(program, args);
+    await program.parseAsync(args, { from: 'user' });
   } catch (error) {
     endWaiting();
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;

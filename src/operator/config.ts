@@ -156,7 +156,7 @@ export function readOperatorConfig(file: string): OperatorConfig {
     stateDir: at(rest.stateDir),
     rootsDir: at(rest.rootsDir),
     token: locationAt(hsm, at),
-    release: release.map((one) => locationAt(one, at)),
+    release: release.map((token) => locationAt(token, at)),
     tls: {
       certificateFile: at(tls.certificateFile),
       ...(tls.keyFile && { keyFile: at(tls.keyFile) }),
@@ -164,14 +164,14 @@ export function readOperatorConfig(file: string): OperatorConfig {
     },
     witness: { ...witness, ...(witness.authorityFile && { authorityFile: at(witness.authorityFile) }) },
     ...(nodesAuthorityFile && { nodesAuthorityFile: at(nodesAuthorityFile) }),
-    fleets: fleets.map((one) => ({
-      ...one,
-      transcript: at(one.transcript),
-      successions: one.successions.map(at),
-      custody: one.custody.map(at),
-      ...(one.hosts && { hosts: at(one.hosts) }),
-      attestations: one.attestations.map((item) => ({ ...item, file: at(item.file) })),
-      evidence: one.evidence.map((item) => ({ ...item, file: at(item.file) })),
+    fleets: fleets.map((fleet) => ({
+      ...fleet,
+      transcript: at(fleet.transcript),
+      successions: fleet.successions.map(at),
+      custody: fleet.custody.map(at),
+      ...(fleet.hosts && { hosts: at(fleet.hosts) }),
+      attestations: fleet.attestations.map((item) => ({ ...item, file: at(item.file) })),
+      evidence: fleet.evidence.map((item) => ({ ...item, file: at(item.file) })),
     })),
   };
 }

@@ -57,7 +57,7 @@ export async function signWithReleaseKeys<T>(
       label: key,
     });
     try {
-      const vkey = wanted.keys.find((one) => equalBytes(one.key, signer.publicKey));
+      const vkey = wanted.keys.find((key) => equalBytes(key.key, signer.publicKey));
       if (vkey !== undefined && !signed.has(vkey.text))
         signed.set(vkey.text, await sign(vkey, (bytes) => signer.sign(bytes)));
     } finally {

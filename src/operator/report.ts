@@ -33,7 +33,9 @@ export class Report {
   }
 
   add(level: Level, subject: string, message: string, next?: string): void {
-    const isKnown = this.findings.some((one) => one.subject === subject && one.message === message);
+    const isKnown = this.findings.some(
+      (finding) => finding.subject === subject && finding.message === message,
+    );
     if (!isKnown) this.findings.push({ level, subject, message, ...(next && { next }) });
   }
 
@@ -78,6 +80,6 @@ export function describe(error: unknown): string {
   const message = error.message || String((error as NodeJS.ErrnoException).code);
   const evidence = Object.entries(error instanceof HoldfastError ? error.evidence : {});
   const news = evidence.filter(([name, value]) => name !== 'answer' || !message.includes(String(value)));
-  const details = news.map((one) => one.join(': ')).join(', ');
+  const details = news.map((added) => added.join(': ')).join(', ');
   return details === '' ? message : `${message} (${details})`;
 }

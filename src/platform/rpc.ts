@@ -37,7 +37,8 @@ export class PendingCalls<T> {
 
   /** @param send must not deliver the answer before it returns */
   add(send: (id: number) => void): { readonly id: number; readonly answer: Promise<T> } {
-    const [id, call] = [this.#nextId++, Promise.withResolvers<T>()];
+    const id = this.#nextId++;
+    const call = Promise.withResolvers<T>();
     send(id);
     this.#calls.set(id, call);
     return { id, answer: call.promise };

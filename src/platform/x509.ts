@@ -40,7 +40,9 @@ function time(ms: number): Buffer {
 const VERSION_3 = hex('a003020102');
 const ECDSA_WITH_SHA256 = hex('300a06082a8648ce3d040302');
 const P256_KEY = hex('301306072a8648ce3d020106082a8648ce3d030107');
-const [KEY_USAGE, BASIC_CONSTRAINTS, EXTENDED_KEY_USAGE] = [15, 19, 37];
+const KEY_USAGE = 15;
+const BASIC_CONSTRAINTS = 19;
+const EXTENDED_KEY_USAGE = 37;
 const EXTENSIONS = {
   /** An identity key. It signs leaves, and the identity key of its successor. */
   authority: [extension(BASIC_CONSTRAINTS, '30030101ff'), extension(KEY_USAGE, '03020204')],

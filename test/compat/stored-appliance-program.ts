@@ -12,7 +12,7 @@ import { parse } from 'yaml';
 import { NODE_KEYS } from '../../src/hsm/exports/config.ts';
 import { withoutHosts } from '../../src/node/appliance/settings.ts';
 import { runCeremony } from '../../src/operator/ceremony/run/run.ts';
-import { History } from '../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../src/operator/deployment/first-ceremony.ts';
 import { signParameters } from '../../src/operator/deployment/later-ceremonies.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
@@ -45,7 +45,7 @@ async function deploymentOf(image: string) {
   const deployment = readDeployment(save(resolve(), file));
   return {
     deployment,
-    history: new History(deployment),
+    history: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };

@@ -9,7 +9,7 @@ import { pipeline } from 'node:stream/promises';
 import { afterAll, expect, test, vi } from 'vitest';
 import { collect, packRelease } from '../../src/node/release/archive.ts';
 import { runCeremony } from '../../src/operator/ceremony/run/run.ts';
-import { History } from '../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../src/operator/deployment/generate.ts';
 import { writeOperatorSecrets } from '../../src/operator/deployment/logged/operator-secrets.ts';
@@ -17,7 +17,7 @@ import { rootCeremony } from '../../src/operator/deployment/logged/root-ceremony
 import { signedRoots } from '../../src/operator/deployment/logged/roots.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
 import { readRelease } from '../../src/operator/deployment/release.ts';
-import { checkStandby } from '../../src/operator/doctor/standby-witness.ts';
+import { checkStandbyWitness } from '../../src/operator/doctor/standby-witness.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { FACTS, layOut } from '../node/release/small.ts';
 import { ScriptedPrompter } from '../operator/ceremony/prompter.ts';
@@ -44,7 +44,7 @@ async function load() {
   const deployment = readDeployment(save(folder, file));
   return {
     deployment,
-    history: new History(deployment),
+    history: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };
@@ -66,7 +66,7 @@ async function signRoot(logged: object = {}): Promise<boolean> {
 async function diagnosis(): Promise<string> {
   const { deployment, history } = await load();
   const lines: string[] = [];
-  await checkStandby({ add: (...line) => void lines.push(line.join(' ')) }, deployment, history);
+  await checkStandbyWitness({ add: (...line) => void lines.push(line.join(' ')) }, deployment, history);
   return lines.join('\n');
 }
 

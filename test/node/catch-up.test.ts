@@ -13,7 +13,7 @@ import { openRecords } from '../../src/node/core/store/records.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
 import { systemTimer } from '../../src/node/core/timers.ts';
 import type { MemberAccess } from '../../src/node/server/coordinator/conversation.ts';
-import type { ServerParts } from '../../src/node/server/coordinator/members.ts';
+import type { ServerDependencies } from '../../src/node/server/coordinator/members.ts';
 import { type CatchUpOptions, catchUpTask } from '../../src/node/server/replication/catch-up.ts';
 import { healing } from '../../src/node/server/replication/healing.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
@@ -86,7 +86,7 @@ function reading(
     cursor: store.cursor.bind(store),
     keepCursor: store.keepCursor.bind(store),
   };
-  const body = { core, self, logEvent, monotonicMs: () => nowMs } as unknown as ServerParts;
+  const body = { core, self, logEvent, monotonicMs: () => nowMs } as unknown as ServerDependencies;
   let behind: number | undefined;
   const note = (_: Id, count: number) => {
     behind = count;

@@ -1,9 +1,9 @@
 /** A core and its server in one process. They call each other directly, without a socket. */
-import { Core, type CoreParts } from '../../src/node/core/core.ts';
+import { Core, type CoreDependencies } from '../../src/node/core/core.ts';
 import type { ServerPort } from '../../src/node/core/ports.ts';
-import { NodeService, type ServiceParts } from '../../src/node/server/service.ts';
+import { NodeService, type ServiceDependencies } from '../../src/node/server/service.ts';
 
-export type NodeParts = Omit<CoreParts, 'server'> & Omit<ServiceParts, 'core'>;
+export type NodeParts = Omit<CoreDependencies, 'server'> & Omit<ServiceDependencies, 'core'>;
 
 export interface JoinedNode {
   readonly core: Core;

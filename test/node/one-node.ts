@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import type { CounterStore } from '../../src/hsm/counters/counter-store.ts';
 import { openPages } from '../../src/hsm/counters/pages/open-pages.ts';
 import { CounterLists } from '../../src/node/core/counters/counter-lists.ts';
-import type { MemberParts } from '../../src/node/core/member/dependencies.ts';
+import type { MemberDependencies } from '../../src/node/core/member/dependencies.ts';
 import { Driver } from '../../src/node/core/member/driver.ts';
 import { MemberService } from '../../src/node/core/member/member.ts';
 import type { CoordinatorPort, MemberPort } from '../../src/node/core/member/ports.ts';
@@ -19,7 +19,7 @@ import type { CorePort } from '../../src/node/core/ports.ts';
 import { openRecords } from '../../src/node/core/store/records.ts';
 import { proofOf } from '../../src/node/core/store/row.ts';
 import type { Store } from '../../src/node/core/store/store.ts';
-import type { FleetMembers, ServerParts } from '../../src/node/server/coordinator/members.ts';
+import type { FleetMembers, ServerDependencies } from '../../src/node/server/coordinator/members.ts';
 import { NodeService } from '../../src/node/server/service.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
@@ -41,11 +41,11 @@ export class OneNode {
   readonly bench: Bench;
   readonly others: readonly [BenchMember, BenchMember];
   readonly store: Store;
-  readonly body: MemberParts;
+  readonly body: MemberDependencies;
   readonly driver: Driver;
   readonly floor: FleetMembers;
   readonly member: MemberService;
-  readonly serverParts: ServerParts;
+  readonly serverParts: ServerDependencies;
   readonly server: NodeService;
   readonly clients: CoordinatorPort;
   readonly traces: string[] = [];
@@ -154,7 +154,7 @@ export class OneNode {
   }
 }
 
-export function countersOf(bank: () => CounterStore): MemberParts['token']['counters'] {
+export function countersOf(bank: () => CounterStore): MemberDependencies['token']['counters'] {
   return {
     read: async (slot) => bank().read(slot),
     commit: async (slot, counters) => {

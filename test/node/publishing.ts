@@ -96,7 +96,7 @@ export async function listenFor(
       connectionsMax: 20,
       connectionsPerAddressMax: 20,
       requestLimitMs: 5000,
-      trace: pino({ level: 'silent' }),
+      logger: pino({ level: 'silent' }),
       meter: createMetrics(
         { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 },
         new Admission(60_000),

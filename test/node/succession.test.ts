@@ -19,7 +19,7 @@ import { refused } from '../refusal.ts';
 import {
   credentialsOf,
   forwardTo,
-  memoryTrace,
+  memoryLogger,
   newFleet,
   newPair,
   type TestNode,
@@ -87,7 +87,7 @@ describe('peers', () => {
 
   /** Node 1 listens, and node 2 calls it. */
   async function link(listens: TlsCredentials, calls: TlsCredentials, spares?: KnownSpares) {
-    const { lines, trace } = memoryTrace();
+    const { lines, logger } = memoryLogger();
     const vault = vaultOf(fleet, one, { proofOf: async () => undefined }, { spares });
     const passes = passesWith((await newIssuer()).jwks, fleet.namespace);
     const listener = await startPeerListener(vault, {
@@ -96,7 +96,7 @@ describe('peers', () => {
       passes,
       forward: forwardTo(vault, passes),
       publication: unpublished,
-      trace,
+      logger,
       ...{
         connectionsMax: 10,
         strangersPerAddressMax: 10,

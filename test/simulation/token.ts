@@ -1,7 +1,7 @@
 /** A token. What it holds survives every process unless it is put back. */
 
 import { reservedSlots } from '../../src/node/core/counters/token-limits.ts';
-import type { MemberParts } from '../../src/node/core/member/dependencies.ts';
+import type { MemberDependencies } from '../../src/node/core/member/dependencies.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { type Counters, NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
@@ -59,7 +59,7 @@ export function tokenPort(
   { checks, story, vault, world, machines }: Simulation,
   node: Node,
   life: Life,
-): MemberParts['token'] {
+): MemberDependencies['token'] {
   const { token } = node;
   const found = token.sequence;
   const vouched = (machines.remembersVouched ? token.unvouched : undefined) ?? found;

@@ -37,7 +37,7 @@ export function cancel(): Command {
       say(GIVEN_OUT);
       process.exitCode = EXIT.failure;
     }
-    if (options.json) return printJson(done.map((one) => ({ ...one, way: one.way.kind })));
+    if (options.json) return printJson(done.map((change) => ({ ...change, way: change.way.kind })));
     if (done.length === 0) print('Nothing is announced for your account.');
     for (const { way, outcome } of done)
       print(

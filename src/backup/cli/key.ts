@@ -63,19 +63,21 @@ export function key(): Command {
       if (forget) return forgetLocalKey(options);
       if (adopt) return adoptKey(options);
       if (keep) return keepKey(options);
-      const [home, unlock] = [homeOf(options), unlockOf(options)];
+      const home = homeOf(options);
+      const unlock = unlockOf(options);
       const keys = all ? await exportAllKeys(home, unlock, say) : [await exportKey(home, unlock, say)];
       say('warning: anyone who sees this key can open all your backups; no passcode protects it any more');
       if (x25519)
         return printX25519(
-          keys.flatMap((one) => one.x25519),
+          keys.flatMap((key) => key.x25519),
           options,
         );
-      const textOf = (one: ExportedKey): string => (digits ? one.digits : one.identity).reveal();
+      const textOf = (exported: ExportedKey): string =>
+        (digits ? exported.digits : exported.identity).reveal();
       if (!options.json) return print(keys.map(textOf).join('\n'));
-      const [current, ...earlier] = keys.map((one) => ({
-        [digits ? 'key64' : 'identity']: textOf(one),
-        recipient: one.recipient,
+      const [current, ...earlier] = keys.map((key) => ({
+        [digits ? 'key64' : 'identity']: textOf(key),
+        recipient: key.recipient,
       }));
       if (all) printJson({ ...current, earlier });
       else printJson(current);
@@ -83,7 +85,7 @@ export function key(): Command {
 }
 
 function printX25519(identities: ExportedKey['x25519'], { json }: Options): void {
-  const lines = identities.map((one) => one.reveal());
+  const lines = identities.map((identity) => identity.reveal());
   if (json) printJson({ identities: lines });
   else
     print(

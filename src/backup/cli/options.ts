@@ -107,7 +107,8 @@ const MIB = 1 << 20;
 /** Shows how many bytes were stored or read, of how many. Stops the work at the next call after Ctrl-C. */
 export function progress(): Progress {
   let stop: (() => void) | undefined;
-  let [total, isUpperBound] = [0, false];
+  let total = 0;
+  let isUpperBound = false;
   const setTotal = (bytes: number, isBound: boolean): void => {
     [total, isUpperBound] = [bytes, isBound];
   };

@@ -2,7 +2,7 @@
 
 import { plainLine, print, printTable } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import { type HistoryEvent, pendingReset, readableHistory } from '../device/account/events.ts';
+import { type AccountEvent, pendingReset, readableEvents } from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
 import { splitAnnounced } from '../device/contacts/request.ts';
 import { ownRequest } from '../device/contacts/request-note.ts';
@@ -13,7 +13,7 @@ import {
   describeWait,
   formatDate,
 } from '../device/format.ts';
-import { describeEvent, describeHistoryGaps, TIME_UNKNOWN } from '../device/format-events.ts';
+import { describeEvent, describeEventGaps, TIME_UNKNOWN } from '../device/format-events.ts';
 import type { DeviceHome } from '../device/home.ts';
 import type { Profile } from '../device/state.ts';
 
@@ -80,24 +80,24 @@ export function printAccount(account: AccountStatus, profile: Profile, home: Dev
     print('Your backup key stays valid (holdfast key). Deposit it again when the account has been reset.');
   }
   print('');
-  const noteOn = (one: (typeof nodes)[number]) =>
-    !one.voting ? 'does not vote now' : one.generation < generation ? 'is behind' : '';
+  const noteOn = (node: (typeof nodes)[number]) =>
+    !node.voting ? 'does not vote now' : node.generation < generation ? 'is behind' : '';
   printTable(
     ['node', 'guesses used', ''],
     [
-      ...nodes.map((one) => [
-        one.node,
-        Math.max(0, one.tried - one.cleared - (guessesSkipped?.count ?? 0)),
-        noteOn(one),
+      ...nodes.map((node) => [
+        node.node,
+        Math.max(0, node.tried - node.cleared - (guessesSkipped?.count ?? 0)),
+        noteOn(node),
       ]),
       ...silent.map((node) => [node, '', 'did not answer']),
     ].map((row) => row.map((cell) => ({ text: String(cell) }))),
   );
   if (history.length === 0) return;
   print('');
-  const events = readableHistory(history);
+  const events = readableEvents(history);
   for (const event of events.slice(0, EVENTS_SHOWN)) print(describe(event));
-  const gaps = describeHistoryGaps(events);
+  const gaps = describeEventGaps(events);
   if (gaps !== undefined) print(gaps);
 }
 
@@ -113,7 +113,7 @@ function printAnnounced(waiting: AccountStatus['waiting'], home: DeviceHome): vo
     print(`ANNOUNCED: ${describeAnnounced(way)}. If it is not yours: holdfast cancel`);
 }
 
-function describe(event: HistoryEvent): string {
+function describe(event: AccountEvent): string {
   const { timeMs, certain, nodes } = event;
   return plainLine(
     `${timeMs === 0 ? TIME_UNKNOWN.padEnd(16) : formatDate(timeMs)}  ${describeEvent(event)}${certain ? '' : ` Reported only by ${nodes.join(', ')}.`}`,

@@ -120,7 +120,7 @@ export async function listHistory(from: string, options: OpenOptions): Promise<v
   if (options.json) return printJson(snapshots);
   printTable(
     ['version', 'date', 'items', 'size', 'key', ''],
-    snapshots.map((one) => cellsOf(one).map((text) => ({ text }))),
+    snapshots.map((snapshot) => cellsOf(snapshot).map((text) => ({ text }))),
   );
   say('To list the items of a snapshot, add --version.');
 }

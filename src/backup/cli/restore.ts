@@ -106,7 +106,7 @@ export async function restoreWith(
   const { backup, selection, notRestored, attributesNotSet } = result;
   const gaps = reportGaps(backup, (path) => isSelected(backup, what.only ?? [], path));
   // A salvage lists all: the person needs to know each file to look for elsewhere.
-  for (const some of what.salvage ? notRestored.map((one) => [one]) : [notRestored])
+  for (const some of what.salvage ? notRestored.map((item) => [item]) : [notRestored])
     warnOfProblems('not as it was', some);
   warnOfProblems('attributes not set', attributesNotSet);
   const warned = attributesNotSet.length > 0 && { attributesNotSet };

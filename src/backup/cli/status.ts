@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import { type HistoryEntry, loadHistory } from '../device/backups/backup-log.ts';
+import { type BackupLogEntry, loadBackupLog } from '../device/backups/backup-log.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
 import { plainPath } from '../files/plain-path.ts';
@@ -17,7 +17,7 @@ export function status(): Command {
   ).action(async (common: CommonOptions) => {
     const home = homeOf(common);
     const backups = (await home.backupIndex())?.last ?? [];
-    if (!common.json) showBackups(backups, await loadHistory(home));
+    if (!common.json) showBackups(backups, await loadBackupLog(home));
     const recipient = (await home.key64())?.recipient;
     const key64 = recipient && { key64: { recipient } };
     if (recipient && !common.json)
@@ -37,13 +37,13 @@ export function status(): Command {
         ...(isReplaced && { keyReplaced: true }),
         backups,
         ...key64,
-        waiting: account.waiting.map((one) => ({ ...one, way: one.way.kind })),
+        waiting: account.waiting.map((change) => ({ ...change, way: change.way.kind })),
       });
     else (await import('./print-account.ts')).printAccount(account, profile, home);
   });
 }
 
-function showBackups(backups: BackupIndex['last'], history: readonly HistoryEntry[]): void {
+function showBackups(backups: BackupIndex['last'], history: readonly BackupLogEntry[]): void {
   for (const one of backups) {
     print(describeBackup(one, systemClock()));
     const last = history.findLast(({ folder, target }) => folder === one.folder && target === one.target);

@@ -30,7 +30,7 @@ export function backups(): Command {
       if (common.json) return printJson(found);
       printTable(
         ['version', 'date', 'folder', 'device', 'files', 'size', 'key', ''],
-        found.map((one) => cellsOf(one).map((text) => ({ text }))),
+        found.map((listed) => cellsOf(listed).map((text) => ({ text }))),
       );
       if (found.some(({ record }) => record === undefined))
         print(

@@ -60,7 +60,8 @@ export class MoveDetector {
     const isReplaced = stat && inodeOf(stat) !== listing.inode && stat.ctimeNs !== listing.ctimeNs;
     if (isReplaced) yield { path: folder, why: 'another folder took its place during the backup' };
     const now = stat && !isReplaced ? await namesIn(absolute).catch(() => undefined) : undefined;
-    const [before, after] = [new Set(listing.names.split('\0')), new Set(now)];
+    const before = new Set(listing.names.split('\0'));
+    const after = new Set(now);
     const gone = this.#gone.get(folder);
     for (const name of gone ?? []) {
       const isDeleted = now && before.has(name) && !after.has(name) && !after.has(`${name}/`);

@@ -40,8 +40,8 @@ function relativeTo(roots: readonly string[], pattern: string): string {
     .replace(/^(~|\$HOME|\$\{HOME\})(?=\/)/, () => homedir())
     .normalize();
   const root = roots
-    .map((one) => one.normalize().replace(/\/$/, ''))
-    .find((one) => path.startsWith(`${one}/`));
+    .map((root) => root.normalize().replace(/\/$/, ''))
+    .find((folder) => path.startsWith(`${folder}/`));
   return root === undefined ? pattern : not + path.slice(root.length);
 }
 
@@ -75,13 +75,13 @@ function interpretationsOf(roots: readonly string[], given: string): readonly st
 
 /** Turns names as a listing prints them, such as `caf\xe9`, into the names of those files. */
 async function unescapeNames(root: string, patterns: readonly string[]): Promise<readonly string[]> {
-  if (!patterns.some((one) => /\\[nx]/.test(one))) return patterns;
+  if (!patterns.some((pattern) => /\\[nx]/.test(pattern))) return patterns;
   const printed = new Map<string, string>();
   for await (const { names } of walk(root, SILENT, { withCaches: true })) {
     const name = names.at(-1) ?? '';
     if (plainLine(name) !== name) printed.set(plainLine(name), name);
   }
-  return patterns.map((one) => one.replace(/(?!^!)[^/]+/g, (name) => printed.get(name) ?? name));
+  return patterns.map((pattern) => pattern.replace(/(?!^!)[^/]+/g, (name) => printed.get(name) ?? name));
 }
 
 async function resolvePatterns(
@@ -119,10 +119,10 @@ export async function scanFolder(
 ): Promise<ScanResult> {
   const exclude = await resolvePatterns(roots, excludeOptions);
   const unused = new Set(
-    exclude.map((one, i) => ({
-      given: excludeOptions.exclude?.[i] ?? one,
-      not: isNegated(one),
-      matches: subjectOf(one),
+    exclude.map((pattern, i) => ({
+      given: excludeOptions.exclude?.[i] ?? pattern,
+      not: isNegated(pattern),
+      matches: subjectOf(pattern),
     })),
   );
   let bytes = 0;

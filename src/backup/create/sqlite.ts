@@ -96,14 +96,14 @@ async function onlineBackup(path: string | Buffer, copy: string): Promise<void> 
   }
 }
 
-export type Snapshot = readonly (DatabaseFile & { readonly fd: number })[];
+export type DatabaseSnapshot = readonly (DatabaseFile & { readonly fd: number })[];
 
 /**
  * @param scratch a folder for temporary files
  * @returns open files, which the caller closes; undefined if the database is dormant, or no snapshot could be
  *   made
  */
-export async function snapshotOf(path: string, scratch: string): Promise<Snapshot | undefined> {
+export async function snapshotOf(path: string, scratch: string): Promise<DatabaseSnapshot | undefined> {
   const parts = databaseFiles(path);
   const isOpen = databaseFiles(path, [WAL_INDEX]).length > 0;
   if (!isOpen && parts.every(({ stat: one }) => Date.now() - Number(one.ctimeMs) > DORMANT_MS))
@@ -114,7 +114,7 @@ export async function snapshotOf(path: string, scratch: string): Promise<Snapsho
   for (const take of isOpen ? [copyOnline, copyAtRest, copyAtRest] : [copyAtRest, copyOnline, copyAtRest]) {
     const folder = join(scratch, SNAPSHOT_PREFIX + tempName());
     const copy = join(folder, 'database');
-    const opened: Snapshot[number][] = [];
+    const opened: DatabaseSnapshot[number][] = [];
     try {
       await mkdir(folder, { mode: 0o700 });
       for (const part of await take(path, copy))

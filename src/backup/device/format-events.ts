@@ -1,10 +1,10 @@
 /** Formats the history of an account for people. */
 import { CONTACTS, SECRETS } from '#client';
-import type { HistoryEvent } from './account/events.ts';
+import type { AccountEvent } from './account/events.ts';
 import { wayName } from './format.ts';
 
 /** For the slots about which the general sentences would be wrong. */
-const OWN_WORDS: Readonly<Record<string, Partial<Record<HistoryEvent['kind'], string>>>> = {
+const OWN_WORDS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
   [wayName(CONTACTS)]: {
     registered: 'A recovery contact was added.',
     replaced: 'The recovery contacts were changed or renewed.',
@@ -20,13 +20,13 @@ const OWN_WORDS: Readonly<Record<string, Partial<Record<HistoryEvent['kind'], st
   },
 };
 
-/** Says an event of `readableHistory` in a sentence. */
+/** Says an event of `readableEvents` in a sentence. */
 export function describeEvent({
   kind,
   way: kindOfWay,
   passkey,
   count,
-}: Pick<HistoryEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
+}: Pick<AccountEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
   const way = passkey === undefined ? kindOfWay : `${kindOfWay} “${passkey}”`;
   const own = OWN_WORDS[kindOfWay]?.[kind];
   if (own !== undefined) return own;
@@ -61,7 +61,7 @@ export function describeEvent({
 export const TIME_UNKNOWN = 'time unknown';
 
 /** @returns a note if the history may lack events, because some of it is only known from later proofs */
-export function describeHistoryGaps(events: readonly HistoryEvent[]): string | undefined {
+export function describeEventGaps(events: readonly AccountEvent[]): string | undefined {
   return events.some(({ timeMs }) => timeMs === 0)
     ? 'The nodes that recorded some of this are away, or were replaced. Earlier events may be missing.'
     : undefined;

@@ -90,7 +90,8 @@ export class DeviceHome {
 
   /** Saves the fields that this command changed, so that what another one saved meanwhile stays. */
   async save(value: Profile): Promise<void> {
-    const [known, wanted] = [this.#known, v.parse(profileSchema, value)];
+    const known = this.#known;
+    const wanted = v.parse(profileSchema, value);
     await this.withLock(async () => {
       const stored = known && (await this.#read('device.json', profileSchema));
       await this.#write(
@@ -179,8 +180,10 @@ async function v1FleetToLeave(
     Object.fromEntries(Object.entries(before).filter(([name]) => !Object.hasOwn(userFields, name))),
   );
   const old = previous?.profile ?? own;
-  const pinnedBy = (one: PublishedProfile) =>
-    readFile('entryFile' in one ? one.entryFile : one.rootFile, 'utf8').catch(() => undefined);
+  const pinnedBy = (published: PublishedProfile) =>
+    readFile('entryFile' in published ? published.entryFile : published.rootFile, 'utf8').catch(
+      () => undefined,
+    );
   const keys = await pinnedBy(old);
   const isLeaving = backup !== undefined && keys !== undefined && keys !== (await pinnedBy(from));
   return {

@@ -3,9 +3,9 @@ import type { Commands } from '#platform/output';
 
 /** Returns the arguments of this process, with names that are not UTF-8 made usable. */
 export async function readArguments(): Promise<string[]> {
-  const words = process.argv.slice(2);
-  const isDamaged = words.some((word) => word.includes('\ufffd'));
-  return isDamaged ? (await import('../cli/raw-arguments.ts')).withRawNames(words) : words;
+  const args = process.argv.slice(2);
+  const isDamaged = args.some((word) => word.includes('\ufffd'));
+  return isDamaged ? (await import('../cli/raw-arguments.ts')).withRawNames(args) : args;
 }
 
 /** Opens a folder or a bucket. An operator's snapshots are stored in the same way as backups. */

@@ -49,8 +49,10 @@ export async function writeChunks(
   chunks: AsyncIterable<Uint8Array>,
   { flushBytes, holes, size = WRITE_BYTES }: WriteOptions = {},
 ): Promise<void> {
-  let [unflushed, position] = [0, 0];
-  let [writing, flushing] = [Promise.resolve(), Promise.resolve()];
+  let unflushed = 0;
+  let position = 0;
+  let writing = Promise.resolve();
+  let flushing = Promise.resolve();
   let isFlushed = true;
   const flush = async (): Promise<void> => {
     isFlushed = false;
@@ -142,7 +144,8 @@ export async function* readChunks(
   const size = Math.min(READ_BYTES, to - from);
   const free: Uint8Array[] = [];
   const reading: Promise<{ bytesRead: number; buffer: Uint8Array }>[] = [];
-  let [position, requested] = [from, from];
+  let position = from;
+  let requested = from;
   const readAhead = (): void => {
     while (reading.length < ahead) {
       const buffer = free.pop() ?? allocate(size);

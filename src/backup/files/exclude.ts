@@ -47,7 +47,8 @@ function withStars(path: string): readonly string[] {
 export function matcherOf(patterns: readonly string[]): (path: string) => boolean {
   const empty = () => ignore({ ignoreCase: false, allowRelativePaths: true });
   const rules = empty().add(patterns.flatMap(rulesOf));
-  let [matcher, asked] = [rules, 0];
+  let matcher = rules;
+  let asked = 0;
   return (path) => {
     if (asked++ % CACHED_PATHS_MAX === 0) matcher = empty().add(rules);
     // A Mac writes "é" as two characters, and most keyboards as one.
@@ -60,7 +61,7 @@ export function createExcluder(root: string, patterns: readonly string[] = []): 
   if (patterns.length === 0) return () => false;
   const matches = matcherOf(patterns);
   // Only a pattern that brings folders back tells them from files.
-  if (!patterns.some((one) => one.startsWith('!') && one.endsWith('/'))) return matches;
+  if (!patterns.some((pattern) => pattern.startsWith('!') && pattern.endsWith('/'))) return matches;
   return (path) => matches(isFolder(join(root, path)) ? `${path}/` : path);
 }
 

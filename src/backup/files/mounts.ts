@@ -12,7 +12,7 @@ export function mountPoints(): ReadonlySet<string> {
       .map(([, point = '', type]) => ({ point: unescapeOctal(point), type }));
     const automatic = mounts.filter(({ type }) => type === 'autofs');
     const points = mounts.map(({ point }) => point);
-    return new Set(points.filter((one) => !automatic.some(({ point }) => isWithin(one, point))));
+    return new Set(points.filter((other) => !automatic.some(({ point }) => isWithin(other, point))));
   } catch {
     return new Set();
   }

@@ -112,7 +112,7 @@ function isVirtual(folder: string): boolean {
 export async function namesIn(folder: string): Promise<string[]> {
   return (await readdir(fsPath(folder), { encoding: 'buffer', withFileTypes: true }))
     .sort((a, b) => Buffer.compare(a.name, b.name))
-    .map((one) => decodeName(one.name) + (one.isDirectory() ? '/' : ''));
+    .map((entry) => decodeName(entry.name) + (entry.isDirectory() ? '/' : ''));
 }
 
 /**

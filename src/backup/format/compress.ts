@@ -52,7 +52,8 @@ export async function* decompress(
   ended: (plain: number, compressed: number) => void = () => undefined,
 ): AsyncGenerator<Uint8Array> {
   let held = Buffer.alloc(0);
-  let [plainBytes, compressedBytes] = [0, 0];
+  let plainBytes = 0;
+  let compressedBytes = 0;
   for await (const chunk of chunks) {
     held = Buffer.concat([held, chunk]);
     for (let end = frameEnd(held); end !== undefined; end = frameEnd(held)) {

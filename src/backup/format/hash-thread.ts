@@ -80,7 +80,8 @@ export class ThreadedSha256 implements Sha256 {
     if (this.#thread === undefined)
       return rest.reduce((hash, block) => hash.update(block), createHash('sha256')).digest();
     this.#thread.send([...rest, null]);
-    const [key, answer] = [this.#key, await this.#thread.lastAnswer()];
+    const key = this.#key;
+    const answer = await this.#thread.lastAnswer();
     this.checksum = key && { create: () => createPoly1305(key), hex: toHex(answer.subarray(SHA256_BYTES)) };
     return answer.subarray(0, SHA256_BYTES);
   }

@@ -101,7 +101,8 @@ export function sealRecord(
 /** @returns undefined if it was made with another key or for another version, or was changed */
 export function openRecord(key: RecordKey, version: string, sealed: Uint8Array): BackupRecord | undefined {
   if (sealed[0] !== VERSION) return undefined;
-  const [nonce, ciphertext] = [sealed.subarray(1, 1 + NONCE_BYTES), sealed.subarray(1 + NONCE_BYTES)];
+  const nonce = sealed.subarray(1, 1 + NONCE_BYTES);
+  const ciphertext = sealed.subarray(1 + NONCE_BYTES);
   try {
     const text = chacha20poly1305(versionKey(key, version), nonce).decrypt(ciphertext);
     return v.parse(schema, JSON.parse(fromUtf8(text)));

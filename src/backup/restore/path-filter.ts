@@ -33,7 +33,9 @@ const startsWith = (path: readonly string[], start: readonly string[]) =>
 export function overlaps(paths: readonly string[], path: string): boolean {
   return (
     paths.length === 0 ||
-    paths.some((one) => startsWith(split(path), split(one)) || startsWith(split(one), split(path)))
+    paths.some(
+      (candidate) => startsWith(split(path), split(candidate)) || startsWith(split(candidate), split(path)),
+    )
   );
 }
 
@@ -46,19 +48,21 @@ export function createPathFilter(paths: readonly string[]): PathFilter {
   if (paths.length === 0) return ALL_PATHS;
   const wanted = paths.map(split);
   const missing = new Set(wanted);
-  const journals = new Set(wanted.flatMap((one) => JOURNALS.map((suffix) => one.join('/') + suffix)));
+  const journals = new Set(
+    wanted.flatMap((selected) => JOURNALS.map((suffix) => selected.join('/') + suffix)),
+  );
   return {
     matches({ kind }, text) {
       const names = text.map(comparable);
-      const found = wanted.filter((one) => startsWith(names, one));
+      const found = wanted.filter((selected) => startsWith(names, selected));
       for (const one of found) missing.delete(one);
       if (found.length > 0) return true;
       return kind === 'directory'
-        ? wanted.some((one) => startsWith(one, names))
+        ? wanted.some((selected) => startsWith(selected, names))
         : kind === 'file' && journals.has(names.join('/'));
     },
     end() {
-      const absent = [...missing].map((one) => one.join('/'));
+      const absent = [...missing].map((selected) => selected.join('/'));
       if (absent.length === wanted.length)
         fail('path', `the backup holds no ${absent.join(', no ')}: list what it holds with --list`);
       return absent;

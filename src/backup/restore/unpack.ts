@@ -132,7 +132,7 @@ export async function unpack(
   for (const path of filter.end()) placement.notRestored.push({ path, why: 'the backup does not hold it' });
   const symlinks = await createSymlinks(links, context);
   const top = moveContents && deferred.find(({ path }) => path === root);
-  await finishDeferred([...deferred.filter((one) => one !== top), ...symlinks], owners, context);
+  await finishDeferred([...deferred.filter((directory) => directory !== top), ...symlinks], owners, context);
   const movedTo = await moveContents?.();
   if (movedTo !== undefined && top !== undefined)
     await finishDeferred([{ ...top, path: movedTo }], owners, context);

@@ -47,7 +47,8 @@ export async function previousVersions(
   const found = await inBatches(versions, async (version) => {
     const record = recordKey && (await loadRecord(version, recordKey));
     const summary = record ?? finished.get(version.name);
-    const [isSameState, isSameHost] = [version.device === device, record?.device === hostname()];
+    const isSameState = version.device === device;
+    const isSameHost = record?.device === hostname();
     // The device id alone is not enough, because another machine may use a copy of this device's state.
     const isOwn = finished.has(version.name) || (isSameState && isSameHost);
     return summary !== undefined && (isOwn || isSameState || isSameHost)
@@ -74,7 +75,8 @@ export async function detectAnomaly(
     const other = earlier.find(({ isOwn }) => isOwn);
     return other && { kind: 'other-folder', last: other };
   }
-  let [files, bytes] = [0, 0];
+  let files = 0;
+  let bytes = 0;
   const most = () => 2 * files >= last.summary.files && 2 * bytes >= last.summary.bytes;
   if (most()) return undefined;
   for await (const { absolute, stat } of walk(folder, SILENT, excludeOptions)) {

@@ -62,8 +62,8 @@ function whySpared(
   if (record === undefined) return 'it has another backup key, or its record is damaged';
   if (!replaces(newest, record)) return 'it holds files that the new backup lacks';
   const isCovered = ({ path, files, mount }: Subfolder) =>
-    covered.some((one) => one.path === path && (one.mount || !mount || 2 * one.files >= files));
-  const last = newest.missing(record.subfolders ?? []).find((one) => !isCovered(one));
+    covered.some((other) => other.path === path && (other.mount || !mount || 2 * other.files >= files));
+  const last = newest.missing(record.subfolders ?? []).find((subfolder) => !isCovered(subfolder));
   return (
     last &&
     `it is the last with the files of ${last.path}. If they are gone on purpose, give --drop-missing once`

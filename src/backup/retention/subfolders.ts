@@ -54,7 +54,7 @@ export class Subfolders {
     const isLarge = ({ files, bytes }: Counts) =>
       root !== undefined && (files > SHARE_MIN * root.files || bytes > SHARE_MIN * root.bytes);
     return rest
-      .filter((one) => one.files > 0 && (one.mount || isLarge(one)))
+      .filter((subfolder) => subfolder.files > 0 && (subfolder.mount || isLarge(subfolder)))
       .map(({ device: _, ...one }) => one);
   }
 

@@ -84,10 +84,8 @@ async function isEndFrame(start: Uint8Array): Promise<boolean> {
 /** The first bytes tell, unless they are damaged. Then the kind of entry that is found first does. */
 async function seemsCompressed(payload: DamagedPayload): Promise<boolean> {
   for (let at = 0; at < payload.length; ) {
-    const [plain, frame] = [
-      await search(payload, at, false, SEARCH_BYTES),
-      await search(payload, at, true, SEARCH_BYTES),
-    ];
+    const plain = await search(payload, at, false, SEARCH_BYTES);
+    const frame = await search(payload, at, true, SEARCH_BYTES);
     if (frame < plain && (await entryAt(payload, frame, true))) return true;
     if (plain <= frame && plain < at + SEARCH_BYTES) return false;
     at = Math.min(frame + 1, at + SEARCH_BYTES);

@@ -33,8 +33,8 @@ export async function salvage(source: ArchiveSource, progress: (bytes: number) =
       entry.kind === 'file' && end !== undefined ? [entry.path] : [],
     ),
   );
-  const isWhole = (one: LocatedEntry): one is LocatedEntry & { end: number } =>
-    one.end !== undefined && (one.entry.kind !== 'link' || files.has(one.entry.linkPath ?? ''));
+  const isWhole = (located: LocatedEntry): located is LocatedEntry & { end: number } =>
+    located.end !== undefined && (located.entry.kind !== 'link' || files.has(located.entry.linkPath ?? ''));
   if (!layout.entries.some(isWhole)) {
     await payload.close();
     fail('malformed', 'no part of this archive is authentic');
@@ -65,7 +65,7 @@ export async function salvage(source: ArchiveSource, progress: (bytes: number) =
     yield new Uint8Array(END_BYTES);
   }
   const named = layout.entries
-    .filter((one) => !isWhole(one))
+    .filter((entry) => !isWhole(entry))
     .map(({ entry: { kind, path }, end }) => ({
       path: pathOf(path) || '.',
       why: whyLost(kind, end !== undefined),

@@ -74,7 +74,7 @@ export function folderTarget(
         if (error.code === 'ENOENT') return [];
         throw error;
       });
-      return found.filter((one) => one.isDirectory()).map(({ name }) => name);
+      return found.filter((entry) => entry.isDirectory()).map(({ name }) => name);
     },
 
     async remove(child, first) {

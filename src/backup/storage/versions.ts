@@ -109,17 +109,17 @@ export async function readSmall(at: Target, name: string, bytesMax: number): Pro
 
 /** Returns the versions of all devices and keys, newest first. */
 export async function listVersions(target: Target): Promise<readonly Version[]> {
-  const named = (await target.listFolders()).map(parseVersionName).filter((one) => one !== undefined);
+  const named = (await target.listFolders()).map(parseVersionName).filter((version) => version !== undefined);
   const dated = named.toSorted((a, b) => b.startedMs - a.startedMs || (a.name < b.name ? 1 : -1));
   const locations = [
-    ...dated.map((one) => ({ ...one, at: target.subfolder(one.name) })),
+    ...dated.map((version) => ({ ...version, at: target.subfolder(version.name) })),
     { name: UNDATED, at: target },
   ];
   const found = await inBatches(locations, async (child) => {
     const header = await headerOf(child.at);
     return header && { ...child, ...header };
   });
-  return found.filter((one) => one !== undefined);
+  return found.filter((version) => version !== undefined);
 }
 
 /** Reads several versions at a time, because each request to a store takes a while. */

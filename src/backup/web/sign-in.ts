@@ -30,7 +30,8 @@ export async function beginSignIn(
 ): Promise<{ to: string; pending: Pending }> {
   const server = await discover(provider);
   const verifier = oauth.generateRandomCodeVerifier();
-  const [state, nonce] = [oauth.generateRandomState(), oauth.generateRandomNonce()];
+  const state = oauth.generateRandomState();
+  const nonce = oauth.generateRandomNonce();
   const to = new URL(server.authorization_endpoint ?? '');
   const asked = {
     client_id: provider.clientId,
@@ -82,7 +83,7 @@ export async function finishSignIn(
   });
   const claims = oauth.getValidatedIdTokenClaims(tokens);
   const names = [claims?.['name'], claims?.['preferred_username'], claims?.['email'], claims?.sub];
-  const login = loginOf(tokens, String(names.find((one) => typeof one === 'string' && one !== '')));
+  const login = loginOf(tokens, String(names.find((name) => typeof name === 'string' && name !== '')));
   const { end_session_endpoint: end } = server;
   return end === undefined ? login : { ...login, endAt: endOf(end, provider, redirectUri, tokens.id_token) };
 }

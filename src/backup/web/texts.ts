@@ -16,8 +16,8 @@ const hour = new Intl.DateTimeFormat('en', { timeStyle: 'short' });
 const list = new Intl.ListFormat('en');
 const either = new Intl.ListFormat('en', { type: 'disjunction' });
 
-const counted = (count: number, one: string, many = `${one}s`): string =>
-  `${number.format(count)} ${count === 1 ? one : many}`;
+const counted = (count: number, singular: string, many = `${singular}s`): string =>
+  `${number.format(count)} ${count === 1 ? singular : many}`;
 const guesses = (count: number): string => counted(count, 'guess', 'guesses');
 
 function size(bytes: number): string {

@@ -32,7 +32,9 @@ function advance(position: Position, word: string): Position {
   }
   if (operands === 0 && command.commands.length > 0) {
     if (word === 'help') return position;
-    const subcommand = command.commands.find((one) => [one.name(), ...one.aliases()].includes(word));
+    const subcommand = command.commands.find((command) =>
+      [command.name(), ...command.aliases()].includes(word),
+    );
     if (subcommand !== undefined) return { command: subcommand, operands: 0 };
   }
   return { command, operands: operands + 1 };
@@ -52,7 +54,10 @@ function allowedAt({ command, operands, option, isLiteral }: Position, typed: st
       .map(({ long, short = '', description }) => ({ word: long ?? short, description }));
   const subcommands = operands === 0 ? help.visibleCommands(command) : [];
   return [
-    ...subcommands.map((one) => ({ word: one.name(), description: help.subcommandDescription(one) })),
+    ...subcommands.map((subcommand) => ({
+      word: subcommand.name(),
+      description: help.subcommandDescription(subcommand),
+    })),
     ...valuesOf(command.registeredArguments[operands]?.argChoices),
   ];
 }

@@ -10,7 +10,9 @@ import { openAttachment, sealAttachment } from '#protocol/client';
 import { bytes, Reader, struct, text, u8 } from '#protocol/fields';
 import type { Registration } from '#protocol/registration';
 
-const [SECRETS_MAX, NAME_BYTES_MAX, VALUE_BYTES_MAX] = [16, 32, 4096];
+const SECRETS_MAX = 16;
+const NAME_BYTES_MAX = 32;
+const VALUE_BYTES_MAX = 4096;
 const BLOCK_BYTES = 256;
 
 const entry = struct({ name: text(NAME_BYTES_MAX), value: bytes(VALUE_BYTES_MAX) });
@@ -44,7 +46,7 @@ export function sealAppSecrets(
       secrets: entries.length,
       bytes: totalBytes(secrets),
     });
-  const data = Uint8Array.from([entries.length, ...entries.flatMap((one) => [...entry.write(one)])]);
+  const data = Uint8Array.from([entries.length, ...entries.flatMap((other) => [...entry.write(other)])]);
   return sealAttachment(backupKeys, slot, data, BLOCK_BYTES, random);
 }
 

@@ -28,7 +28,7 @@ export function sealKeyHistory(
   random: Random,
 ): Uint8Array {
   assert(earlier.length <= EARLIER_KEYS_MAX, 'too many earlier keys');
-  const data = concatBytes(u8.write(earlier.length), ...earlier.map((one) => one.reveal()));
+  const data = concatBytes(u8.write(earlier.length), ...earlier.map((earlierKey) => earlierKey.reveal()));
   return sealAttachment([key], slot, data, BLOCK_BYTES, random);
 }
 
@@ -50,7 +50,9 @@ export function isSuccessorOf({ core }: Registration, ownerKey: Uint8Array): boo
 
 /** Returns each key once, at its first place. */
 export function distinctKeys(keys: readonly BackupKey[]): readonly BackupKey[] {
-  return keys.filter((key, i) => keys.findIndex((one) => equalBytes(one.reveal(), key.reveal())) === i);
+  return keys.filter(
+    (key, i) => keys.findIndex((candidate) => equalBytes(candidate.reveal(), key.reveal())) === i,
+  );
 }
 
 /**
@@ -67,7 +69,7 @@ export function withEarlierKeys(
     // Whoever had an earlier key may have written anything.
     const found = tryVerify(() => keysIn(registration, keys));
     if (found === undefined) continue;
-    const others = registrations.filter((one) => one !== registration);
+    const others = registrations.filter((other) => other !== registration);
     return withEarlierKeys([...keys, ...found], others);
   }
   return distinctKeys(keys);

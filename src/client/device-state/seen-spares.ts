@@ -12,22 +12,22 @@ import { hash, type Signed, type Verify } from '#protocol/statements';
 import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
 import type { MemoStore } from './pending-store.ts';
 
-interface Parts {
+interface Dependencies {
   readonly fleet: Fleet;
   readonly memos: MemoStore;
 }
 
-const seen = new WeakMap<Parts, Spares>();
-const seenWithdrawals = new WeakMap<Parts, readonly WithdrawalVotes[]>();
+const seen = new WeakMap<Dependencies, Spares>();
+const seenWithdrawals = new WeakMap<Dependencies, readonly WithdrawalVotes[]>();
 
-const isAmong = (statements: readonly (Signed | undefined)[], one: Signed | undefined): boolean =>
-  statements.some((other) => other && one && equalBytes(other.bytes, one.bytes));
+const isAmong = (statements: readonly (Signed | undefined)[], wanted: Signed | undefined): boolean =>
+  statements.some((other) => other && wanted && equalBytes(other.bytes, wanted.bytes));
 
 const signedOf = (spares: Spares = new Map()): Signed[] => [...spares.values()].map(({ signed }) => signed);
 
 /** In yet another memo, because release 0.4 refuses one with an unknown member. */
 async function keepWithdrawals(
-  session: Parts,
+  session: Dependencies,
   verify: Verify,
   received: readonly WithdrawalVotes[],
 ): Promise<void> {
@@ -48,7 +48,7 @@ async function keepWithdrawals(
  * @returns the newest statements of all that this device knows
  */
 export async function keepSpares(
-  session: Parts,
+  session: Dependencies,
   verify: Verify,
   received: readonly Signed[] = [],
   withdrawals: readonly WithdrawalVotes[] = [],
@@ -57,13 +57,13 @@ export async function keepSpares(
   const { fleet, memos } = session;
   const stored = (await memos.load(fleet.id)).spares ?? [];
   const known = seen.get(session);
-  const unknown = stored.filter((one) => !isAmong(signedOf(known), one));
+  const unknown = stored.filter((statement) => !isAmong(signedOf(known), statement));
   const before = mergeSpares(fleet, verify, unknown, known);
   // The stored statements come first: they show which tokens have taken over, and no certificate displaces those.
   if (withdrawals.length > 0) await keepWithdrawals(session, verify, withdrawals);
   const merged = mergeSpares(fleet, verify, received, before);
   const spares = signedOf(merged);
-  if (merged !== before || spares.some((one) => !isAmong(stored, one)))
+  if (merged !== before || spares.some((spare) => !isAmong(stored, spare)))
     await memos.save(fleet.id, { spares });
   seen.set(session, merged);
   return spares;

@@ -90,7 +90,7 @@ export function isVerified(checked: CheckedBundle | VerifiedBundle): checked is 
 /** Returns the newest bundle; of equally new ones the first. */
 export function newestOf(verified: readonly VerifiedBundle[]): VerifiedBundle | undefined {
   return verified.reduce<VerifiedBundle | undefined>(
-    (best, one) => (best === undefined || isNewer(one.rank, best.rank) ? one : best),
+    (best, candidate) => (best === undefined || isNewer(candidate.rank, best.rank) ? candidate : best),
     undefined,
   );
 }

@@ -115,25 +115,28 @@ export async function learnFleet(options: LearnOptions): Promise<LearnedFleet> {
   const addresses = [...urls.map(withoutSlash), ...(before === undefined ? [] : addressesIn(before.bundle))];
   const fetched = await fetchBundles([...new Set(addresses)], fetchUrl, callLimitMs);
   const candidates = distinct([
-    ...fetched.flatMap((one) => ('text' in one ? [{ from: one.url, text: one.text }] : [])),
+    ...fetched.flatMap((answer) => ('text' in answer ? [{ from: answer.url, text: answer.text }] : [])),
     ...(before === undefined ? [] : [{ from: 'what this client kept', text: before.bundle }]),
   ]);
   if (candidates.length === 0) {
-    const causes = fetched.flatMap((one) => ('why' in one ? [`${one.url}: ${one.why}`] : []));
-    const refusals = fetched.flatMap((one) => ('why' in one ? (one.refusal ?? []) : []));
+    const causes = fetched.flatMap((answer) => ('why' in answer ? [`${answer.url}: ${answer.why}`] : []));
+    const refusals = fetched.flatMap((answer) => ('why' in answer ? (answer.refusal ?? []) : []));
     const { code = 'no-quorum' } = mostCommonCause(refusals, fetched.length / 2) ?? {};
     return fail(code, `no node gave a fleet bundle (${causes.join('; ')})`, { nodes: urls.length });
   }
   const checkOptions = verifyOptions(options, before?.seen);
   const loaded = await Promise.all(
-    candidates.map(async (one) => ({ ...one, algorithms: await algorithmsFor(one.text, checkOptions) })),
+    candidates.map(async (candidate) => ({
+      ...candidate,
+      algorithms: await algorithmsFor(candidate.text, checkOptions),
+    })),
   );
   const checked = loaded.map((candidate) => verifyCandidate(candidate, checkOptions, purpose));
   const verified = checked.filter(isVerified);
   // A bundle that this client refuses may still prove a split log. For that it only needs the signatures of
   // all parties.
-  const signed = (one: CheckedBundle | VerifiedBundle) =>
-    isVerified(one) ? one : verifyCandidate(one, verifyOptions(options, undefined), ANY);
+  const signed = (candidate: CheckedBundle | VerifiedBundle) =>
+    isVerified(candidate) ? candidate : verifyCandidate(candidate, verifyOptions(options, undefined), ANY);
   const views: SourcedView[] = checked.map(signed).filter(isVerified);
   if (before !== undefined) views.push({ from: 'what this client saw before', view: before.seen });
   const split = findSplit(views);
@@ -158,7 +161,9 @@ function addressesIn(bundle: string): readonly string[] {
 
 /** Drops duplicates. Most nodes serve the same bundle, and one verification is enough. */
 function distinct<T extends Pick<Candidate, 'text'>>(candidates: readonly T[]): readonly T[] {
-  return [...new Map([...candidates].reverse().map((one) => [one.text, one])).values()].reverse();
+  return [
+    ...new Map([...candidates].reverse().map((candidate) => [candidate.text, candidate])).values(),
+  ].reverse();
 }
 
 function verifyOptions(

@@ -35,7 +35,7 @@ async function askState(session: Session) {
 function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void> {
   const { keyId } = setup.keys.current;
   return setup.state.update(({ replaced }) => ({
-    replaced: isReplaced ? union(replaced, [keyId]) : replaced.filter((one) => one !== keyId),
+    replaced: isReplaced ? union(replaced, [keyId]) : replaced.filter((other) => other !== keyId),
   }));
 }
 

@@ -79,7 +79,7 @@ async function download(
 ): Promise<Window> {
   const spans = new Map<ItemChunk, Span>();
   const lastInPack = new Map<string, Span>();
-  for (const chunk of [...chunks].sort((one, other) => one.offset - other.offset)) {
+  for (const chunk of [...chunks].sort((first, other) => first.offset - other.offset)) {
     const { pack, offset, length } = chunk;
     const start = alignDown(offset);
     const last = lastInPack.get(pack);

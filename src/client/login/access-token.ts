@@ -93,7 +93,8 @@ export class RenewedPass {
       if (error instanceof HoldfastError) throw error;
       return fail('pass-refused', 'the login has expired, and could not be renewed', {}, error);
     }
-    const [before, now] = [claimsOf(old, this.#subjectClaim), claimsOf(pass, this.#subjectClaim)];
+    const before = claimsOf(old, this.#subjectClaim);
+    const now = claimsOf(pass, this.#subjectClaim);
     if (before.issuer !== now.issuer || before.subject !== now.subject)
       fail('pass-refused', 'somebody else is logged in now: connect again for that account');
     this.#pass = pass;

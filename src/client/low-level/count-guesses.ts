@@ -54,12 +54,12 @@ export function countGuesses(
   const left = guessesLeft(fleet, registration, reports, 0);
   const gone = core.policy.guesses - left;
   const cleared = credibleMax(
-    reports.filter((one) => one.generation === generation).map((one) => one.cleared),
+    reports.filter((report) => report.generation === generation).map((report) => report.cleared),
     fleet,
   );
   // A status shows only numbers, and a readmission skips some. The history tells them apart. One node's line
   // is enough to count a number as a guess: the owner must not miss a stranger's.
-  const lines = events.filter((one) => one.kind === 'guess' && one.digest === digest);
+  const lines = events.filter((event) => event.kind === 'guess' && event.digest === digest);
   const skippable = Math.max(0, core.policy.guesses - GUESSES_LEFT);
   const looksRaised = gone === skippable || lines.some(({ attempt }) => attempt === cleared + skippable + 1);
   const numbers = Array.from({ length: Math.min(gone, skippable) }, (_, i) => cleared + 1 + i);

@@ -91,7 +91,8 @@ export class Depositor {
     const { fleet, tools } = this.#session;
     const { ownerKey, policy, credential } = core;
     const kdf = this.#place.way.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
-    const [secret, input] = [new Secret(tools.random(32)), new Secret(tools.random(32))];
+    const secret = new Secret(tools.random(32));
+    const input = new Secret(tools.random(32));
     const what = { secret, input, policy, kdf, credential, ownerKey };
     return this.#send(
       (generation, spares) => dealRegistration(fleet, this.#place, generation, what, tools, spares),
@@ -140,7 +141,9 @@ export class Depositor {
     const account = this.#account;
     const own = account.slot(this.#place.way);
     let hasClosed = false;
-    for (const other of ALL_WAYS.filter((one) => one.kind !== 'passcode' && account.slot(one) !== own)) {
+    for (const other of ALL_WAYS.filter(
+      (candidate) => candidate.kind !== 'passcode' && account.slot(candidate) !== own,
+    )) {
       if ((await account.holds(other)) !== 'votes') continue;
       const { registration } = await account.status(other);
       const movedTo = fleetForClosing(this.#session.fleet.id, isRemoval(registration));

@@ -59,8 +59,8 @@ export async function findFleet(
   };
   const there = await hasAccount(session);
   if (there === true) return first;
-  const candidates = others.flatMap((one) =>
-    session.elsewhere.filter(({ fleet }) => one.fleet.id === fleet.id),
+  const candidates = others.flatMap((other) =>
+    session.elsewhere.filter(({ fleet }) => other.fleet.id === fleet.id),
   );
   const owned = await Promise.all(candidates.map(hasAccount));
   const found =

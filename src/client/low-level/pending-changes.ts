@@ -96,7 +96,8 @@ async function wasAnswered(client: VaultClient, { way, generation }: PendingChan
   if (way.kind !== 'contacts') return false;
   const { events } = await client.events(way);
   return events.some(
-    (one) => one.kind === 'guess' && one.slot === client.slot(way) && one.generation === generation - 1,
+    (event) =>
+      event.kind === 'guess' && event.slot === client.slot(way) && event.generation === generation - 1,
   );
 }
 

@@ -22,7 +22,7 @@ const DAYS = [1, 3, 7, 14, 28];
  */
 export function nextReminder(nowMs: number, last?: Reminder, wasRight = true): Reminder {
   const before = last?.days ?? 0;
-  const next = wasRight ? DAYS.find((one) => one > before) : DAYS.filter((one) => one < before).pop();
+  const next = wasRight ? DAYS.find((day) => day > before) : DAYS.filter((day) => day < before).pop();
   const days = next ?? (wasRight ? Math.max(...DAYS) : Math.min(...DAYS));
   return { dueMs: nowMs + days * 86_400_000, days };
 }

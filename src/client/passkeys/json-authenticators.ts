@@ -22,7 +22,9 @@ export interface JsonAuthenticators {
  */
 export function jsonAuthenticators(library: JsonAuthenticators): Authenticators {
   const asJson = (options: object) =>
-    JSON.parse(JSON.stringify(options, (_, one) => (one instanceof Uint8Array ? toBase64url(one) : one)));
+    JSON.parse(
+      JSON.stringify(options, (_, value) => (value instanceof Uint8Array ? toBase64url(value) : value)),
+    );
   return {
     create: async ({ publicKey }) => credentialOf(await library.create(asJson(publicKey) as never)),
     get: async ({ publicKey }) => credentialOf(await library.get(asJson(publicKey) as never)),

@@ -203,7 +203,7 @@ export class PasskeyClient extends VaultClient {
   async recoverByPasskey({ authenticators, relyingParty }: PasskeyOptions = {}): Promise<RecoveredByPasskey> {
     const known = await this.passkeys();
     const domain = relyingParty ?? known[0]?.relyingParty;
-    const offered = known.filter((one) => one.relyingParty === domain);
+    const offered = known.filter((passkey) => passkey.relyingParty === domain);
     if (domain === undefined || offered.length === 0) return { kind: 'nothing' };
     const nonces = await this.run(PASSCODE, fetchNonces);
     const digests = offered.map(({ registration }) => registration.digest);
@@ -221,7 +221,7 @@ export class PasskeyClient extends VaultClient {
       challenge,
     );
     const { way, registration } =
-      offered.find((one) => equalBytes(one.id, id)) ??
+      offered.find((passkey) => equalBytes(passkey.id, id)) ??
       fail('passkey-refused', 'this passkey does not belong to this account');
     const assertion = { offered: digests, nonces, ...signed };
     const got = await this.run(way, (client) => recoverWithAssertion(client, registration, assertion), {
@@ -265,7 +265,7 @@ export class PasskeyClient extends VaultClient {
 
   async #freeWay(known: readonly Passkey[]): Promise<WayIn> {
     for (const way of PASSKEYS) {
-      if (!known.some((one) => one.way === way) && !(await this.hasUnfinished(way))) return way;
+      if (!known.some((passkey) => passkey.way === way) && !(await this.hasUnfinished(way))) return way;
     }
     return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`);
   }
@@ -280,6 +280,6 @@ function requireFreeName(name: string, known: readonly Passkey[]): void {
   const length = utf8(name).length;
   if (length === 0 || length > NAME_BYTES_MAX)
     fail('malformed', `a passkey needs a name of at most ${NAME_BYTES_MAX} bytes`, { got: length });
-  if (known.some((one) => one.name === name))
+  if (known.some((passkey) => passkey.name === name))
     fail('not-allowed', `another passkey is called "${name}": choose another name`);
 }

@@ -49,7 +49,8 @@ export async function sendPatiently(
   post: (call: Call, limitMs: number) => Promise<Envelope>,
 ): Promise<Envelope> {
   const endMs = sender.clock() + leftMs;
-  let [call, retries] = [first, 0];
+  let call = first;
+  let retries = 0;
   for (;;) {
     const limitMs = Math.min(endMs - sender.clock(), CALL_LIMIT_MS);
     const got = await abortable(() => post(call, limitMs), signal).catch((error: unknown) => {

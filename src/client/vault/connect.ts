@@ -147,7 +147,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
       onUnreached,
       elsewhere: (...states) =>
         newestFirst(fleetsBeside(entry, id))
-          .filter(({ state }) => states.some((one) => one === state))
+          .filter(({ state }) => states.some((candidate) => candidate === state))
           .map((other) => accountAt(other.fleet.id, signal)),
       home: async () => {
         const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);

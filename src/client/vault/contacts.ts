@@ -83,7 +83,7 @@ interface Edit extends ContactRules {
 }
 
 function edited({ needed, contacts }: ContactList, { name, code, ...rules }: Edit): ContactList {
-  const others = contacts.filter((one) => one.name !== name);
+  const others = contacts.filter((contact) => contact.name !== name);
   const added = code === undefined ? [] : [{ name, publicKey: contactKeyOf(code) }];
   return { needed: rules.needed ?? needed, contacts: [...others, ...added] };
 }

@@ -52,7 +52,8 @@ export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void>
 /** A newer code or list of contacts replaces the older one. Secrets add up. */
 function isCopied(original: Registration, copy: Registration, key: BackupKey): boolean {
   if (original.core.place.way.kind !== 'secrets') return true;
-  const [before, copied] = [openAppSecrets([key], original), openAppSecrets([key], copy)];
+  const before = openAppSecrets([key], original);
+  const copied = openAppSecrets([key], copy);
   return (
     before !== undefined && copied !== undefined && mergeAppSecrets(before, copied)?.size === copied.size
   );

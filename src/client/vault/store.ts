@@ -103,7 +103,7 @@ function approver(
   if (registration === undefined || registration.core.tombstone) {
     // The first deposit that members voted for decides, although it is not in force.
     const voted = credibleMax(
-      reports.map((one) => one.voted),
+      reports.map((report) => report.voted),
       fleet,
     );
     return ownersOf(unreported.filter(({ generation }) => generation <= voted)).pop();
@@ -155,7 +155,8 @@ export async function addPasskey({ client }: Account, key: BackupKey, options: N
   for (const way of PASSKEYS) {
     if ((await client.finish(way))?.kind !== 'deposited') continue;
     // An earlier call for this passkey was cut short.
-    if ((await client.passkeys()).some((one) => one.way === way && one.name === options.name)) return;
+    if ((await client.passkeys()).some((passkey) => passkey.way === way && passkey.name === options.name))
+      return;
   }
   requireDeposited(await client.addPasskey(key, options));
 }

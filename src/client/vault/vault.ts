@@ -90,7 +90,8 @@ export class Vault extends RecoveryCalls {
    */
   async store(passcode: string, key: Key, options: StoreOptions = {}): Promise<void> {
     const { replace: given = false } = options;
-    const [secret, replace] = [secretOf(key), typeof given === 'boolean' ? given : secretOf(given)];
+    const secret = secretOf(key);
+    const replace = typeof given === 'boolean' ? given : secretOf(given);
     await this.#connection.call(['store', textOf(passcode), key, given], options, async (account) =>
       (await changes()).store(account, passcode, secret, { ...options, replace }),
     );
@@ -154,7 +155,7 @@ export class Vault extends RecoveryCalls {
    */
   async earlierKeys(key: Key, options: CallOptions = {}): Promise<readonly string[]> {
     const read = async (account: Account) => (await changes()).readEarlierKeys(account, secretOf(key));
-    return (await this.#connection.inTurn(options, read)).map((one) => toHex(one.reveal()));
+    return (await this.#connection.inTurn(options, read)).map((secret) => toHex(secret.reveal()));
   }
 
   /**
@@ -237,7 +238,8 @@ export class Vault extends RecoveryCalls {
     options: CallOptions & { readonly replace?: boolean } = {},
   ): Promise<void> {
     if (value !== null && !isBytes(value)) fail('malformed', 'a secret must be a Uint8Array, or null');
-    const [bytes, mayReplace] = [value ? Uint8Array.from(value) : undefined, options.replace ?? false];
+    const bytes = value ? Uint8Array.from(value) : undefined;
+    const mayReplace = options.replace ?? false;
     await this.#connection.inTurn(options, async (account) =>
       (await changes()).setSecret(account, secretOf(key), textOf(name), bytes, mayReplace),
     );
@@ -269,7 +271,8 @@ export class Vault extends RecoveryCalls {
   async addContact(key: Key, name: string, options: ContactOptions): Promise<void> {
     const { show, needed, waitSeconds } = options ?? {};
     if (typeof show !== 'function') fail('malformed', 'pass `show`, which gives the code to the contact');
-    const [secret, edit] = [secretOf(key), { name: textOf(name), needed, waitSeconds }];
+    const secret = secretOf(key);
+    const edit = { name: textOf(name), needed, waitSeconds };
     await this.#connection.callWithCode(
       ['add contact', key, edit],
       options,

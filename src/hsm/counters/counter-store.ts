@@ -190,7 +190,8 @@ export class CounterStore {
         throw error;
       }
     });
-    const [first, last] = [counted[0], counted.at(-1)];
+    const first = counted[0];
+    const last = counted.at(-1);
     if (first === undefined || last === undefined) return results;
     this.#append({ first: first.sequence, commits: counted }, { sequence: last.sequence });
     return results;

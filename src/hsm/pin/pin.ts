@@ -20,7 +20,7 @@ export interface PinLog {
 }
 
 export interface PinOptions {
-  readonly trace: PinLog;
+  readonly logger: PinLog;
   /** Aborts the wait for custodians. */
   readonly stop: AbortSignal;
   /** The configuration key that errors name. Default `token`. */
@@ -34,26 +34,26 @@ export interface PinOptions {
 /** @throws `configuration` naming the key; the reason of `stop` if it was aborted */
 export async function obtainPin(
   location: PinLocation,
-  { trace, stop, key = 'token', cardsPin, storesPin }: PinOptions,
+  { logger, stop, key = 'token', cardsPin, storesPin }: PinOptions,
 ): Promise<Secret<string>> {
   if (cardsPin && location.pin?.custodians) return cardsPin();
   const { label } = location;
   const inherited = inheritedPin(label);
   if (inherited !== undefined) return inherited;
-  const obtained = await fromSource(location, { trace, stop, key, storesPin });
+  const obtained = await fromSource(location, { logger, stop, key, storesPin });
   keepPin(label, obtained, location.pin?.custodians !== undefined || location.pin?.fd !== undefined);
   return obtained;
 }
 
 function fromSource(
   location: PinLocation,
-  { trace, stop, key, storesPin }: PinOptions,
+  { logger, stop, key, storesPin }: PinOptions,
 ): Promise<Secret<string>> | Secret<string> {
   const { label, pinFile, pin } = location;
   if (pinFile !== undefined)
-    trace.warn({ pinFile }, 'DEVELOPMENT: the PIN of the token is in a file, in clear');
+    logger.warn({ pinFile }, 'DEVELOPMENT: the PIN of the token is in a file, in clear');
   if (pin?.custodians !== undefined)
-    return fromCustodians(pin.custodians.token ?? label, pin.custodians, { trace, stop, storesPin });
+    return fromCustodians(pin.custodians.token ?? label, pin.custodians, { logger, stop, storesPin });
   return readPinAtOnce(location, key);
 }
 
@@ -109,17 +109,17 @@ type Custodians = NonNullable<NonNullable<PinLocation['pin']>['custodians']>;
 function fromCustodians(
   token: string,
   { socket, ceremony }: Custodians,
-  { trace, stop, storesPin }: PinOptions,
+  { logger, stop, storesPin }: PinOptions,
 ): Promise<Secret<string>> {
   return waitForCustodians(
     { ceremony, token, socket, storesPin },
     ({ given, needed }, refused) => {
       if (refused !== undefined)
-        trace.warn({ token, why: refused.message, ...refused.evidence }, 'a share was refused');
-      else if (needed === 0) trace.info({ token }, 'enough custodians have come');
-      else trace.info({ token, given: given.length, needed }, 'a custodian has come');
+        logger.warn({ token, why: refused.message, ...refused.evidence }, 'a share was refused');
+      else if (needed === 0) logger.info({ token }, 'enough custodians have come');
+      else logger.info({ token, given: given.length, needed }, 'a custodian has come');
     },
-    () => trace.warn({ socket, token, ceremony }, 'waiting for custodians: holdfast custodian give'),
+    () => logger.warn({ socket, token, ceremony }, 'waiting for custodians: holdfast custodian give'),
     stop,
   );
 }

@@ -53,7 +53,7 @@ export class ShareCollector {
     const { set, threshold, count, index } = share;
     const splitting = `${set} ${threshold} ${count}`;
     const shares = this.#splittings.get(splitting) ?? [];
-    if (shares.some((one) => one.index === index))
+    if (shares.some((share) => share.index === index))
       fail('malformed', `share ${index} of ${count} was given already`, { splitting: set });
     if (shares.length === 0 && this.#splittings.size >= SPLITTINGS_MAX)
       fail(

@@ -88,7 +88,8 @@ export async function combineShares(shares: readonly Share[]): Promise<Secret<st
   if (shares.length < first.threshold)
     fail('malformed', 'more shares are needed', { have: shares.length, needed: first.threshold });
   const whole = await combineValues(shares.slice(0, first.threshold));
-  const [check, pin] = [whole.subarray(0, CHECK_BYTES), whole.subarray(CHECK_BYTES)];
+  const check = whole.subarray(0, CHECK_BYTES);
+  const pin = whole.subarray(CHECK_BYTES);
   if (!equalBytes(checkOf(first, pin), check))
     fail('malformed', 'these shares do not give the PIN that was split: one of them was altered');
   return new Secret(fromUtf8(pin));

@@ -45,7 +45,7 @@ const pinSource = ({ pin, deny }: AtMost) =>
       ),
     }),
     v.check(
-      (source) => Object.values(source).filter((one) => one !== undefined).length === 1,
+      (source) => Object.values(source).filter((value) => value !== undefined).length === 1,
       'expected one of fd, credential, custodians',
     ),
   );

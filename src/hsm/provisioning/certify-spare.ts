@@ -61,7 +61,8 @@ function withdrawnAfter(
   spare: SpareToken,
 ) {
   const { identityKey, replacement } = verifyWithdrawal(fleet, votes, verifyP256);
-  const [step, last] = [steps.at(-1), incarnations.at(-1) as Incarnation];
+  const step = steps.at(-1);
+  const last = incarnations.at(-1) as Incarnation;
   if (!step || !equalBytes(identityKey, last.identityKey) || !equalBytes(replacement, spare.identityKey))
     return fail('not-certified', 'the withdrawal is for another spare');
   return [...(step.withdrawn ?? []), { votes, token: step.token }];
@@ -85,9 +86,9 @@ export async function certifySpare(
   const { incarnation, identityKey, sealingKey, chain } = incarnations.at(withdrawn ? -2 : -1) as Incarnation;
   if (incarnation >= INCARNATION_MAX)
     fail('not-allowed', `a node can be replaced ${INCARNATION_MAX} times: move to a new fleet`);
-  const used = [...fleet.nodes, ...incarnations, ...succession.withdrawn].flatMap((one) => [
-    one.identityKey,
-    one.sealingKey,
+  const used = [...fleet.nodes, ...incarnations, ...succession.withdrawn].flatMap((withdrawn) => [
+    withdrawn.identityKey,
+    withdrawn.sealingKey,
   ]);
   if (used.some((key) => equalBytes(key, spare.identityKey) || equalBytes(key, spare.sealingKey)))
     fail('not-allowed', 'a spare needs keys of its own');

@@ -34,7 +34,8 @@ type Outcome = (typeof OUTCOMES)[number];
 export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>): Promise<SnapshotDrill> {
   return withSession(config, undefined, async (session, suite) => {
     const file = await readSnapshot(lines, fastVerify());
-    const [sealing, own] = [findKey(session, NODE_KEYS.sealing), publicKey(session, NODE_KEYS.sealing)];
+    const sealing = findKey(session, NODE_KEYS.sealing);
+    const own = publicKey(session, NODE_KEYS.sealing);
     const { node } =
       file.recipients.find(({ to }) => equalBytes(to, own)) ??
       fail('share-refused', 'this token was no spare of the fleet when the snapshot was taken');

@@ -45,7 +45,8 @@ export function drillSpare(
 }
 
 export function shareTrial(session: Session, suite: ShareSuite) {
-  const [sealing, own] = [findKey(session, NODE_KEYS.sealing), publicKey(session, NODE_KEYS.sealing)];
+  const sealing = findKey(session, NODE_KEYS.sealing);
+  const own = publicKey(session, NODE_KEYS.sealing);
   return (
     node: Id,
     { digest, publicShare, wrapped, copies }: DrillShare,

@@ -158,7 +158,8 @@ const tokenDirIn = (conf: string): string =>
   resolve(/^\s*directories\.tokendir\s*=\s*(.*?)\s*$/m.exec(readFileSync(conf, 'utf8'))?.[1] ?? '');
 
 function ensureSoftHsmConfig(folder: string): string {
-  const [own, tokens] = [join(folder, 'softhsm2.conf'), join(folder, 'tokens')];
+  const own = join(folder, 'softhsm2.conf');
+  const tokens = join(folder, 'tokens');
   if (existsSync(own) && (!existsSync(tokens) || tokenDirIn(own) === tokens)) return own;
   // A folder that was mounted or moved has the path of its host in its own file, which must stay.
   const conf = existsSync(own) ? join(folder, 'softhsm2-mounted.conf') : own;

@@ -36,7 +36,7 @@ function allowanceOf(what: Allowance, state: AnchorState, ranMs: number): { left
   const { unclean = [], unverified, resets = [], extra = [] } = state;
   const usedAt: Record<Allowance, readonly number[]> = {
     'unclean starts': unclean,
-    'unverified starts': unverified.map((one) => one.ranMs),
+    'unverified starts': unverified.map((start) => start.ranMs),
     'extra starts': extra,
     'counter resets': resets,
   };

@@ -197,7 +197,8 @@ export class Custody {
         String(
           (await token.readKey(NODE_KEYS[role]))?.['publicKey'] ?? fail('missing', `there is no ${role} key`),
         );
-      const [identityKey, sealingKey] = [await keyOf('identity'), await keyOf('sealing')];
+      const identityKey = await keyOf('identity');
+      const sealingKey = await keyOf('sealing');
       const mark = await token.readSpareMark();
       return { identityKey, sealingKey, spare: mark && toBase64url(mark) };
     });

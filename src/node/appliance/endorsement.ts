@@ -25,7 +25,7 @@ export const attestationKeyOf = ({ attestationKey }: Endorsement): Uint8Array =>
 
 const certificatesIn = (pem: string): X509Certificate[] =>
   (pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).map(
-    (one) => new X509Certificate(one),
+    (block) => new X509Certificate(block),
   );
 
 /** A SEQUENCE whose length has two bytes. Every certificate of 256 bytes to 64 KiB begins so. */
@@ -48,7 +48,9 @@ export function certificatesInDer(bytes: Uint8Array): Buffer[] {
 
 /** @returns the SHA-256 of each root certificate in the PEM */
 export const rootsOf = (makers: string): string[] =>
-  certificatesIn(makers).flatMap((one) => (one.verify(one.publicKey) ? hash(one.raw) : []));
+  certificatesIn(makers).flatMap((certificate) =>
+    certificate.verify(certificate.publicKey) ? hash(certificate.raw) : [],
+  );
 
 /** From the TCG's EK Credential Profile: the extended key usage, and an attribute of the alternative name. */
 const TCG_KP_EK_CERTIFICATE = '2.23.133.8.1';
@@ -104,7 +106,7 @@ export function hasVendorRoot(
   const authorities = [...certificatesIn(makers), ...kept].filter(({ ca }) => ca);
   // Validity dates are not checked: a TPM outlives its certificate, and a transcript must verify for good.
   const issuersOf = (below: X509Certificate): X509Certificate[] =>
-    authorities.filter((one) => below.checkIssued(one) && below.verify(one.publicKey));
+    authorities.filter((authority) => below.checkIssued(authority) && below.verify(authority.publicKey));
   // All paths count, because vendors cross-sign. The loop also visits what it adds.
   const above = new Set(issuersOf(parseCertificate(fromBase64url(certificate))));
   for (const authority of above) for (const issuer of issuersOf(authority)) above.add(issuer);

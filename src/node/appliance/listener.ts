@@ -90,7 +90,8 @@ export async function createListener(
     'GET /v1/status': () => ({ ...agent.status, operatorKey: controls.operatorKey ?? '' }),
     'GET /v1/firmware': () => ({ vendor: controls.vendor, events: tpm.boot.events }),
     'POST /v1/share': async (request: IncomingMessage) => {
-      const [given, ticket] = [request.headers.authorization ?? '', agent.settings.ticket];
+      const given = request.headers.authorization ?? '';
+      const ticket = agent.settings.ticket;
       if (!timingSafeEqual(sha256(Buffer.from(given)), sha256(Buffer.from(ticket))))
         fail('not-allowed', 'the appliance has another ticket than your appliance.json');
       await agent.take((await bodyOf(request, text(4096))).text);

@@ -28,7 +28,8 @@ const ANSWER_MS = 500;
  */
 const POWER_OFF_FILE = '/run/power-off';
 const CLEAR_SCREEN = '\x1b[H\x1b[2J';
-const [TPM_FOLDER, STATE_FOLDER] = ['/run/tpm', '/var/lib/appliance'];
+const TPM_FOLDER = '/run/tpm';
+const STATE_FOLDER = '/var/lib/appliance';
 for (const folder of [TPM_FOLDER, STATE_FOLDER]) mkdirSync(folder, { recursive: true, mode: 0o700 });
 
 const image = v.parse(imageSchema, readJson(`/${IMAGE_FILE}`));

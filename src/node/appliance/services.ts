@@ -96,7 +96,8 @@ export class Services {
    * back.
    */
   addTokens(files: Readonly<Record<string, string>>): void {
-    const [tokens, staged] = [join(CORE_FOLDER, 'tokens'), join(CORE_FOLDER, 'tokens.new')];
+    const tokens = join(CORE_FOLDER, 'tokens');
+    const staged = join(CORE_FOLDER, 'tokens.new');
     ownFolder(tokens, USERS.core, 0o700);
     rmSync(staged, { recursive: true, force: true });
     for (const [path, base64] of Object.entries(files)) {

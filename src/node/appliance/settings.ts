@@ -121,7 +121,8 @@ export const foldersOf = ({ replaced }: Settings) => ({
 
 /** The node.json that runs. The image decides on module, source of the PIN, folders and ports. */
 export function confinedConfig(settings: Settings, { module, initString, profile }: Image): ConfigFile {
-  const [{ config }, folders] = [settings, foldersOf(settings)];
+  const { config } = settings;
+  const folders = foldersOf(settings);
   const { label, serial } = config.token;
   return {
     ...config,

@@ -13,7 +13,8 @@ const PARTITION = '/run/disk/4';
  * journal.
  */
 const BYTES = 96 << 20;
-const [TAGS, PLAIN] = ['/dev/mapper/tags', '/dev/mapper/token'];
+const TAGS = '/dev/mapper/tags';
+const PLAIN = '/dev/mapper/token';
 const CIPHER = 'capi:authenc(hmac(sha256),xts(aes))-plain64';
 
 const run = (program: string, args: readonly string[], input?: string | Uint8Array) =>

@@ -101,7 +101,8 @@ const ATTESTATION_KEY_TEMPLATE = Buffer.concat([
  * @param point x || y
  */
 export function attestationKeyName(point: Uint8Array): Buffer {
-  const [x, y] = [point.subarray(0, P256_BYTES), point.subarray(P256_BYTES)];
+  const x = point.subarray(0, P256_BYTES);
+  const y = point.subarray(P256_BYTES);
   return nameOf(ATTESTATION_KEY_TEMPLATE, tpm2b(x), tpm2b(y));
 }
 
@@ -122,7 +123,9 @@ function eccParametersAfter(head: Uint8Array, bytes: Uint8Array): Buffer {
   if (!equalBytes(read.bytes(head.length), head))
     fail('malformed', 'the TPM answered with another kind of key');
   const parameters = [read.tpm2b(), read.tpm2b()];
-  return Buffer.concat(parameters.flatMap((one) => [Buffer.alloc(P256_BYTES - one.length), one]));
+  return Buffer.concat(
+    parameters.flatMap((parameter) => [Buffer.alloc(P256_BYTES - parameter.length), parameter]),
+  );
 }
 
 /** The policy digest after TPM2_PolicyPCR in a new session. */

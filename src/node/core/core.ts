@@ -26,14 +26,14 @@ import { copiesTask } from './tasks/copies.ts';
 import { dueTask } from './tasks/due.ts';
 import type { Loop } from './tasks/loop.ts';
 import { lostRecordsTask } from './tasks/lost-records.ts';
-import { type MembershipParts, MembershipTasks } from './tasks/membership.ts';
+import { type MembershipDependencies, MembershipTasks } from './tasks/membership.ts';
 import { Pacer } from './tasks/pacer.ts';
 import { RepairProgress } from './tasks/repair-progress.ts';
 import { type TakeoverPort, takeoverTask } from './tasks/takeover.ts';
 import { jitter, Tasks } from './tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from './time.ts';
 
-export interface CoreParts extends MembershipParts {
+export interface CoreDependencies extends MembershipDependencies {
   readonly timing?: Partial<Timing>;
   /** Without it, this member votes for no withdrawal of a spare. */
   readonly withdrawals?: KnownWithdrawals | undefined;
@@ -57,7 +57,7 @@ export class Core implements CorePort {
   readonly importer: SnapshotImporter;
   readonly restored: CorePort['restored'];
   readonly opened: Promise<void>;
-  readonly #parts: CoreParts;
+  readonly #dependencies: CoreDependencies;
   readonly #timing: Timing;
   readonly #code: RunningCode;
   readonly #driver: Driver;
@@ -70,16 +70,16 @@ export class Core implements CorePort {
   #loops: Readonly<Record<'due' | 'copies', Loop>> | undefined;
 
   /** The caller closes token and store. */
-  constructor(parts: CoreParts) {
-    this.#parts = parts;
-    this.#timing = { ...DEFAULT_TIMING, ...parts.timing };
-    this.#code = parts.code ?? { measurement: NO_ID, permitted: [] };
-    this.#driver = new Driver(parts, () => this.#loops?.due.wake());
-    this.#tasks = new Tasks(parts.logEvent, parts.timer);
-    this.#copying = new RepairProgress('copies', parts);
-    onFork(parts.fleet, ({ node: peer, incarnation, known, chain }) => {
+  constructor(dependencies: CoreDependencies) {
+    this.#dependencies = dependencies;
+    this.#timing = { ...DEFAULT_TIMING, ...dependencies.timing };
+    this.#code = dependencies.code ?? { measurement: NO_ID, permitted: [] };
+    this.#driver = new Driver(dependencies, () => this.#loops?.due.wake());
+    this.#tasks = new Tasks(dependencies.logEvent, dependencies.timer);
+    this.#copying = new RepairProgress('copies', dependencies);
+    onFork(dependencies.fleet, ({ node: peer, incarnation, known, chain }) => {
       if (!this.#forked.has(peer))
-        parts.logEvent('chain-forked', {
+        dependencies.logEvent('chain-forked', {
           peer,
           incarnation,
           known: toBase64url(known),
@@ -87,20 +87,26 @@ export class Core implements CorePort {
         });
       this.#forked.add(peer);
     });
-    this.snapshots = new SnapshotWriter(parts, this.#driver);
-    this.importer = new SnapshotImporter(parts, this.#driver);
+    this.snapshots = new SnapshotWriter(dependencies, this.#driver);
+    this.importer = new SnapshotImporter(dependencies, this.#driver);
     this.restored = restoreSigner(this.#driver);
-    const pull = (slot: Id) => parts.server.pull(slot);
-    this.#lists = new CounterLists(parts, this.#driver, this.#timing.rejoinIntervalMs);
-    this.#membership = new MembershipTasks(parts, this.#driver, this.#timing, this.#code.measurement);
-    this.member = new MemberService(parts, this.#driver, pull, (hello) => this.#greeted(hello), this.#lists);
+    const pull = (slot: Id) => dependencies.server.pull(slot);
+    this.#lists = new CounterLists(dependencies, this.#driver, this.#timing.rejoinIntervalMs);
+    this.#membership = new MembershipTasks(dependencies, this.#driver, this.#timing, this.#code.measurement);
+    this.member = new MemberService(
+      dependencies,
+      this.#driver,
+      pull,
+      (hello) => this.#greeted(hello),
+      this.#lists,
+    );
     // If it fails, the first machine tries again and reports the error.
     this.opened = this.#driver.limits.load().catch(() => undefined);
   }
 
   /** Number of accounts' slots that the token counts. Valid once `opened` has resolved. */
   get slots(): number {
-    return this.#parts.token.counters.slots - this.#driver.limits.slots;
+    return this.#dependencies.token.counters.slots - this.#driver.limits.slots;
   }
 
   get requests(): number {
@@ -109,27 +115,28 @@ export class Core implements CorePort {
 
   async start(isHealing: boolean): Promise<void> {
     if (this.#loops !== undefined) fail('not-allowed', 'the core has started already');
-    const [parts, driver] = [this.#parts, this.#driver];
+    const dependencies = this.#dependencies;
+    const driver = this.#driver;
     const { rejoinIntervalMs, dueIntervalMs, lockRetryMs, catchUpIntervalMs } = this.#timing;
     driver.isHealing = isHealing;
-    if (isHealing) parts.store.beginFeedAt(CURSORS_PER_MS * Math.floor(parts.clock()));
-    const vary = jitter(parts.random ?? systemRandom);
-    const due = dueTask(parts, driver, parts.server, {
+    if (isHealing) dependencies.store.beginFeedAt(CURSORS_PER_MS * Math.floor(dependencies.clock()));
+    const vary = jitter(dependencies.random ?? systemRandom);
+    const due = dueTask(dependencies, driver, dependencies.server, {
       intervalMs: dueIntervalMs,
       retryMs: lockRetryMs,
       vary,
     });
-    const copies = copiesTask(parts, driver, {
+    const copies = copiesTask(dependencies, driver, {
       intervalMs: catchUpIntervalMs,
-      pacer: new Pacer({ ...parts, requests: () => this.requests }),
+      pacer: new Pacer({ ...dependencies, requests: () => this.requests }),
       progress: this.#copying,
     });
-    if (parts.countsLostRecords)
-      this.#tasks.start('lost-records', lostRecordsTask(parts, driver, this.#timing), dueIntervalMs);
-    if (parts.takeover)
+    if (dependencies.countsLostRecords)
+      this.#tasks.start('lost-records', lostRecordsTask(dependencies, driver, this.#timing), dueIntervalMs);
+    if (dependencies.takeover)
       this.#tasks.start(
         'takeover',
-        takeoverTask(parts, driver, parts.takeover, rejoinIntervalMs),
+        takeoverTask(dependencies, driver, dependencies.takeover, rejoinIntervalMs),
         rejoinIntervalMs,
       );
     this.#membership.start(this.#tasks, isHealing);
@@ -140,18 +147,18 @@ export class Core implements CorePort {
   }
 
   get readmitted(): number {
-    return this.#parts.token.counters.readmitted;
+    return this.#dependencies.token.counters.readmitted;
   }
 
   async restoreState(): Promise<SnapshotReply<'restoreState'>> {
     const { restore, membership } = this.#driver;
     await restore.load();
     return {
-      node: this.#parts.self,
-      sealingKey: this.#parts.token.sealingKey,
+      node: this.#dependencies.self,
+      sealingKey: this.#dependencies.token.sealingKey,
       votes: membership === 'full',
-      isNewSuccessor: this.#parts.chain !== undefined && this.slots === 0,
-      snapshot: this.#parts.restored?.()?.snapshot,
+      isNewSuccessor: this.#dependencies.chain !== undefined && this.slots === 0,
+      snapshot: this.#dependencies.restored?.()?.snapshot,
       isPending: restore.isPending,
       othersAbsent: (restore.own && this.#membership.readmission()?.othersAbsent) ?? 0,
     };
@@ -159,7 +166,8 @@ export class Core implements CorePort {
 
   /** @param request another site's vote to withdraw its spare @throws `no-quorum`, `not-allowed`, `not-signed` */
   async voteWithdrawal(request: Signed): Promise<Signed> {
-    const [{ withdrawals }, driver] = [this.#parts, this.#driver];
+    const { withdrawals } = this.#dependencies;
+    const driver = this.#driver;
     // Attack: roll this member back to before the spare's takeover.
     if (withdrawals === undefined || driver.membership !== 'full' || !driver.merged)
       return fail('no-quorum', 'this node does not vote, or has not heard enough others since its start');
@@ -181,7 +189,7 @@ export class Core implements CorePort {
   }
 
   async sequences(): Promise<ReadonlyMap<Id, bigint>> {
-    const { fleet, store } = this.#parts;
+    const { fleet, store } = this.#dependencies;
     const ids = fleet.nodes.flatMap(({ id }) => [id, startsId(id)]);
     return new Map(await Promise.all(ids.map(async (id) => [id, await store.seen(id)] as const)));
   }
@@ -191,18 +199,18 @@ export class Core implements CorePort {
   }
 
   async keepCursor(peer: Id, cursor: number): Promise<void> {
-    if (nodeOf(this.#parts.fleet, peer) === undefined) fail('not-found', 'the fleet has no such node');
+    if (nodeOf(this.#dependencies.fleet, peer) === undefined) fail('not-found', 'the fleet has no such node');
     await this.#driver.deferred.keepCursor(peer, cursor);
   }
 
   #greeted({ signer, measurement }: Message<'node/hello'>): void {
     this.#peerMeasurements.set(signer, measurement);
     if (!permits(this.#code, measurement))
-      this.#parts.logEvent('peer-runs-other-code', { peer: signer, measurement });
+      this.#dependencies.logEvent('peer-runs-other-code', { peer: signer, measurement });
   }
 
   async health(): Promise<MemberHealth> {
-    const { token, store } = this.#parts;
+    const { token, store } = this.#dependencies;
     const { membership, isReplaced, lostShares, missing, startLostMs, locks, happened } = this.#driver;
     const resync = this.#membership.resync();
     const lostKeys = [...lostShares.values()].filter((loss) => loss === 'lost-by-fleet').length;

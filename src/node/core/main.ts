@@ -52,7 +52,8 @@ export async function startCore(
     fail('configuration', 'core: name the socket and the dataDir of the core');
   const entry = configuredEntry(config);
   const log = openLog(config.self, config.trace.level, nodeNames(entry));
-  const [policy, measurement] = [publicationPolicy(config), ownMeasurement(process.env)];
+  const policy = publicationPolicy(config);
+  const measurement = ownMeasurement(process.env);
   if (measurement === NO_ID)
     log.warn({}, 'DEVELOPMENT: started from source, no launcher has checked this code');
   if (server !== undefined)
@@ -65,7 +66,7 @@ export async function startCore(
   const autoUnlock = prepareAutoUnlock(config, log, stopping);
   const unlock = await prepareUnlock({ config, entry, measurement, log, autoUnlock }, stopping);
   stop.throwIfAborted();
-  const parts = new Closers();
+  const closers = new Closers();
   const pin = Promise.withResolvers<Setup['pin']>();
   const logEvent = eventLogger(log);
   const setup = {
@@ -76,7 +77,7 @@ export async function startCore(
     clock: systemClock,
     log,
     logEvent,
-    parts,
+    closers,
     resync,
     autoUnlock,
   };
@@ -92,7 +93,7 @@ export async function startCore(
     ending.abort();
     await servers[how]();
     await settled();
-    await parts.close();
+    await closers.close();
   };
   try {
     const stopped = once(stop, 'abort').then(() => Promise.reject(stop.reason));

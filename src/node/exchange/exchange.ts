@@ -21,7 +21,7 @@ import type { Keys } from './keys.ts';
 import type { Answer, ExchangePort } from './listener.ts';
 import type { Provider } from './provider.ts';
 
-interface Parts {
+interface Dependencies {
   readonly config: Config;
   readonly provider: Provider;
   readonly keys: Keys;
@@ -51,18 +51,18 @@ const PROVIDER_AWAY = unavailable('the provider does not answer');
 const OTHER_CLIENT = refusal('invalid_client', 'this exchange serves another application');
 
 export function exchangeFor(config: Config, provider: Provider, keys: Keys): ExchangePort {
-  const parts = { config, provider, keys };
+  const dependencies = { config, provider, keys };
   const tokenUrl = `${config.url.replace(/\/$/, '')}/token`;
   return {
     published: keys.published,
-    device: (form) => relay(parts, 'device', form),
+    device: (form) => relay(dependencies, 'device', form),
     async token(form, proof) {
       const { jkt } = await verifyDpopProof(proof, tokenUrl);
       if (jkt === undefined)
         return refusal('invalid_dpop_proof', `expected a fresh DPoP proof for ${tokenUrl}`);
       const grant = form.get('grant_type') ?? '';
-      if (grant === TOKEN_EXCHANGE) return exchangeIdToken(parts, form, jkt);
-      if (RELAYED.includes(grant)) return relayGrant(parts, form, jkt);
+      if (grant === TOKEN_EXCHANGE) return exchangeIdToken(dependencies, form, jkt);
+      if (RELAYED.includes(grant)) return relayGrant(dependencies, form, jkt);
       return refusal('unsupported_grant_type', `expected ${[...RELAYED, TOKEN_EXCHANGE].join(' or ')}`);
     },
   };
@@ -71,8 +71,12 @@ export function exchangeFor(config: Config, provider: Provider, keys: Keys): Exc
 /**
  * Gives no refresh token. (Attack: a thief turns an ID token that ends soon into a login that never does.)
  */
-async function exchangeIdToken(parts: Parts, form: URLSearchParams, jkt: string): Promise<Answer> {
-  const { config, provider } = parts;
+async function exchangeIdToken(
+  dependencies: Dependencies,
+  form: URLSearchParams,
+  jkt: string,
+): Promise<Answer> {
+  const { config, provider } = dependencies;
   const { audiences, maxAgeSeconds, boundByNonce } = config.idTokens;
   if (audiences.length === 0)
     return refusal('unsupported_grant_type', 'this exchange takes no ID tokens: it needs idTokens.audiences');
@@ -91,15 +95,20 @@ async function exchangeIdToken(parts: Parts, form: URLSearchParams, jkt: string)
   // (Attack: a thief has a token that is bound to its owner's key, and gets it bound to another.)
   if (claims['cnf'] !== undefined && propertiesOf(claims['cnf'])['jkt'] !== jkt)
     return refusal('invalid_request', 'it is bound to another key');
-  const client = config.clientId ?? [claims.aud].flat().find((one) => audiences.includes(one ?? ''));
+  const client =
+    config.clientId ?? [claims.aud].flat().find((candidate) => audiences.includes(candidate ?? ''));
   const unfit = whyUnfit(config, claims);
   if (unfit !== undefined) return refusal('invalid_request', unfit);
-  const pass = await passOf(parts, claims, client, jkt);
+  const pass = await passOf(dependencies, claims, client, jkt);
   return { status: 200, body: { ...pass, issued_token_type: tokenType('access_token') } };
 }
 
-async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): Promise<Answer> {
-  const { config, provider, keys } = parts;
+async function relayGrant(
+  dependencies: Dependencies,
+  request: URLSearchParams,
+  jkt: string,
+): Promise<Answer> {
+  const { config, provider, keys } = dependencies;
   const { clientId } = config;
   if (clientId === undefined || request.get('client_id') !== clientId) return OTHER_CLIENT;
   const form = new URLSearchParams(request);
@@ -114,7 +123,7 @@ async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): 
   }
   // The provider accepts a code only once. So ask only with the keys that verify its answer.
   if (!(await provider.hasKeys())) return PROVIDER_AWAY;
-  const answer = await relay(parts, 'token', form);
+  const answer = await relay(dependencies, 'token', form);
   if (answer.status !== 200) return answer;
   const read = v.examine(tokenResponse, answer.body);
   if (!read.success) return unavailable('the provider does not answer as documented');
@@ -131,7 +140,7 @@ async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): 
   const tokens = {
     ...others,
     id_token: idToken,
-    ...(await passOf(parts, claims, clientId, jkt)),
+    ...(await passOf(dependencies, claims, clientId, jkt)),
     ...(refresh !== undefined && { refresh_token: await keys.seal({ refresh, jkt }) }),
   };
   return { status: 200, body: tokens };
@@ -139,7 +148,7 @@ async function relayGrant(parts: Parts, request: URLSearchParams, jkt: string): 
 
 /** Asks the provider on the device's behalf. */
 async function relay(
-  { config: { clientId }, provider }: Parts,
+  { config: { clientId }, provider }: Dependencies,
   to: 'device' | 'token',
   form: URLSearchParams,
 ): Promise<Answer> {
@@ -175,7 +184,12 @@ function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload):
  * The access token keeps the provider's issuer and subject, so the account id is the same without an exchange.
  * It also keeps how the person signed in, for the nodes' `requiredClaims`.
  */
-async function passOf({ config, keys }: Parts, login: JWTPayload, client: string | undefined, jkt: string) {
+async function passOf(
+  { config, keys }: Dependencies,
+  login: JWTPayload,
+  client: string | undefined,
+  jkt: string,
+) {
   const kept = ['sub', config.subjectClaim, 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);
   const mayCreateAccount = config.allowAnonymous === true || !isAnonymous(login);
   const aud = mayCreateAccount ? config.audience : existingAccountAudience(config.audience);

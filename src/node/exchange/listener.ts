@@ -33,7 +33,7 @@ export interface ExchangePort {
 }
 
 export interface ExchangeListenerOptions
-  extends Pick<HttpsServerOptions, 'address' | 'proxies' | 'requestsPerMinute' | 'trace'> {
+  extends Pick<HttpsServerOptions, 'address' | 'proxies' | 'requestsPerMinute' | 'logger'> {
   /** Web origins whose pages may send requests. */
   readonly origins: readonly string[];
 }
@@ -44,7 +44,7 @@ export function startExchangeListener(
   exchange: ExchangePort,
   options: ExchangeListenerOptions,
 ): Promise<Listener> {
-  const { address, origins, requestsPerMinute, trace } = options;
+  const { address, origins, requestsPerMinute, logger } = options;
   const app = createApp(options);
   app.use(
     cors({
@@ -69,6 +69,6 @@ export function startExchangeListener(
   app.post('/token', limit, ...textBody(FORM_BYTES_MAX), answerBy('token'));
   app.post('/device', limit, ...textBody(FORM_BYTES_MAX), answerBy('device'));
   app.use(notFoundHandler);
-  app.use(errorHandler(trace));
+  app.use(errorHandler(logger));
   return listen(createServer(app), address);
 }

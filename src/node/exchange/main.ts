@@ -22,9 +22,9 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
   if (caFile !== undefined) setDefaultCACertificates(readCertificates(caFile, 'caFile').map(String));
   const keys = await keysIn(config.dataDir);
   const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();
-  const { logger: trace } = openLogOutput({ level: config.trace.level });
+  const { logger } = openLogOutput({ level: config.trace.level });
   if (config.allowAnonymous === undefined)
-    trace.warn(
+    logger.warn(
       {},
       'allowAnonymous is not set: anonymous logins can use their existing accounts at nodes of release 0.5 or later, and cannot create any. Set it to true to admit new ones, or to false to refuse them all',
     );
@@ -32,7 +32,7 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
   const { address, close } = await startExchangeListener(exchange, {
     ...config,
     address: { host, port },
-    trace,
+    logger,
   });
   return { address, close: () => close(config.shutdownMs) };
 }

@@ -38,7 +38,8 @@ export function providerAt({ issuer, jwksUrl }: Config, secret: string | undefin
 
   async function relay(to: 'device' | 'token', clientId: string, form: URLSearchParams): Promise<Response> {
     const server = await oauth.processDiscoveryResponse(url, await oauth.discoveryRequest(url, options));
-    const [client, auth] = [{ client_id: clientId }, clientAuth(server, secret)];
+    const client = { client_id: clientId };
+    const auth = clientAuth(server, secret);
     return to === 'device'
       ? oauth.deviceAuthorizationRequest(server, client, auth, form, options)
       : oauth.genericTokenEndpointRequest(server, client, auth, form.get('grant_type') ?? '', form, options);

@@ -108,7 +108,7 @@ export function parseManifest(bytes: Uint8Array): Manifest {
   const read = parseJson(encoded);
   const { type, ...manifest } = read as unknown as Manifest & { type: unknown };
   if (type !== MANIFEST_TYPE) return malformed('type', `expected ${MANIFEST_TYPE}`);
-  const isFile = (one: unknown) => typeof one === 'object' && one !== null;
+  const isFile = (value: unknown) => typeof value === 'object' && value !== null;
   if (!Array.isArray(manifest.files) || !manifest.files.every(isFile))
     return malformed('files', 'expected a list of files');
   if (formatManifest(manifest) !== encoded)

@@ -52,13 +52,13 @@ export async function startServer(
   stop: AbortSignal,
   options: ServerOptions,
 ): Promise<RunningServer | undefined> {
-  const parts = new Closers();
+  const closers = new Closers();
   const coreEnds = new AbortController();
   try {
-    return await assemble(config, options, parts, AbortSignal.any([stop, coreEnds.signal]), coreEnds);
+    return await assemble(config, options, closers, AbortSignal.any([stop, coreEnds.signal]), coreEnds);
   } catch (error) {
     const hasCoreEnded = coreEnds.signal.aborted || error === CORE_GONE;
-    await parts.close();
+    await closers.close();
     // A parent reports why it ends.
     if (stop.aborted || (hasCoreEnded && isChild())) return undefined;
     throw hasCoreEnded ? CORE_GONE : error;
@@ -68,7 +68,7 @@ export async function startServer(
 async function assemble(
   config: Config,
   { heal = false, standby = false }: ServerOptions,
-  parts: Closers,
+  closers: Closers,
   stop: AbortSignal,
   coreEnds: AbortController,
 ): Promise<RunningServer> {
@@ -77,7 +77,7 @@ async function assemble(
   const names = nodeNames(entry);
   const log = openServerLog(config.self, config.trace.level, names);
   const { logger } = log;
-  const starting = parts.add(await reportStart(config, entry), (it) => it.close());
+  const starting = closers.add(await reportStart(config, entry), (listener) => listener.close());
   const waits = (why: string) => {
     starting.waits('store', why);
     logger.warn({ why }, 'waiting for the store');
@@ -93,9 +93,9 @@ async function assemble(
     onNotice: () => hooks.onNotice?.(),
     onStop: () => coreEnds.abort(),
   };
-  const channel = parts.add(
+  const channel = closers.add(
     coreChannel(await reachCore(config.core?.socket, stop, logger), served, logger),
-    (it) => it.close(),
+    (connection) => connection.close(),
   );
   void channel.closed.then(served.onStop);
   await waitForPin(channel, stop, (wait) => starting.waits(wait.for, wait.why));
@@ -103,12 +103,12 @@ async function assemble(
   // The store comes first, because the core takes the token away from any other process when it opens.
   starting.waits('store', 'the server opens it');
   const { database, dataDir } = config;
-  tables = parts.add(
+  tables = closers.add(
     await (database ? postgresTables(database, { standby, stop, waits }) : sqliteTables(dataDir, heal)),
-    (it) => it.close(),
+    (opened) => opened.close(),
   );
   // The core's tasks must end before the store closes.
-  parts.add(channel, (it) => it.close());
+  closers.add(channel, (opened) => opened.close());
   const { call } = channel;
   starting.waits('token', 'the core opens it');
   const opened = await call('open', { version: SOCKET_VERSION, heal: heal || (await tables.isHealing()) });
@@ -134,7 +134,7 @@ async function assemble(
     healer,
     databaseCertificateEndsMs: () => tables?.certificateEndsMs,
   };
-  const network = await startNetwork({ ...node, parts, stop, hooks, starting });
+  const network = await startNetwork({ ...node, closers, stop, hooks, starting });
   let isClosing = false;
   void channel.closed.then(() => {
     if (isClosing) return;
@@ -150,7 +150,7 @@ async function assemble(
   const tlsCrashed = tlsThread().died.then(
     () => new HoldfastError('token-unavailable', 'the TLS thread crashed: restart this server'),
   );
-  parts.add(undefined, () => {
+  closers.add(undefined, () => {
     isClosing = true;
   });
   return {
@@ -166,7 +166,7 @@ async function assemble(
       network.drain();
       await pause(config.public.drainMs);
       network.setDeadline(config.shutdownMs);
-      await parts.close();
+      await closers.close();
       logger.info({}, 'stopped');
     },
   };

@@ -19,14 +19,14 @@ import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
 import { withTimeout } from '../core/timers.ts';
 import { runConversation } from './coordinator/conversation.ts';
 import { Coordinator } from './coordinator/coordinator.ts';
-import { FleetMembers, type ServerParts } from './coordinator/members.ts';
+import { FleetMembers, type ServerDependencies } from './coordinator/members.ts';
 import type { Health, ServicePort } from './http/ports.ts';
 import { countShares, type InventoryOf } from './monitoring/share-counts.ts';
 import { catchUpTask } from './replication/catch-up.ts';
 import type { Healing } from './replication/healing.ts';
 import type { KnownSpares } from './replication/spares.ts';
 
-export interface ServiceParts extends ServerParts {
+export interface ServiceDependencies extends ServerDependencies {
   readonly peers: PeersPort;
   readonly spares?: KnownSpares;
   /** Present if this node lost its records. It then reads those of the others first. */
@@ -46,7 +46,7 @@ export class NodeService implements ServicePort, ServerPort {
   readonly clientsWithoutWithdrawals: CoordinatorPort;
   readonly members: FleetMembers;
   readonly spares: KnownSpares | undefined;
-  readonly #parts: ServiceParts;
+  readonly #dependencies: ServiceDependencies;
   readonly #timing: Timing;
   readonly #tasks: Tasks;
   readonly #stop = new AbortController();
@@ -58,27 +58,27 @@ export class NodeService implements ServicePort, ServerPort {
   /** Runs while this node heals. */
   #healing: Loop | undefined;
 
-  constructor(parts: ServiceParts) {
-    this.fleet = parts.fleet;
-    this.self = parts.self;
-    this.member = parts.core.member;
-    this.members = new FleetMembers(parts, parts.peers);
-    this.spares = parts.spares;
-    this.#parts = parts;
-    this.#progress = new RepairProgress('records', parts);
-    this.#timing = { ...DEFAULT_TIMING, ...parts.timing };
-    this.#tasks = new Tasks(parts.logEvent, parts.timer);
-    const timing = { ...this.#timing, isByReplacement: parts.spares?.isByReplacement };
-    this.clients = new Coordinator(parts, this.members, timing, this.#stop.signal);
+  constructor(dependencies: ServiceDependencies) {
+    this.fleet = dependencies.fleet;
+    this.self = dependencies.self;
+    this.member = dependencies.core.member;
+    this.members = new FleetMembers(dependencies, dependencies.peers);
+    this.spares = dependencies.spares;
+    this.#dependencies = dependencies;
+    this.#progress = new RepairProgress('records', dependencies);
+    this.#timing = { ...DEFAULT_TIMING, ...dependencies.timing };
+    this.#tasks = new Tasks(dependencies.logEvent, dependencies.timer);
+    const timing = { ...this.#timing, isByReplacement: dependencies.spares?.isByReplacement };
+    this.clients = new Coordinator(dependencies, this.members, timing, this.#stop.signal);
     const avoiding = { ...timing, avoidsReplacements: true };
-    this.clientsWithoutWithdrawals = new Coordinator(parts, this.members, avoiding, this.#stop.signal);
+    this.clientsWithoutWithdrawals = new Coordinator(dependencies, this.members, avoiding, this.#stop.signal);
     const limits = { ...this.#timing, originals: 'only' } as const;
-    this.earlierClients = new Coordinator(parts, this.members, limits, this.#stop.signal);
+    this.earlierClients = new Coordinator(dependencies, this.members, limits, this.#stop.signal);
   }
 
   /** Starts the tasks of core and server. */
   async start(): Promise<void> {
-    const { core, healing, random = systemRandom } = this.#parts;
+    const { core, healing, random = systemRandom } = this.#dependencies;
     const { peerLimitMs: limitMs, catchUpIntervalMs: intervalMs, rejoinIntervalMs } = this.#timing;
     await core.start(healing !== undefined);
     const behind = (peer: Id, changes: number) => {
@@ -89,13 +89,13 @@ export class NodeService implements ServicePort, ServerPort {
     const isUrgent = () => this.#healing !== undefined;
     const options = { intervalMs, limitMs, vary: jitter(random), behind, isUrgent, backlog: {} };
     for (const peer of this.members.others)
-      this.#tasks.start('catch-up', catchUpTask(this.#parts, this.members, peer, options), intervalMs);
+      this.#tasks.start('catch-up', catchUpTask(this.#dependencies, this.members, peer, options), intervalMs);
     this.#healing = healing && this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
   }
 
   /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
   async #heal(healing: Healing): Promise<number | undefined> {
-    const absent = this.#parts.othersAbsent ? await this.#parts.othersAbsent() : 0;
+    const absent = this.#dependencies.othersAbsent ? await this.#dependencies.othersAbsent() : 0;
     const behind = [...this.#behind.values()].sort((a, b) => a - b);
     const needed = Math.min(answersToRejoin(this.fleet), this.members.others.length - absent);
     // While too few feeds have answered, nothing counts as done.
@@ -104,15 +104,15 @@ export class NodeService implements ServicePort, ServerPort {
     if (read < needed) return this.#timing.rejoinIntervalMs;
     this.#progress.update(0);
     await healing.done();
-    this.#parts.logEvent('healed', { read });
-    await this.#parts.core.healed();
+    this.#dependencies.logEvent('healed', { read });
+    await this.#dependencies.core.healed();
     this.#healing = undefined;
     return undefined;
   }
 
   async greet(hello: Signed, memory: readonly Signed[]): Promise<Replies['said']> {
     const { others } = this.members;
-    const timeouts = { startMs: this.#parts.clock(), lingerMs: 0, limitMs: this.#timing.peerLimitMs };
+    const timeouts = { startMs: this.#dependencies.clock(), lingerMs: 0, limitMs: this.#timing.peerLimitMs };
     // The core verifies the answers.
     const expected = { enough: others.length, counts: () => true };
     const machine = gather(others, { op: 'hello', hello, memory }, timeouts, expected);
@@ -136,13 +136,18 @@ export class NodeService implements ServicePort, ServerPort {
     } catch (error) {
       if (!(error instanceof HoldfastError)) return { obstacle: 'unreachable' };
       if (error.code === 'not-found' && page === 0) return { obstacle: 'earlier-release' };
-      this.#parts.logEvent('task-failed', { task: 'resync', peer, code: error.code, why: error.message });
+      this.#dependencies.logEvent('task-failed', {
+        task: 'resync',
+        peer,
+        code: error.code,
+        why: error.message,
+      });
       return { obstacle: 'invalid' };
     }
   }
 
   seekLock(place: SlotAddress): Promise<readonly Signed[] | undefined> {
-    const { fleet, verify, clock, machines = { coordinateLock } } = this.#parts;
+    const { fleet, verify, clock, machines = { coordinateLock } } = this.#dependencies;
     const { peerLimitMs } = this.#timing;
     // A silent member uses up half of the time here, and then `peerLimitMs` at each member, because each asks
     // the others before it states a lock. The statements must still arrive after that.
@@ -155,10 +160,12 @@ export class NodeService implements ServicePort, ServerPort {
   }
 
   async health(): Promise<Health> {
-    const { peerMeasurements, ...member } = await this.#parts.core.health();
+    const { peerMeasurements, ...member } = await this.#dependencies.core.health();
     const peers = this.members.others.map((node) => {
-      const [heardMs, behind] = [this.members.heardMs(node), this.#behind.get(node)];
-      const [measurement, silence] = [peerMeasurements.get(node), this.members.silence(node)];
+      const heardMs = this.members.heardMs(node);
+      const behind = this.#behind.get(node);
+      const measurement = peerMeasurements.get(node);
+      const silence = this.members.silence(node);
       return {
         node,
         ...(heardMs !== undefined && { heardMs }),
@@ -192,7 +199,7 @@ export class NodeService implements ServicePort, ServerPort {
       }),
     );
     const counts = await countShares(this.fleet, inventories, undefined, await this.#sites());
-    const { lostRecords } = await this.#parts.core.health();
+    const { lostRecords } = await this.#dependencies.core.health();
     return { ...counts, ...(lostRecords && { lostRecords }) };
   }
 
@@ -200,7 +207,7 @@ export class NodeService implements ServicePort, ServerPort {
   async #sites(): Promise<readonly Omit<SpareCount, 'lacking'>[]> {
     const known = this.spares?.all;
     if (!known?.size) return [];
-    const { core } = this.#parts;
+    const { core } = this.#dependencies;
     const [heard, own] = await Promise.all([core.sequences(), core.health()]);
     return this.fleet.nodes.map(({ id: node }) => {
       const sequence = node === this.self ? own.sequence : (heard.get(startsId(node)) ?? 0n);

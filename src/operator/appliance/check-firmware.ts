@@ -25,7 +25,9 @@ const isSeparator = ({ eventType }: LoggedEvent): boolean => eventType === EVENT
 function loaderOf(log: EventLog): LoggedEvent | undefined {
   const events = eventsIn(log, BOOT_PCR);
   const begun = Math.max(events.findIndex(isSeparator), events.findLastIndex(isFailedBootAttempt));
-  return events.slice(begun + 1).find((one) => isProgram(one) && programOf(one).source !== 'the firmware');
+  return events
+    .slice(begun + 1)
+    .find((event) => isProgram(event) && programOf(event).source !== 'the firmware');
 }
 
 export function checkFirmware(report: Report, log: EventLog): void {
@@ -41,7 +43,7 @@ export function checkFirmware(report: Report, log: EventLog): void {
   checkSecureBoot(report, eventsIn(firmware, SECURE_BOOT_PCR));
   checkBootOrder(report, eventsIn(firmware, BOOT_PCR), loader);
 
-  const drivers = eventsIn(firmware, DRIVERS_PCR).filter((one) => !isSeparator(one));
+  const drivers = eventsIn(firmware, DRIVERS_PCR).filter((event) => !isSeparator(event));
   report.add(
     'ok',
     'drivers',

@@ -17,7 +17,9 @@ export interface DiskOptions {
 }
 
 const MIB = 1 << 20;
-const [EFI_MIB, ROOT_MIB, TOKEN_MIB] = [256, 1536, 128];
+const EFI_MIB = 256;
+const ROOT_MIB = 1536;
+const TOKEN_MIB = 128;
 export const DISK_GIB = 16;
 export const DISK_GIB_MIN = 4;
 const uuid = (n: number): string => `486f6c64-6661-4374-8000-00000000000${n}`;

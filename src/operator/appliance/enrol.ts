@@ -47,7 +47,8 @@ export const activate = async (url: string, text: string): Promise<string> =>
 /** @throws `not-signed` or `system` if the TPM fails the challenge; `unreachable` */
 export async function enrol(url: string, given?: string): Promise<Enrolment> {
   const told = await fetchEndorsement(url, given);
-  const [key, secret] = [attestationKeyOf(told), randomBytes(32)];
+  const key = attestationKeyOf(told);
+  const secret = randomBytes(32);
   if ((await activate(url, toBase64url(await makeCredential(told, secret)))) !== toBase64url(secret))
     fail('not-signed', `the TPM at ${url} does not have both its endorsement key and this attestation key`);
   const { quote, nonce } = await fetchQuote(url);
@@ -81,7 +82,7 @@ export async function requireApprovedPrograms(
   if (unapproved.length === 0) return;
   const { events } = await fetchFirmware(url);
   const named = unapproved.map(
-    (digest) => `${events.find((one) => one.digest === digest)?.what ?? 'a program'} (${digest})`,
+    (digest) => `${events.find((event) => event.digest === digest)?.what ?? 'a program'} (${digest})`,
   );
   fail(
     'not-allowed',

@@ -26,10 +26,11 @@ export function findHost(hosts: string, node: string): Host {
     propertiesOf(readJson(file))['url'] === node.replace(/\/$/, '');
   const file =
     globSync(`*/etc/${APPLIANCE_FILE}`, { cwd: hosts })
-      .map((one) => join(hosts, one))
+      .map((path) => join(hosts, path))
       .find(isMeant) ??
     fail('missing', `${hosts} has no appliance with the name or address ${node}: give --hosts`);
-  const [etc, folder] = [dirname(file), dirname(dirname(file))];
+  const etc = dirname(file);
+  const folder = dirname(dirname(file));
   const files = Object.fromEntries(readdirSync(etc).map((name) => [name, readText(join(etc, name))]));
   if (existsSync(join(folder, 'tls.pem'))) files['tls.pem'] = readText(join(folder, 'tls.pem'));
   return { folder, settings: parseSettings(files) };

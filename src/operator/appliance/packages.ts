@@ -52,20 +52,22 @@ const digestIn = (line: string): string => line.slice(0, 64);
  * @throws `release-refused` naming the packages that only one of the two lock files has
  */
 export function requireSamePackages(own: string, claimed: string): string {
-  const [ours, theirs] = [linesOf(own), linesOf(claimed)];
+  const ours = linesOf(own);
+  const theirs = linesOf(claimed);
   const namesOnlyIn = (lines: string[], others: string[]): string =>
     lines
       .filter((line) => !others.some((other) => digestIn(other) === digestIn(line)))
       .map((line) => /[\w.+~%-]*$/.exec(line)?.[0] || '?')
       .join(', ');
-  const [onlyInImage, onlyYours] = [namesOnlyIn(theirs, ours), namesOnlyIn(ours, theirs)];
+  const onlyInImage = namesOnlyIn(theirs, ours);
+  const onlyYours = namesOnlyIn(ours, theirs);
   if (onlyInImage || onlyYours)
     fail(
       'release-refused',
       'the image has other packages than this machine would take. Run "apt-get update", and give the operator\'s --kernel and --packages. If Debian has updated them since, have the image built anew, or check each difference and give --lock',
       { onlyInImage, onlyYours },
     );
-  return `${theirs.map((line) => ours.find((one) => digestIn(one) === digestIn(line))).join('\n')}\n`;
+  return `${theirs.map((line) => ours.find((own) => digestIn(own) === digestIn(line))).join('\n')}\n`;
 }
 
 /**

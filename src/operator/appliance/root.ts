@@ -38,7 +38,7 @@ const EARLY_FILES = [
 /** The release must be in opt/holdfast. Its scripts are used, so that the image depends on no other checkout. */
 export function finishRoot(root: string, image: Image, contents: Contents): void {
   const programs = globSync('{,usr/}{,s}bin/*', { cwd: root }).filter(
-    (one) => !contents.programs.includes(basename(one)),
+    (program) => !contents.programs.includes(basename(program)),
   );
   for (const path of [...programs, ...globSync(UNUSED, { cwd: root })])
     rmSync(join(root, path), { recursive: true, force: true });
@@ -119,7 +119,7 @@ export function normalise(folder: string): string[] {
     '.',
     ...entries.map(({ parentPath, name }) => join(parentPath, name).slice(folder.length + 1)).sort(),
   ];
-  for (const path of paths.map((one) => join(folder, one))) {
+  for (const path of paths.map((path) => join(folder, path))) {
     const found = lstatSync(path);
     if (!found.isSymbolicLink()) chmodSync(path, found.mode & 0o100 ? 0o755 : 0o644);
     lutimesSync(path, 0, 0);

@@ -166,7 +166,8 @@ export class ApplianceToken implements CeremonyToken {
   /** What the enrolled TPM signs now. */
   async attest(): Promise<{ readonly host: Enrolment; readonly attested: Attested }> {
     this.#host ??= requireHost(this.#appliance);
-    const [host, { quote, nonce }] = [await this.#host, await fetchQuote(this.#appliance.url)];
+    const host = await this.#host;
+    const { quote, nonce } = await fetchQuote(this.#appliance.url);
     await requireApprovedPrograms(this.#appliance.url, host, this.#appliance.firmwarePrograms);
     const attested = verifyQuote(quote, fromBase64url(host.attestationKey), nonce, verifyP256);
     return attested.image === host.image && attested.firmware === host.firmware
@@ -189,7 +190,8 @@ export class ApplianceToken implements CeremonyToken {
   }
 
   async #call<T>(name: TokenCall, argument?: unknown, given?: string): Promise<T> {
-    const [agent, approval] = [await this.#connect(), given ?? (await this.#access.approval())];
+    const agent = await this.#connect();
+    const approval = given ?? (await this.#access.approval());
     const answer = v.object({ result: v.optional(v.unknown()) });
     return (await callAgent(agent, '/v1/token', answer, { name, argument, approval })).result as T;
   }

@@ -21,8 +21,8 @@ const BLOCK = /-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?|----
 export function readVendorCertificates(path: string, key: string): VendorCertificates {
   const all = statSync(path, { throwIfNoEntry: false })?.isDirectory() ? filesUnder(path) : [path];
   const read = all.map((file) => readFile(file, key));
-  const pem = [...new Set(read.map((one) => one.pem))].filter((text) => text !== '').join('\n');
-  const unreadable = read.flatMap((one) => one.unreadable);
+  const pem = [...new Set(read.map((result) => result.pem))].filter((text) => text !== '').join('\n');
+  const unreadable = read.flatMap((result) => result.unreadable);
   if (pem === '') fail('configuration', `${key}: ${unreadable[0] ?? `${path} is empty`}`);
   if (Buffer.byteLength(pem) > MAKERS_BYTES_MAX)
     fail(
@@ -75,9 +75,9 @@ function parseEach(
   placeOf: (index: number) => string,
 ): VendorCertificates {
   const unreadable: string[] = [];
-  const texts = encoded.map((one, i) => {
+  const texts = encoded.map((source, i) => {
     try {
-      const certificate = new X509Certificate(one);
+      const certificate = new X509Certificate(source);
       // OpenSSL decodes the key only when it is used.
       certificate.verify(certificate.publicKey);
       return certificate.toString();

@@ -101,7 +101,7 @@ function creationProblems(steps: readonly Step<never>[]): string[] {
 
 function waitsFor({ dependsOn }: Step<never>, id: string, steps: readonly Step<never>[]): boolean {
   return dependsOn.some((prerequisite) => {
-    const step = steps.find((one) => one.id === prerequisite);
+    const step = steps.find((step) => step.id === prerequisite);
     return prerequisite === id || (step !== undefined && waitsFor(step, id, steps));
   });
 }

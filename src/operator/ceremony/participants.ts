@@ -117,7 +117,8 @@ export function hasDistinctParticipants({
   const signers = [operator, ...observers];
   const distinct = (texts: readonly string[]): boolean => new Set(texts).size === texts.length;
   return (
-    distinct([...signers, ...custodians].map((one) => one.name)) && distinct(signers.map(({ key }) => key))
+    distinct([...signers, ...custodians].map((person) => person.name)) &&
+    distinct(signers.map(({ key }) => key))
   );
 }
 
@@ -127,7 +128,7 @@ export interface Participants extends SigningParticipants {
 
 export function withRole({ operator, observers, custodians }: Participants, role: Role): Person[] {
   const found = { operator: [operator], observer: observers, custodian: custodians }[role];
-  return found.map((one) => ({ role, name: one.name }));
+  return found.map((person) => ({ role, name: person.name }));
 }
 
 /** Returns those who sign the transcript: the operator and every observer. */

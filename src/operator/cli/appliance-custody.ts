@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
 import { vendorsOf } from '../deployment/appliance.ts';
-import { History } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import { drillHost, requireUpgraded } from '../deployment/custody/drill.ts';
 import { advanceFirmware, type FirmwareOptions, type FirmwareStep } from '../deployment/custody/firmware.ts';
 import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
@@ -41,10 +41,11 @@ const FIRMWARE_DONE: Readonly<Record<FirmwareStep, string>> = {
 /** Runs `work`, and then writes the generated files again, which the next entry is made from. */
 async function onDeployment<T>(
   { key, file }: Options,
-  work: (deployment: Deployment, history: History, signer: Signer) => Promise<T>,
+  work: (deployment: Deployment, history: CeremonyHistory, signer: Signer) => Promise<T>,
 ): Promise<T> {
   const deployment = readDeployment(file);
-  const [history, release] = [new History(deployment), await readRelease(deployment)];
+  const history = new CeremonyHistory(deployment);
+  const release = await readRelease(deployment);
   const result = await work(deployment, history, await openKeyAtTerminal(key));
   generate(deployment, history, release);
   return result;
@@ -100,7 +101,7 @@ export function custodyCommands(): Command[] {
     const deployment = readDeployment(file);
     const { started, proposed, leftOut } = await readmitHosts(
       deployment,
-      new History(deployment),
+      new CeremonyHistory(deployment),
       await openKeyAtTerminal(key),
     );
     if (started.length > 0) print(`These vote again within a few minutes: ${started.join(', ')}.`);
@@ -121,7 +122,7 @@ export function custodyCommands(): Command[] {
     .addOption(receiptOption())
     .action(async (token: string, snapshot: string, options: Options & DrillOptions) => {
       const deployment = readDeployment(options.file);
-      const history = new History(deployment);
+      const history = new CeremonyHistory(deployment);
       if (options.receipt !== undefined) await requireUpgraded(deployment, history, token);
       endDrill(
         await drillHost(history, token, snapshot, await openKeyAtTerminal(options.key)),

@@ -217,7 +217,7 @@ function verify({ dir, transcript, entry, signer = new Map(), json }: VerifyOpti
   if (entry !== undefined) published['fleet-entry.json'] = readText(entry, { key: '--entry' });
   const verified = verifyTranscript(text, published);
   for (const [name, key] of signer) {
-    const found = verified.signers.find((one) => one.name === name);
+    const found = verified.signers.find((signer) => signer.name === name);
     if (found?.key !== key)
       fail('not-signed', `the transcript is not signed by ${name} with the key you know`, {
         expected: key,
@@ -264,7 +264,7 @@ function readParametersFile(file: string): unknown {
 
 function inlineFiles(value: unknown, folder: string): unknown {
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return value.map((one) => inlineFiles(one, folder));
+  if (Array.isArray(value)) return value.map((item) => inlineFiles(item, folder));
   const members = Object.entries(value);
   const [only] = members;
   if (members.length === 1 && only?.[0] === 'file') return readText(resolve(folder, String(only[1]))).trim();

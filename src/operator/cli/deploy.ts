@@ -212,7 +212,8 @@ Examples:
 /** `--replace` names the spare, so that repeating the command never withdraws the new one. */
 async function makeSpare(name: string, options: Options & { replace?: string }): Promise<void> {
   const loaded = await load(options);
-  const [{ history }, { replace }] = [loaded, options];
+  const { history } = loaded;
+  const { replace } = options;
   const node = siteNamed(loaded, name).name;
   if (replace !== undefined && history.withdrawnOf(node).includes(replace)) {
     print(`${replace} is withdrawn already.`);

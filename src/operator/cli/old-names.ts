@@ -9,13 +9,13 @@ const MOVED: Readonly<Record<string, readonly string[]>> = {
 
 /**
  * @param today today's commands by name. A release has no `dev`.
- * @param words the arguments. Only the group that they ask for is loaded.
+ * @param args the arguments. Only the group that they ask for is loaded.
  */
-export async function fleet(today: Commands, words: readonly string[]): Promise<Command> {
+export async function fleet(today: Commands, args: readonly string[]): Promise<Command> {
   const group = new Command('fleet').description(
     'The old name of commands that are now in `holdfast dev` and `holdfast operator`',
   );
-  const wanted = words[words.indexOf('fleet') + 1] ?? '';
+  const wanted = args[args.indexOf('fleet') + 1] ?? '';
   const asked = Object.entries(MOVED).filter(([, names]) => names.includes(wanted));
   for (const [home, names] of asked.length > 0 ? asked : Object.entries(MOVED))
     for (const command of (await today[home]?.load())?.commands ?? [])

@@ -22,7 +22,7 @@ import { readConfig } from '#node/config';
 import { type Cell, EXIT, jsonOf, print, printJson, printTable, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { Secret } from '#protocol/base';
-import { History } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import { pinFromCards } from './custodian.ts';
 import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 
@@ -175,7 +175,7 @@ async function openConfigOf({ config, cards, ceremony, ...options }: Options): P
       ? await pinFrom(options.pinFd, place, label ?? 'the token')
       : await pinFromCards({
           token: cards,
-          ceremony: ceremony ?? new History({ at: resolve }).custodyOf(cards).ceremony,
+          ceremony: ceremony ?? new CeremonyHistory({ at: resolve }).custodyOf(cards).ceremony,
         });
   return { module, label, serial, slot: options.slot, initString, profile, pin };
 }

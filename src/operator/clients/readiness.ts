@@ -46,5 +46,5 @@ export async function reachableListeners(urls: readonly string[]): Promise<strin
     }),
   );
   await client.close();
-  return answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
+  return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
 }

@@ -10,7 +10,7 @@ import { readVendorCertificates, type VendorCertificates } from '../appliance/ve
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment, HostKeys, Site } from './deployment.ts';
 import { type Files, RELEASE_KEYS } from './layout.ts';
 import { readPartners } from './logged/partners.ts';
@@ -36,7 +36,7 @@ export function hostOf(
 }
 
 /** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
-export const signedImages = (history: History, { measurement }: Release): string[] => [
+export const signedImages = (history: CeremonyHistory, { measurement }: Release): string[] => [
   ...new Set([measurement, ...history.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
 ];
 
@@ -59,7 +59,7 @@ export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocat
 function policyFor(
   deployment: Deployment,
   { version }: Release,
-  history: History | undefined,
+  history: CeremonyHistory | undefined,
 ): ApplianceLocation['policy'] {
   if (history?.tpmCustody.length) return history.policy;
   return version.startsWith('0.4.') ? undefined : policyInFile(deployment);
@@ -67,13 +67,13 @@ function policyFor(
 
 /**
  * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the terms of the first.
- * @param history undefined for the first ceremony
+ * @param ceremonies undefined for the first ceremony
  */
 export function applianceFor(
   deployment: Deployment,
   host: HostKeys,
   release: Release,
-  history?: History,
+  history?: CeremonyHistory,
 ): ApplianceLocation {
   const {
     agent = fail('configuration', 'name the host of the spare in "spare.agent"'),

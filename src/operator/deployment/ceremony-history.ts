@@ -50,9 +50,9 @@ export interface Ceremony {
 const tokenName = (node: string, number: number): string => (number === 0 ? node : `${node}-spare-${number}`);
 
 const numberOf = (incarnation: number, withdrawn: Succession['withdrawn'] = []): number =>
-  incarnation + withdrawn.filter((one) => one.spareIncarnation <= incarnation).length;
+  incarnation + withdrawn.filter((spare) => spare.spareIncarnation <= incarnation).length;
 
-export class History {
+export class CeremonyHistory {
   readonly records: CustodyRecords;
   /** Oldest first. */
   readonly ceremonies: readonly Ceremony[];
@@ -108,7 +108,7 @@ export class History {
   /** The public keys for releases, newest first: those of `deploy sign --new-key`, and that of the first ceremony. */
   get releaseKeys(): string[] {
     return this.#finished
-      .filter((one) => one.plan === DEPLOYMENT || makesKeyFor(one, 'code'))
+      .filter((ceremony) => ceremony.plan === DEPLOYMENT || makesKeyFor(ceremony, 'code'))
       .flatMap(({ verified }) => verified?.files['keys.vkey']?.trim() ?? []);
   }
 
@@ -119,7 +119,7 @@ export class History {
 
   /** The last ceremony of `deploy root --new-keys`. Its tokens have the names of those that they replace. */
   get newPublishingKeys(): Ceremony | undefined {
-    return this.#finished.find((one) => makesKeyFor(one, 'entries'));
+    return this.#finished.find((ceremony) => makesKeyFor(ceremony, 'entries'));
   }
 
   changeId(change: Change): Id {
@@ -156,7 +156,7 @@ export class History {
   #takeover(node: Id | undefined, incarnation: number): VerifiedTranscript | undefined {
     return this.ceremonies.find(({ verified }) =>
       changedSuccessions(verified).some(
-        (one) => one.node === node && incarnationInForce(one) === incarnation,
+        (succession) => succession.node === node && incarnationInForce(succession) === incarnation,
       ),
     )?.verified;
   }
@@ -173,7 +173,7 @@ export class History {
 
   withdrawnOf(node: string): string[] {
     return (
-      this.successionOf(node)?.withdrawn.map((one, i) => tokenName(node, one.spareIncarnation + i)) ?? []
+      this.successionOf(node)?.withdrawn.map((spare, i) => tokenName(node, spare.spareIncarnation + i)) ?? []
     );
   }
 
@@ -185,7 +185,7 @@ export class History {
   /** The token that waits to become the site's spare. Naming another host in the file withdraws it. */
   proposedSpareOf({ name, spareHost }: Site): ProposedSpare | undefined {
     const all = this.#finished.flatMap(({ verified }) => verified?.proposedSpare ?? []);
-    const newest = all.find((one) => one.name === this.nextSpareOf(name));
+    const newest = all.find((spare) => spare.name === this.nextSpareOf(name));
     if (newest === undefined || newest.appliance.url !== spareHost.agent) return undefined;
     // The spare that it was to replace may have taken over since.
     return Boolean(newest.change.replaces) === Boolean(this.tokensOf(name).spare) ? newest : undefined;
@@ -203,7 +203,7 @@ export class History {
   }
 
   tpmCustodyOf(token: string): TpmCustody | undefined {
-    return this.tpmCustody.find((one) => one.token === token);
+    return this.tpmCustody.find((custody) => custody.token === token);
   }
 
   /** Where the ceremony that made a token found it. @throws `missing` */
@@ -240,7 +240,7 @@ export class History {
     const made =
       this.#finished.find(({ shareDigests }) => Object.hasOwn(shareDigests, token)) ??
       fail('missing', `no ceremony in ${this.folder} gave out cards for ${token}`);
-    const file = readShareFiles([made.folder]).find((one) => one.token === token);
+    const file = readShareFiles([made.folder]).find((card) => card.token === token);
     if (file !== undefined && hash(utf8(jsonText(file))) === made.shareDigests[token]) return file;
     return fail(
       'missing',

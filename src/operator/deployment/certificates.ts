@@ -6,7 +6,7 @@ import { readCertificates, readConfiguredFile, readText, writeAtomically } from 
 import { fail } from '#protocol/base';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
 import { hasOtherHosts, hostsOf } from './addresses.ts';
-import { History } from './ceremony-history.ts';
+import { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
 import { HOSTS } from './layout.ts';
 
@@ -36,7 +36,9 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
   } catch (error) {
     return refuse(error);
   }
-  const own = readCertificates(at(caFile), 'tls.caFile').find((one) => one.checkPrivateKey(key));
+  const own = readCertificates(at(caFile), 'tls.caFile').find((certificate) =>
+    certificate.checkPrivateKey(key),
+  );
   if (own === undefined || key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') return refuse();
   return { certificate: own.toString(), key };
 }
@@ -44,7 +46,7 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
 /** Writes each tls.pem that is missing, ends soon, or has other names than a moved site. Only then does it need the key. */
 export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (deployment.tls.caKeyFile === undefined) return;
-  const folder = { deployment, history: new History(deployment) };
+  const folder = { deployment, history: new CeremonyHistory(deployment) };
   if (folder.history.retirement !== undefined) return;
   for (const site of deployment.sites) {
     const { name } = site;

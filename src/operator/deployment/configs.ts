@@ -88,7 +88,7 @@ export function nodeConfig(
     public: { port: ports.public, tlsCertificateFile: 'tls.pem' },
     peer: { port: ports.peer },
     peers: Object.fromEntries(
-      sites.filter(({ name }) => name !== site.name).map((one) => [one.name, one.peer]),
+      sites.filter(({ name }) => name !== site.name).map((site) => [site.name, site.peer]),
     ),
     tenants: [
       {

@@ -71,7 +71,7 @@ export interface Deployment extends Omit<DeploymentFile, 'sites' | 'signing' | '
 }
 
 const keepersOf = (custodians: DeploymentFile['people']['custodians']): Keeper[] =>
-  custodians.map((one) => (typeof one === 'string' ? { name: one } : one));
+  custodians.map((custodian) => (typeof custodian === 'string' ? { name: custodian } : custodian));
 
 /** @param name the token's. A SoftHSM is in the folder of the ceremony that makes it. */
 export function locateToken(

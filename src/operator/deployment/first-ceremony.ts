@@ -8,7 +8,7 @@ import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { FirstRoot } from '../ceremony/plans/operator-keys.ts';
 import type { CounterRoom } from '../ceremony/steps/counters.ts';
 import { applianceFor, hostOf, withCustody } from './appliance.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import {
   type Deployment,
   type HostKeys,
@@ -54,7 +54,7 @@ export function attendedOf(
 }
 
 /** A page holds far fewer accounts in an HSM than in SoftHSM, so only SoftHSM and appliances go by pages. */
-export function counterRoom({ pages, accounts, sites }: Deployment, history?: History): CounterRoom {
+export function counterRoom({ pages, accounts, sites }: Deployment, history?: CeremonyHistory): CounterRoom {
   if (pages !== undefined) return { pages };
   if (accounts !== undefined) return { accounts };
   // A fleet that began with its counters in the tokens may rely on that, as a standby host does.

@@ -1,13 +1,13 @@
 /** Taking somebody out of the file takes no card from them. This finds the cards that still open a token. */
 
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
 
 /**
  * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
  *   sentence with the command that ends the old cards
  */
-export function formerCustodians({ people, sites }: Deployment, history: History): string[] {
+export function formerCustodians({ people, sites }: Deployment, history: CeremonyHistory): string[] {
   const central = Object.entries({ [RELEASE_ROLE]: [history.signingToken], ...LOGGED_ROLES });
   const groups = [
     ...central.map(([role, tokens]) => ({ role, tokens, custodians: people.custodians })),
@@ -27,7 +27,8 @@ export function formerCustodians({ people, sites }: Deployment, history: History
   const listed = (names: string[]): string => [...new Set(names)].join(', ');
   const left = [...new Set(cards.map(({ role }) => role))].map((role) => {
     const held = cards.filter((card) => card.role === role);
-    const [who, what] = [held.map(({ custodian }) => custodian), held.map(({ token }) => token)];
+    const who = held.map(({ custodian }) => custodian);
+    const what = held.map(({ token }) => token);
     return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
   });
   const behind = sites

@@ -16,11 +16,11 @@ import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import { changedUrls, recordAddresses, requirePublishableUrls } from './addresses.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import { clientProfile } from './configs.ts';
 import { type Deployment, LOGGED_ROLES } from './deployment.ts';
 import { clientEntry, newestInService } from './fleet-lineage/entries.ts';
-import { type Lineage, readLineage, takesUsers } from './fleet-lineage/lineage.ts';
+import { type FleetLineage, readFleetLineage, takesUsers } from './fleet-lineage/lineage.ts';
 import { requireNoRollback, saveSummary } from './fleet-lineage/summary.ts';
 import { hostFiles } from './hosts.ts';
 import {
@@ -43,10 +43,10 @@ import { snapshotJobFiles } from './snapshot-job.ts';
 import { DELIVERED_FILES } from './token-files.ts';
 
 /** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
-export function generate(deployment: Deployment, history: History, release: Release): void {
+export function generate(deployment: Deployment, history: CeremonyHistory, release: Release): void {
   const { at } = deployment;
   requireSameFleet(deployment, history);
-  const lineage = readLineage({ deployment, history });
+  const lineage = readFleetLineage({ deployment, history });
   const { own } = lineage;
   requireNoRollback(own);
   requirePublishableUrls(own);
@@ -92,7 +92,7 @@ export function generate(deployment: Deployment, history: History, release: Rele
 }
 
 /** By their absolute paths. Each folder has the same files for clients, so nobody hands out those of a fleet that users leave. */
-function sharedFiles(lineage: Lineage): Files {
+function sharedFiles(lineage: FleetLineage): Files {
   const clients = clientFiles(lineage);
   const folders = lineage.all
     .filter(takesUsers)
@@ -100,7 +100,7 @@ function sharedFiles(lineage: Lineage): Files {
   return Object.assign(operatorConfigFile(lineage), ...folders);
 }
 
-function clientFiles(lineage: Lineage): Files {
+function clientFiles(lineage: FleetLineage): Files {
   const { deployment, history } = newestInService(lineage);
   const { tpmCustody } = history;
   const entry = clientEntry(lineage);
@@ -128,12 +128,12 @@ function clientFiles(lineage: Lineage): Files {
 }
 
 /** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
-export function requireSameFleet({ file, name, sites, runtime }: Deployment, history: History): void {
+export function requireSameFleet({ file, name, sites, runtime }: Deployment, history: CeremonyHistory): void {
   const { entry } = history;
   const nodes = entry.fleets[0]?.nodes ?? [];
   const names = (all: readonly { readonly name: string }[]) =>
     all
-      .map((one) => one.name)
+      .map((named) => named.name)
       .sort()
       .join(', ');
   const permanent = ['region', 'operator', ...(runtime === 'appliance' ? (['url'] as const) : [])] as const;
@@ -162,7 +162,8 @@ export function requireSameFleet({ file, name, sites, runtime }: Deployment, his
 function clearHost(folder: string, request: unknown): void {
   for (const name of ['etc', 'units', 'softhsm', DELIVERED_FILES, 'launcher'])
     rmSync(`${folder}/${name}`, { recursive: true, force: true });
-  const [before, certificate] = [`${folder}/tls.csr`, `${folder}/tls.pem`];
+  const before = `${folder}/tls.csr`;
+  const certificate = `${folder}/tls.pem`;
   if (existsSync(before) && existsSync(certificate) && readText(before) !== request)
     renameSync(certificate, `${certificate}.old`);
 }

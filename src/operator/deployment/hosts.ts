@@ -16,13 +16,13 @@ import { shortFleetId } from '../fleet-snapshots/job/config.ts';
 import { legoFiles } from './acme.ts';
 import { hostsOf } from './addresses.ts';
 import { applianceFiles } from './appliance.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import { requestOf } from './certificate-requests.ts';
 import { composeFiles } from './compose.ts';
 import { nodeConfig, tokenConfig } from './configs.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { nodeEntryOf } from './fleet-lineage/entries.ts';
-import { readLineage, stageOf } from './fleet-lineage/lineage.ts';
+import { readFleetLineage, stageOf } from './fleet-lineage/lineage.ts';
 import { kubernetesFiles } from './kubernetes/node.ts';
 import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
 import { signedRoots } from './logged/roots.ts';
@@ -39,7 +39,7 @@ export interface SignedRelease extends Release {
 /** @param spare for the folder by which the operator reaches the appliance of the site's spare */
 export function hostFiles(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   site: Site,
   release: SignedRelease,
   spare?: TpmCustody,
@@ -53,7 +53,7 @@ export function hostFiles(
   const { caFile } = deployment.login;
   const roots = signedRoots(deployment);
   // A token that was handed over after a standby's takeover accepts no root from before it.
-  const root = roots.find((one) => held && hasWitness(one, held.published.witness)) ?? roots[0];
+  const root = roots.find((root) => held && hasWitness(root, held.published.witness)) ?? roots[0];
   const etc: Files = {
     'node.json': jsonText(
       nodeConfig(
@@ -119,7 +119,7 @@ export function hostFiles(
   const settings = {
     node: `${site.name} of the fleet ${history.entry.fleets[0]?.fleet.id}`,
     replaced,
-    stage: stageOf(readLineage({ deployment, history })),
+    stage: stageOf(readFleetLineage({ deployment, history })),
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
     store_pin: site.storePin ?? 'never',

@@ -7,7 +7,7 @@ import { fail, toBase64url } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
 import { addressedEntry } from './addresses.ts';
 import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE, type Site, signingTokenName } from './deployment.ts';
 import { attendedOf, counterRoom, keyNameOf } from './first-ceremony.ts';
 import { type Release, releaseKeyOf } from './release.ts';
@@ -15,7 +15,7 @@ import { filesOf, INSTALLED_FILES, inFolderNamed, withFilesIn } from './token-fi
 
 export interface Context {
   readonly deployment: Deployment;
-  readonly history: History;
+  readonly history: CeremonyHistory;
   readonly release: Release;
   /** For a node whose token is files on its host, by its name: the state folder of its core. */
   readonly softHsms: ReadonlyMap<string, string>;
@@ -100,7 +100,7 @@ export function attendedByHolders(
   };
 }
 
-export function requireNoSpare(history: History, name: string): void {
+export function requireNoSpare(history: CeremonyHistory, name: string): void {
   const { spare } = history.tokensOf(name);
   if (spare !== undefined)
     fail('not-allowed', `${name} has a spare. If that is dead or lost, give --replace ${spare}`);
@@ -178,7 +178,7 @@ export function enrolParameters(context: Context, name: string, { measurement }:
   return { ...attendedByHolders(context, [history.tokensOf(name).inForce]), entry: history.entry.line, node };
 }
 
-const officerOf = (history: History, token: string) =>
+const officerOf = (history: CeremonyHistory, token: string) =>
   adoptedPinFile(history.locationOf(token)) === undefined ? 'cards' : 'elsewhere';
 
 /** For those of the site's tokens that custodians still hold. */
@@ -192,7 +192,8 @@ export function handOverParameters(context: Context, name: string): object {
     return fail('not-allowed', `no card opens a token of ${name}: there is nothing to hand over`);
   const enrolled = history.entry.fleets[0]?.nodes.find((node) => node.name === name)?.host?.attestationKey;
   const tokens = [first, ...rest].map((token) => {
-    const [found, isSpare] = [existing(context, token), token === spare];
+    const found = existing(context, token);
+    const isSpare = token === spare;
     if ('softhsm' in found.token)
       fail(
         'not-allowed',

@@ -15,7 +15,7 @@ import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { readImage } from '../appliance/build.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
 
 export interface Release {
@@ -42,23 +42,23 @@ export async function readRelease({ at, release, runtime, file: named }: Deploym
   return { file, version, platform, measurement: measure(bytes), sha256: hash.digest('hex') };
 }
 
-export const releaseKeyOf = (history: History): string => history.releaseKeys[0] ?? '';
+export const releaseKeyOf = (history: CeremonyHistory): string => history.releaseKeys[0] ?? '';
 
 const isSignedBy = (note: string, key: string): boolean =>
   tryVerify(() => openNote(note, [parseReleaseKey(key)])) !== undefined;
 
 /** @returns the signature from a ceremony, or from `holdfast release sign`; undefined if there is none */
-export function noteOf(release: Release, history: History): string | undefined {
+export function noteOf(release: Release, history: CeremonyHistory): string | undefined {
   const beside = `${release.file}.note`;
   const notes = [...history.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
-  const own = notes.filter((one) => one.startsWith(noteText(release, release.measurement)));
+  const own = notes.filter((note) => note.startsWith(noteText(release, release.measurement)));
   const [newest = '', ...replaced] = history.releaseKeys;
   // Hosts in TPM custody keep the sealed key while a new one waits, and the other hosts have the new one.
   const trusted = [history.policy?.releaseKey ?? newest, newest];
-  const byTrusted = trusted.flatMap((key) => own.find((one) => isSignedBy(one, key)) ?? []);
-  const signatures = new Set(byTrusted.flatMap((one) => one.match(/^— .*\n/gm) ?? []));
+  const byTrusted = trusted.flatMap((key) => own.find((text) => isSignedBy(text, key)) ?? []);
+  const signatures = new Set(byTrusted.flatMap((text) => text.match(/^— .*\n/gm) ?? []));
   if (signatures.size > 0) return `${noteText(release, release.measurement)}\n${[...signatures].join('')}`;
-  const note = own.find((one) => !replaced.some((key) => isSignedBy(one, key)));
+  const note = own.find((text) => !replaced.some((key) => isSignedBy(text, key)));
   // A key that the policy has replaced since may have signed the running image. The hosts check the next one.
   if (note !== undefined && history.records.policy === undefined) openNote(note, [parseReleaseKey(newest)]);
   return note;

@@ -63,9 +63,9 @@ const when = (isWrong: boolean, path: Path, message: string): Problem[] =>
 
 /** Reports each value that occurred before. */
 function repeated(all: readonly Keyed[], message: (value: string, first: string) => string): Problem[] {
-  return all.flatMap((one) => {
-    const first = all.find(([, value]) => value === one[1]) ?? one;
-    return when(first !== one, one[0], message(one[1], first[0].join('.')));
+  return all.flatMap((item) => {
+    const first = all.find(([, value]) => value === item[1]) ?? item;
+    return when(first !== item, item[0], message(item[1], first[0].join('.')));
   });
 }
 
@@ -280,7 +280,7 @@ function tokenProblems({ modules, signing, sites, logged }: DeploymentFile): Pro
 function peopleProblems(file: DeploymentFile, { people, sites, organisation }: Deployment): Problem[] {
   const signers = [
     { path: ['people', 'operator'], ...people.operator },
-    ...people.observers.map((one, i) => ({ path: ['people', 'observers', i], ...one })),
+    ...people.observers.map((observer, i) => ({ path: ['people', 'observers', i], ...observer })),
   ];
   const ownGroups = sites.flatMap(({ custodians }, i) =>
     file.sites[i]?.custodians ? [{ path: ['sites', i, 'custodians'], custodians }] : [],

@@ -6,7 +6,7 @@ import { readText } from '#platform/system';
 import { jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { type JobConfig, shortFleetId } from '../fleet-snapshots/job/config.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
 import { cronJobFiles } from './kubernetes/snapshot-job.ts';
 import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from './layout.ts';
@@ -16,7 +16,7 @@ import { hasSnapshotJob } from './snapshots.ts';
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
 /** Nothing in it changes with a spare, a replacement, a readmission or a node's certificate. */
-export function snapshotJobFiles(deployment: Deployment, history: History, release: Release): Files {
+export function snapshotJobFiles(deployment: Deployment, history: CeremonyHistory, release: Release): Files {
   const { at, runtime, snapshots } = deployment;
   if (!hasSnapshotJob(release) || !existsSync(at(SNAPSHOT_SECRET))) return {};
   const etc = within('etc', configFiles(deployment, history));
@@ -31,7 +31,10 @@ export function snapshotJobFiles(deployment: Deployment, history: History, relea
   };
 }
 
-function configFiles({ at, sites, snapshots, tls, login }: Deployment, { entry, fleetId }: History): Files {
+function configFiles(
+  { at, sites, snapshots, tls, login }: Deployment,
+  { entry, fleetId }: CeremonyHistory,
+): Files {
   const config: JobConfig = {
     ...snapshots,
     entryFile: ENTRY_FILE,

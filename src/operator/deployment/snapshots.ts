@@ -4,12 +4,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { readConfiguration, readSecret, writeAtomically } from '#platform/system';
 import { jsonText, propertiesOf, systemRandom, toHex, utf8 } from '#protocol/base';
 import { type FleetEntry, makeEntry } from '#protocol/fleet';
-import type { Snapshot } from '#protocol/fleet-snapshots';
+import type { FleetSnapshot } from '#protocol/fleet-snapshots';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
 import { pinnedEntryFor, type RestorePlan, restorePlan } from '../fleet-snapshots/proposal.ts';
 import { fleetsOf } from '../publish/draft.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
 import { CEREMONIES, SNAPSHOT_SECRET } from './layout.ts';
 import { signedRoots } from './logged/roots.ts';
@@ -42,13 +42,13 @@ export function withSnapshotSecret(deployment: Deployment, release: Release): De
 const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;
 
 /** A snapshot without records, as of spares that were readmitted empty, takes the place of no earlier one. */
-export function recordSnapshot({ at }: Deployment, { parts, recipients }: Snapshot): void {
+export function recordSnapshot({ at }: Deployment, { parts, recipients }: FleetSnapshot): void {
   if (parts.every(({ records }) => records === 0)) return;
   writeAtomically(at(SNAPSHOT_SPARES), jsonText(recipients.map(({ to }) => toHex(to))), { isPublic: true });
 }
 
 /** Whether the latest snapshot is for the node's present spare, and so does not need its token in force. */
-export function hasSnapshotFor({ at }: Deployment, history: History, node: string): boolean {
+export function hasSnapshotFor({ at }: Deployment, history: CeremonyHistory, node: string): boolean {
   const spare = history.successionOf(node)?.incarnations[history.tokensOf(node).replaced + 1];
   if (spare === undefined || !existsSync(at(SNAPSHOT_SPARES))) return false;
   return readConfiguration(at(SNAPSHOT_SPARES), v.array(v.string())).value.includes(toHex(spare.sealingKey));
@@ -110,7 +110,7 @@ export function endPinnedReadmission(deployment: Deployment): void {
 }
 
 /** The entry for the nodes of a pinned fleet. Clients keep that of the ceremony. */
-export function pinnedEntryOf(deployment: Deployment, history: History): FleetEntry {
+export function pinnedEntryOf(deployment: Deployment, history: CeremonyHistory): FleetEntry {
   const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
   const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, history.entry);
   if (inForce === 0 || isReadmitting) return entry;

@@ -6,7 +6,8 @@ import { PINS_FOLDER, PRESETS, type Preset, type PresetName } from './presets.ts
 import { deploymentSchema } from './schema.ts';
 
 export const SCHEMA_FILE = 'holdfast.schema.json';
-export const [CA_FILE, CA_KEY_FILE] = ['ca.pem', 'ca-key.pem'];
+export const CA_FILE = 'ca.pem';
+export const CA_KEY_FILE = 'ca-key.pem';
 
 export interface TemplateOptions {
   readonly sites: number;

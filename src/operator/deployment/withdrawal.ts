@@ -3,13 +3,13 @@ import { fail } from '#protocol/base';
 import { fleetById } from '#protocol/fleet';
 import { WITHDRAWALS_MAX } from '#protocol/statements';
 import { requireVoters } from '../clients/withdrawal.ts';
-import type { History } from './ceremony-history.ts';
+import type { CeremonyHistory } from './ceremony-history.ts';
 import { counterRoom } from './first-ceremony.ts';
 import { attendedByHolders, type Context, inForce, newSpare, siteNamed } from './later-ceremonies.ts';
 import { readAuthority } from './layout.ts';
 
 /** @throws `not-allowed` unless the site can withdraw the spare of this name */
-export function requireWithdrawable(history: History, node: string, name: string): void {
+export function requireWithdrawable(history: CeremonyHistory, node: string, name: string): void {
   const { spare } = history.tokensOf(node);
   if (spare === undefined) fail('not-allowed', `${node} has no spare: leave out --replace`);
   if (spare !== name) fail('not-allowed', `the spare of ${node} is ${spare}, and not ${name}`);

@@ -1,7 +1,7 @@
 import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '../appliance/client.ts';
 import { type HostRole, refusesOperator, troublesOf } from '../appliance/status.ts';
 import { hostOf, isExample } from '../clients/https.ts';
-import type { History } from '../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import type { Deployment, Site } from '../deployment/deployment.ts';
 import { describe, type Report } from '../report.ts';
 import { sharedFates } from './shared-fate.ts';
@@ -22,7 +22,7 @@ async function statusAt(report: Report, subject: string, url: string): Promise<A
 export async function checkAppliances(
   report: Report,
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
 ): Promise<void> {
   for (const site of deployment.sites) await checkSite(report, deployment, history, site);
   const hosts = deployment.sites.map(({ name }) => {
@@ -41,13 +41,14 @@ export async function checkAppliances(
 async function checkSite(
   report: Report,
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   { name, agent }: Site,
 ): Promise<void> {
   const { inForce, spare = '' } = history.tokensOf(name);
   const [held, spareHeld] = [inForce, spare].map((token) => history.tpmCustodyOf(token));
   const url = held?.appliance.url ?? agent;
-  const [subject, spareSubject] = [`host of ${name}`, `spare of ${name}`];
+  const subject = `host of ${name}`;
+  const spareSubject = `spare of ${name}`;
   const [own, spareStatus] = await Promise.all([
     statusAt(report, subject, url),
     spareHeld && statusAt(report, spareSubject, spareHeld.appliance.url),

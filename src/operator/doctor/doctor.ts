@@ -9,7 +9,7 @@ import { tryVerify } from '#protocol/statements';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { readOperatorConfig } from '../config.ts';
 import { addressedEntry } from '../deployment/addresses.ts';
-import { History } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import { publisherOf } from '../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
@@ -21,13 +21,13 @@ import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
 import { checkCustodians, checkPlanned, checkVendors, listenersOf } from './deployment.ts';
 import { checkFleet, type FleetState } from './fleet.ts';
-import { checkLineage } from './fleet-lineage.ts';
+import { checkFleetLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
 import { checkManifest } from './manifest.ts';
 import { checkOperator, checkWitness } from './operator.ts';
 import { checkProvider } from './provider.ts';
 import { checkRestore } from './restore.ts';
-import { checkStandby } from './standby-witness.ts';
+import { checkStandbyWitness } from './standby-witness.ts';
 
 export interface DoctorOptions extends HostOptions {
   /** The addresses of the nodes' metrics, by name. */
@@ -93,11 +93,11 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
     `${deployment.release} is whole`,
   );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
-  if (!(await checkLineage(report, deployment))) return;
+  if (!(await checkFleetLineage(report, deployment))) return;
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
-  const history = await report.check('cards', () => new History(deployment));
+  const history = await report.check('cards', () => new CeremonyHistory(deployment));
   const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   const entry = tryVerify(() => history && addressedEntry({ deployment, history }));
@@ -110,10 +110,11 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
     await report.check('restore', () => checkRestore(report, { deployment, history, ...own }));
   const operator = publisherOf(deployment).at(OPERATOR_CONFIG);
   if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
-  if (history) await report.check('standby', () => checkStandby(report, deployment, history));
+  if (history) await report.check('standby', () => checkStandbyWitness(report, deployment, history));
   // A node that runs has shown its certificate, which may be newer than the operator's copy.
   for (const { name, url } of deployment.sites) {
-    const [subject, pem] = [`certificate of ${name}`, deployment.at(`${HOSTS}/${name}/tls.pem`)];
+    const subject = `certificate of ${name}`;
+    const pem = deployment.at(`${HOSTS}/${name}/tls.pem`);
     if (!existsSync(pem) || report.duties.some(({ what }) => what === subject)) continue;
     const chain = await report.check(subject, () => readCertificates(pem, 'tls.pem'));
     if (chain !== undefined) checkChain(report, name, chain, url);

@@ -1,9 +1,9 @@
 /** Says what is left to do while one fleet succeeds another. */
 
-import { History } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { outdatedSites, readySites, runningSites } from '../deployment/fleet-lineage/count.ts';
-import { type Member, readLineage, shortId, takesUsers } from '../deployment/fleet-lineage/lineage.ts';
+import { type Member, readFleetLineage, shortId, takesUsers } from '../deployment/fleet-lineage/lineage.ts';
 import { readSuccessor } from '../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../deployment/fleet-lineage/rules.ts';
 import { requireNoRollback } from '../deployment/fleet-lineage/summary.ts';
@@ -11,9 +11,9 @@ import { isPinned } from '../deployment/snapshots.ts';
 import type { Report } from '../report.ts';
 
 /** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */
-export async function checkLineage(report: Report, deployment: Deployment): Promise<boolean> {
+export async function checkFleetLineage(report: Report, deployment: Deployment): Promise<boolean> {
   if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;
-  const lineage = readLineage({ deployment, history: new History(deployment) });
+  const lineage = readFleetLineage({ deployment, history: new CeremonyHistory(deployment) });
   const { all, own } = lineage;
   requireCompatible(lineage);
   requireNoRollback(own);

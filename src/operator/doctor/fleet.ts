@@ -136,7 +136,7 @@ function reportNode(report: Report, name: string, node: NodeState): void {
       ? []
       : [problem === membership ? `its membership is ${membership}` : problem]),
   ];
-  const next = [problem ?? '', ...troubles.map(troubleName)].flatMap((one) => remedyFor(one) ?? []);
+  const next = [problem ?? '', ...troubles.map(troubleName)].flatMap((trouble) => remedyFor(trouble) ?? []);
   const advice = [...new Set(next)].join(' ');
   if (ready) report.add(why.length > 0 ? 'warning' : 'ok', name, ['ready', ...why].join('; '), advice);
   else report.add('error', name, `not ready: ${why.join('; ')}`, advice);

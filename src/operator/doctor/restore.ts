@@ -6,7 +6,7 @@ import { isAbsent } from '#protocol/spares';
 import { weakQuorum } from '#protocol/votes';
 import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
-import type { History } from '../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import { requestOf } from '../deployment/certificate-requests.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { nodeEntryOf } from '../deployment/fleet-lineage/entries.ts';
@@ -27,7 +27,7 @@ import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './l
 
 interface Examined extends FleetState {
   readonly deployment: Deployment;
-  readonly history: History;
+  readonly history: CeremonyHistory;
 }
 
 export async function checkRestore(report: Report, examined: Examined): Promise<void> {

@@ -1,20 +1,20 @@
 /** Checks that the standby witness could take over, if the newest root names one. */
-import { rootKeyId, standbyOf } from '#protocol/publishing';
+import { rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { askCosigners, statementsIn, summariseReports } from '#transparency/witness';
-import type { History } from '../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { readPartners } from '../deployment/logged/partners.ts';
 import { signedRoots } from '../deployment/logged/roots.ts';
 import type { Report } from '../report.ts';
 
-export async function checkStandby(
+export async function checkStandbyWitness(
   report: Pick<Report, 'add'>,
   deployment: Deployment,
-  { policy, tpmCustody }: History,
+  { policy, tpmCustody }: CeremonyHistory,
 ): Promise<void> {
   const root = signedRoots(deployment).at(-1);
   if (root === undefined) return;
-  const standby = standbyOf(root);
+  const standby = standbyWitnessOf(root);
   if (tpmCustody.length > 0 && policy?.standby !== (standby && rootKeyId(standby)))
     report.add(
       'warning',

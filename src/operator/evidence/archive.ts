@@ -60,16 +60,16 @@ export class EvidenceArchive {
   }
 
   listed(name: string): Listed | undefined {
-    return this.#listed.find((one) => one.folder === name);
+    return this.#listed.find((publication) => publication.folder === name);
   }
 
-  read(one: Listed, path: string): string {
-    return readFileSync(join(this.folder, one.folder, path), 'utf8');
+  read(publication: Listed, path: string): string {
+    return readFileSync(join(this.folder, publication.folder, path), 'utf8');
   }
 
   /** Returns the bundle of a publication, to tell whether a new one is identical. */
-  bundleOf(one: Listed): string {
-    return this.read(one, BUNDLE_FILE).trimEnd();
+  bundleOf(publication: Listed): string {
+    return this.read(publication, BUNDLE_FILE).trimEnd();
   }
 
   /** Writes a publication and adds it to the index. */
@@ -89,9 +89,9 @@ export class EvidenceArchive {
   }
 
   #withChanges() {
-    const entries = this.#listed.map((one) => parseEntry(this.read(one, 'entry.json')));
-    return this.#listed.map((one, i) => ({
-      ...one,
+    const entries = this.#listed.map((publication) => parseEntry(this.read(publication, 'entry.json')));
+    return this.#listed.map((publication, i) => ({
+      ...publication,
       changes: changesBetween(entries[i - 1], entries[i] as FleetEntry),
     }));
   }

@@ -132,7 +132,7 @@ function evidenceOf(entry: FleetEntry, { fleets }: OperatorConfig, extraFiles: r
     const derivedFleets =
       verifyTranscript(readConfiguredFile(transcript, 'fleets.transcript')).entry?.fleets ?? [];
     return derivedFleets
-      .filter(({ fleet }) => entry.fleets.some((one) => one.fleet.id === fleet.id))
+      .filter(({ fleet }) => entry.fleets.some((candidate) => candidate.fleet.id === fleet.id))
       .map(({ fleet }) => {
         const bytes = readBytes(transcript);
         return {
@@ -153,7 +153,7 @@ function readBytes(file: string): Uint8Array {
 }
 
 function authoritiesOf({ nodesAuthorityFile, witness }: OperatorConfig): string | undefined {
-  const files = [nodesAuthorityFile, witness.authorityFile].filter((one) => one !== undefined);
+  const files = [nodesAuthorityFile, witness.authorityFile].filter((file) => file !== undefined);
   return files.length === 0
     ? undefined
     : [...new Set(files)].map((file) => readConfiguredFile(file, 'an authority')).join('');

@@ -69,7 +69,7 @@ export const developmentCommands: Commands | undefined = existsSync(new URL('../
     }
   : undefined;
 
-/** `holdfast fleet`, which `--help` does not list. @param words the program's arguments */
-export async function loadOldFleetCommand(words: readonly string[]): Promise<Command> {
-  return (await import('../cli/old-names.ts')).fleet({ ...operatorCommands, ...developmentCommands }, words);
+/** `holdfast fleet`, which `--help` does not list. @param args the program's arguments */
+export async function loadOldFleetCommand(args: readonly string[]): Promise<Command> {
+  return (await import('../cli/old-names.ts')).fleet({ ...operatorCommands, ...developmentCommands }, args);
 }

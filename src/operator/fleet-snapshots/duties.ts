@@ -43,7 +43,7 @@ export async function snapshotDuties(
   const names = [...new Set(sites.map(({ name }) => name))].sort();
   if (names.length === 0) return [];
   const newest = (kind: Kind, name: string): number =>
-    Math.max(...sites.filter((one) => one.name === name).map((one) => one[kind]));
+    Math.max(...sites.filter((site) => site.name === name).map((site) => site[kind]));
   return [
     duty(
       'snapshotMs',

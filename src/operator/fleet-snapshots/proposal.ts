@@ -81,7 +81,9 @@ export function planRestoreBy(
 export function pinnedEntryFor(entry: FleetEntry, { fleet, restore, absent }: RestorePlan): FleetEntry {
   const { readmitted, restored: before, nodes } = fleetById(entry, fleet, { allowSimulated: true });
   const number = Math.max(entry.sequence, readmitted?.entry ?? 0, before?.entry ?? 0) + 1;
-  const present = nodes.map(({ id }) => id).filter((id) => !absent.some((one) => one.id === id));
+  const present = nodes
+    .map(({ id }) => id)
+    .filter((id) => !absent.some((absentNode) => absentNode.id === id));
   const members: Partial<FleetInput> = {
     absent: absent.length === 0 ? undefined : absent.map(({ id }) => ({ node: id, signed: entry.digest })),
     readmitted: { entry: number, nodes: present },
@@ -89,7 +91,9 @@ export function pinnedEntryFor(entry: FleetEntry, { fleet, restore, absent }: Re
   };
   return makeEntry({
     ...JSON.parse(entry.line),
-    fleets: fleetsOf(entry).map((one) => (one.id === fleet ? { ...one, ...members } : one)),
+    fleets: fleetsOf(entry).map((listedFleet) =>
+      listedFleet.id === fleet ? { ...listedFleet, ...members } : listedFleet,
+    ),
     ignorable: [...new Set([...(entry.ignorable ?? []), 'fleets.restored'])],
   });
 }

@@ -9,5 +9,5 @@ export async function reportToNodes<Op extends 'report' | 'reportJob'>(
   report: SnapshotRequest<Op>,
 ): Promise<string[]> {
   const results = await Promise.allSettled(nodes.map((node) => node.call(op, report)));
-  return results.flatMap((one) => (one.status === 'rejected' ? (one.reason as Error).message : []));
+  return results.flatMap((result) => (result.status === 'rejected' ? (result.reason as Error).message : []));
 }

@@ -10,9 +10,9 @@ import { fail, HoldfastError } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import {
   encodeManifest,
+  type FleetSnapshot,
   firstPartDigest,
   nextPartDigest,
-  type Snapshot,
   type SnapshotPart,
   verifySnapshot,
 } from '#protocol/fleet-snapshots';
@@ -24,7 +24,7 @@ import { scanSnapshot } from './file.ts';
 /** A deposit at the moment of the census looks like a lost record. */
 const TRIES = 3;
 
-export interface Taken extends Snapshot {
+export interface Taken extends FleetSnapshot {
   readonly records: number;
   /** Whether the spares together open every registration in it. */
   readonly sparesAreCurrent: boolean;
@@ -55,9 +55,9 @@ export async function takeSnapshot(
         return part;
       }),
     );
-    const fetched = results.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
-    const failures = results.flatMap((one) =>
-      one.status === 'rejected' ? (one.reason as Error).message : [],
+    const fetched = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+    const failures = results.flatMap((result) =>
+      result.status === 'rejected' ? (result.reason as Error).message : [],
     );
     if (fetched.length < weakQuorum(fleet))
       fail(
@@ -81,7 +81,7 @@ export async function takeSnapshot(
 /** The time that the nodes sign for a snapshot, of which this keeps nothing. @throws if they give none */
 export async function signedTimeMs({ fleet }: EntryFleet, nodes: readonly SnapshotNode[]): Promise<number> {
   const results = await Promise.allSettled(nodes.map((node) => fetchPart(node, devNull)));
-  const parts = results.flatMap((one) => (one.status === 'fulfilled' ? one.value.part : []));
+  const parts = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.part : []));
   return verifySnapshot(fleet, parts, fastVerify()).takenMs;
 }
 
@@ -112,7 +112,7 @@ async function fetchPart(
 const hasUnnamedLoss = ({ bytes }: Signed): boolean =>
   typeOf(bytes) === 'node/partial-snapshot' && decodeMessage('node/partial-snapshot', bytes).unnamed > 0;
 
-function assess({ fleet, nodes }: EntryFleet, snapshot: Snapshot, failures: readonly string[]): Taken {
+function assess({ fleet, nodes }: EntryFleet, snapshot: FleetSnapshot, failures: readonly string[]): Taken {
   const { parts, recipients } = snapshot;
   const most = (count: 'records' | 'incomplete' | 'unrestorable'): number =>
     Math.max(...parts.map((part) => part[count]));

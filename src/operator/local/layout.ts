@@ -173,7 +173,8 @@ export function vmMember(fleetFolder: string, node: DevelopmentNode): Member {
 }
 
 function hostMember(fleetFolder: string, { name, node, isSpare, agentPort }: SimulatedHost): Member {
-  const [folder, agent] = [join(fleetFolder, name), `https://127.0.0.1:${agentPort}`];
+  const folder = join(fleetFolder, name);
+  const agent = `https://127.0.0.1:${agentPort}`;
   const config = join(folder, 'host.json');
   const host = { name, folder, config, command: ['dev', 'host', config], environment: {}, agent };
   return isSpare ? { ...host, url: agent, ready: agent } : { ...nodeMember(fleetFolder, node), ...host };

@@ -72,7 +72,8 @@ export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, T
   /** @param label the token's, if it has come to this folder from another */
   token(node: string, label = node): RemoteToken | undefined {
     if (!existsSync(this.path(node, 'tokens'))) return undefined;
-    const [module, folder] = [this.#moduleOf(node), this.path(node)];
+    const module = this.#moduleOf(node);
+    const folder = this.path(node);
     const options = {
       environment: module.environment(folder),
       launcher: module.launcher(folder),

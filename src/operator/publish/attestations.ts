@@ -26,7 +26,10 @@ export function withAttestations(fleet: PlannedFleet, files: readonly Attestatio
       : { ...token, attestation: { format: first.format, digest: hash(first.bytes), url: first.url } };
   };
   const nodes = fleet.nodes.map(attest);
-  const successions = fleet.successions?.map((one) => ({ ...one, tokens: one.tokens.map(attest) }));
+  const successions = fleet.successions?.map((succession) => ({
+    ...succession,
+    tokens: succession.tokens.map(attest),
+  }));
   for (const { file } of unused)
     fail('configuration', `fleets.attestations: ${file} contains no sealing key of this fleet or its spares`);
   return { ...fleet, nodes, ...(successions && { successions }) };
@@ -35,7 +38,7 @@ export function withAttestations(fleet: PlannedFleet, files: readonly Attestatio
 /** What the witness's item `attestation` refuses without fetching anything. */
 export function checkAttested({ nodes, successions = [] }: EntryFleet | PlannedFleet): RuleResult {
   const bare = nodes.filter((node) =>
-    [node, ...(successions.find((one) => one.node === node.id)?.tokens ?? [])].some(
+    [node, ...(successions.find((succession) => succession.node === node.id)?.tokens ?? [])].some(
       ({ token, attestation }) => !token.simulated && attestation === undefined,
     ),
   );

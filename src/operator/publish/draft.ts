@@ -61,7 +61,7 @@ export function mergeSuccessions(
           (a.withdrawn?.length ?? 0) - (b.withdrawn?.length ?? 0),
       );
     const destroyed = [
-      ...own.flatMap((one) => one.destroyed ?? []),
+      ...own.flatMap((ceremony) => ceremony.destroyed ?? []),
       ...retired.flatMap(({ node, ...proof }) => (node === id ? proof : [])),
     ].sort((a, b) => a.incarnation - b.incarnation);
     const last = own.at(-1);
@@ -140,20 +140,22 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
     fail('configuration', 'no transcript in the configuration belongs to this fleet', {
       fleet: change.fleet,
     });
-  const spelled = planned.map((one) =>
-    one.successions ? { ...one, successions: one.successions.map(forEarlierReleases) } : one,
+  const spelled = planned.map((fleet) =>
+    fleet.successions ? { ...fleet, successions: fleet.successions.map(forEarlierReleases) } : fleet,
   );
   const all = [...spelled, ...retired];
   const ignorable = [
     ...(all.some(({ weight }) => weight !== undefined) ? [WEIGHT] : []),
     ...(all.some(({ successions }) => successions !== undefined) ? [SUCCESSIONS] : []),
     ...(['takenOver', 'withdrawn', 'replaceable'] as const).flatMap((name) =>
-      all.some(({ successions }) => successions?.some((one) => one[name])) ? `${SUCCESSIONS}.${name}` : [],
+      all.some(({ successions }) => successions?.some((succession) => succession[name]))
+        ? `${SUCCESSIONS}.${name}`
+        : [],
     ),
     ...(all.some(({ nodes }) => nodes.some(({ host }) => host)) ? [HOST_MEMBER] : []),
     // A client that ignores these trusts the fleet no more than it would without them.
     ...(['custody', 'waiting', 'proposed', 'policy', 'restored'] as const).flatMap((name) =>
-      all.some((one) => one[name]) ? `fleets.${name}` : [],
+      all.some((item) => item[name]) ? `fleets.${name}` : [],
     ),
   ];
   return makeEntry({
@@ -171,11 +173,11 @@ export function nextEntry(last: FleetEntry | undefined, options: DraftOptions): 
 function withReplaceable(fleet: PlannedFleet, lastFleet: FleetInput | undefined): PlannedFleet {
   const wanted =
     fleet.proposed?.flatMap((change) => (change.kind === 'spare' && change.replaces) || []) ?? [];
-  const successions = fleet.successions?.map((one) => {
-    const before = lastFleet?.successions?.find(({ node }) => node === one.node)?.replaceable ?? [];
-    const added = wanted.filter((key) => key === one.tokens.at(-1)?.sealingKey);
+  const successions = fleet.successions?.map((succession) => {
+    const before = lastFleet?.successions?.find(({ node }) => node === succession.node)?.replaceable ?? [];
+    const added = wanted.filter((key) => key === succession.tokens.at(-1)?.sealingKey);
     const replaceable = [...new Set([...before, ...added])];
-    return replaceable.length > 0 ? { ...one, replaceable } : one;
+    return replaceable.length > 0 ? { ...succession, replaceable } : succession;
   });
   return successions ? { ...fleet, successions } : fleet;
 }
@@ -192,8 +194,8 @@ function absence(
 ): Pick<FleetInput, 'nodes'> & Partial<Pick<FleetInput, 'absent'>> {
   const previous = lastFleet?.absent ?? [];
   const isAbsent = (id: string) =>
-    successions.some((one) => one.node === id && incarnationInForce(one) > 0) ||
-    (!counting.some((one) => one === id) &&
+    successions.some((succession) => succession.node === id && incarnationInForce(succession) > 0) ||
+    (!counting.some((counted) => counted === id) &&
       [...without, ...previous.map(({ node }) => node)].includes(id as Id));
   const absentNodes = nodes.filter(({ id }) => isAbsent(id)) as (FleetInput['nodes'][number] & {
     readonly id: Id;
@@ -226,13 +228,18 @@ function absentSuccessors(
   { without = [], counting = [] }: DraftOptions,
 ): Pick<FleetInput, 'successions'> {
   const isAbsent = (succession: PublishedSuccession): boolean => {
-    const [{ node }, inForce] = [succession, incarnationInForce(succession)];
-    const before = lastFleet?.successions?.map(withTakeover).find((one) => one.node === node);
+    const { node } = succession;
+    const inForce = incarnationInForce(succession);
+    const before = lastFleet?.successions?.map(withTakeover).find((succession) => succession.node === node);
     const wasAbsent = before?.absent === true && incarnationInForce(before) === inForce;
     return inForce > 0 && !counting.includes(node as Id) && (wasAbsent || without.includes(node as Id));
   };
   return successions
-    ? { successions: successions.map((one) => (isAbsent(one) ? { ...one, absent: true } : one)) }
+    ? {
+        successions: successions.map((succession) =>
+          isAbsent(succession) ? { ...succession, absent: true } : succession,
+        ),
+      }
     : {};
 }
 
@@ -243,12 +250,14 @@ function withRestore(
   sequence: number,
   options: DraftOptions,
 ): FleetInput {
-  const before = last?.fleets.find((one) => one.fleet.id === fleet.id)?.restored;
+  const before = last?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.restored;
   const { restore } = options;
   if (restore?.fleet !== fleet.id || isSameRestore(restore, before))
     return { ...withReadmission(fleet, last, sequence, options), ...(before && { restored: before }) };
   const isPresent = (id: Id): boolean => {
-    const successor = fleet.successions?.find((one) => one.node === id && incarnationInForce(one) > 0);
+    const successor = fleet.successions?.find(
+      (succession) => succession.node === id && incarnationInForce(succession) > 0,
+    );
     return !(successor ? successor.absent : fleet.absent?.some(({ node }) => node === id));
   };
   const readmit = fleet.nodes.map(({ id }) => id).filter(isPresent);
@@ -265,16 +274,22 @@ function withReadmission(
   sequence: number,
   { readmit = [], endReadmission = [] }: DraftOptions,
 ): FleetInput {
-  const before = last?.fleets.find((one) => one.fleet.id === fleet.id)?.readmitted;
+  const before = last?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.readmitted;
   const changes =
     endReadmission.includes(fleet.id as Id) || fleet.nodes.some(({ id }) => readmit.includes(id as Id));
   const { entry, nodes } = before && !changes ? before : { entry: sequence, nodes: readmit };
-  const successions = fleet.successions?.map((one) =>
-    incarnationInForce(one) > 0 && nodes.includes(one.node as Id) ? { ...one, readmitted: entry } : one,
+  const successions = fleet.successions?.map((succession) =>
+    incarnationInForce(succession) > 0 && nodes.includes(succession.node as Id)
+      ? { ...succession, readmitted: entry }
+      : succession,
   );
   const named = fleet.nodes
     .map(({ id }) => id as Id)
-    .filter((id) => nodes.includes(id) && !successions?.some((one) => one.node === id && one.readmitted));
+    .filter(
+      (id) =>
+        nodes.includes(id) &&
+        !successions?.some((succession) => succession.node === id && succession.readmitted),
+    );
   return {
     ...fleet,
     ...(successions && { successions }),

@@ -30,7 +30,7 @@ type FleetConfig = OperatorConfig['fleets'][number];
 export interface ContextDependencies {
   readonly report: (progress: Progress) => void;
   /** Receives reports while the command waits for PINs. */
-  readonly trace: PinOptions['trace'];
+  readonly logger: PinOptions['logger'];
   readonly releasePin?: PinOptions['cardsPin'];
   readonly clock?: Clock;
 }
@@ -38,21 +38,22 @@ export interface ContextDependencies {
 /** @throws `configuration`, and errors of the tokens; nothing is left open then */
 export async function withContext<T>(
   config: OperatorConfig,
-  { report, trace, releasePin, clock = systemClock }: ContextDependencies,
+  { report, logger, releasePin, clock = systemClock }: ContextDependencies,
   work: (context: OperatorContext) => Promise<T>,
 ): Promise<T> {
-  const parts = new Closers();
+  const closers = new Closers();
   try {
     // Nothing aborts the wait for custodians. A signal ends the whole process.
-    const pinOptions = { trace, stop: new AbortController().signal };
+    const pinOptions = { logger, stop: new AbortController().signal };
     const roots = rootsIn(config);
     const fleets = config.fleets.flatMap(plannedOf);
-    const cosigning = parts.add(await openCosigningKey(config, roots.latest.operator, pinOptions), (it) =>
-      it.close(),
+    const cosigning = closers.add(
+      await openCosigningKey(config, roots.latest.operator, pinOptions),
+      (opened) => opened.close(),
     );
-    const tls = parts.add(await openTls(config, pinOptions), (it) => it.close());
-    const witness = parts.add(connectWitness(config, tls.credentials), (it) => it.close());
-    const nodes = parts.add(connectNodes(config), (it) => it.close());
+    const tls = closers.add(await openTls(config, pinOptions), (opened) => opened.close());
+    const witness = closers.add(connectWitness(config, tls.credentials), (access) => access.close());
+    const nodes = closers.add(connectNodes(config), (connections) => connections.close());
     return await work({
       roots,
       state: new OperatorState(config.stateDir),
@@ -79,7 +80,7 @@ export async function withContext<T>(
       report,
     });
   } finally {
-    await parts.close();
+    await closers.close();
   }
 }
 
@@ -126,7 +127,10 @@ export function plannedOf({
       ? found
       : fail('configuration', 'fleets.successions: this ceremony made no spare for this fleet', { file });
   });
-  const attested = attestations.map((one) => ({ ...one, bytes: readFileSync(one.file) }));
+  const attested = attestations.map((attestation) => ({
+    ...attestation,
+    bytes: readFileSync(attestation.file),
+  }));
   const enrolled =
     hosts === undefined ? entry : verifyTranscript(readConfiguredFile(hosts, 'fleets.hosts')).entry;
   if (enrolled === undefined || withoutHosts(enrolled) !== withoutHosts(entry))
@@ -145,7 +149,7 @@ export function plannedOf({
         evidence: published,
         ...share,
         ...mergeSuccessions(fleet, [...first, ...spares], destroyed),
-        ...(held.length > 0 && { custody: held.map((one) => withFirmware(one.published, firmwares)) }),
+        ...(held.length > 0 && { custody: held.map((record) => withFirmware(record.published, firmwares)) }),
         ...(waiting.length > 0 && { waiting }),
         ...(proposed.length > 0 && { proposed }),
         ...(policy && { policy }),

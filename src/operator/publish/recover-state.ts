@@ -39,7 +39,7 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   const texts = [shown, ...served].filter((text) =>
     roots.logs.some((log) => tryVerify(() => openCheckpoint(text, log))),
   );
-  const treesUnder = (one: Root) => texts.flatMap((text) => countersigned(one, text) ?? []);
+  const treesUnder = (candidate: Root) => texts.flatMap((text) => countersigned(candidate, text) ?? []);
   // The state and the publishing keys are on one machine, and so are often lost together.
   const ofLog = [roots.first, ...roots.chain].map(parseRoot).filter(({ log }) => log.name === head.origin);
   for (const { size: oldSize, root: oldRoot } of ofLog.flatMap(treesUnder)) {
@@ -52,7 +52,8 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   const ownSize = Math.max(0, ...treesUnder(roots.latest).map((tree) => tree.size));
   for (let index = 0; index < size; index += 1) {
     const bytes = await leafAt(index, head.size, (tile) => witness.tile(tile));
-    const [leaf, note] = [leafHash(bytes), fromUtf8(bytes)];
+    const leaf = leafHash(bytes);
+    const note = fromUtf8(bytes);
     if (!verifyInclusion({ leaf, index, size, root, proof: await inclusionProof(index, size, read) }))
       alarm('the log shows an entry that is not in the tree it signed', { index });
     if (state.submitted(leaf) !== undefined) continue;
@@ -81,7 +82,10 @@ async function checkpointsOfNodes({ fleets, nodes }: OperatorContext): Promise<s
   const answers = await Promise.all(
     fleets.map(async ({ quorum, nodes: listed }) => {
       const results = await Promise.allSettled(listed.map(({ url }) => nodes.bundle(url)));
-      return { quorum, bundles: results.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : [])) };
+      return {
+        quorum,
+        bundles: results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : [])),
+      };
     }),
   );
   if (answers.every(({ quorum, bundles }) => bundles.length < quorum))

@@ -93,7 +93,7 @@ function lineOf(candidate: Candidate, fleet: EntryFleet, node: EntryNode): NoteS
 function inOrder(candidate: Candidate): readonly NoteSignature[] {
   const nodeSignatures = signingFleets(candidate.entry).flatMap((fleet) =>
     fleet.nodes.flatMap((node) =>
-      [node, signerOf(fleet, node)].flatMap((one) => lineOf(candidate, fleet, one) ?? []),
+      [node, signerOf(fleet, node)].flatMap((signer) => lineOf(candidate, fleet, signer) ?? []),
     ),
   );
   return [

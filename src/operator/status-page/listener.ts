@@ -22,7 +22,7 @@ export interface OverviewListenerOptions extends KnownClientsOptions {
   /** HTML. */
   readonly page: string;
   readonly overview: () => Overview | undefined;
-  readonly trace: Diagnostics;
+  readonly logger: Diagnostics;
 }
 
 /** The answer for a browser with a missing or unknown certificate. Programs get the error. */
@@ -44,7 +44,7 @@ const explainUnknownClient: ErrorRequestHandler = (error, request, response, nex
 export function startOverviewListener({
   page,
   overview,
-  trace,
+  logger,
   ...options
 }: OverviewListenerOptions): Promise<Listener> {
   const app = express();
@@ -61,6 +61,6 @@ export function startOverviewListener({
   });
   app.use(notFoundHandler);
   app.use(explainUnknownClient);
-  app.use(errorHandler(trace));
+  app.use(errorHandler(logger));
   return serveKnownClients(app, options);
 }

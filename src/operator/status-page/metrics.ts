@@ -51,7 +51,7 @@ function eventCountsIn(numbers: Metrics): EventCounts {
   };
 }
 
-export class History {
+export class MetricSamples {
   /** The samples hold nothing from before this time. */
   sinceMs = Number.POSITIVE_INFINITY;
   readonly #before = new Map<string, EventCounts>();

@@ -15,7 +15,7 @@ import { verifyBundle } from '#protocol/trust';
 import { type Endpoint, pageUrl, readPage } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCertificate } from '../clients/tls-certificate.ts';
-import { History, type Metrics, parseMetrics, sumOf } from './metrics.ts';
+import { MetricSamples, type Metrics, parseMetrics, sumOf } from './metrics.ts';
 import type { Expiry, NodeOverview, Overview } from './overview.ts';
 
 export interface MonitorOptions {
@@ -49,7 +49,7 @@ export class FleetMonitor {
   /** The code that each node last said it runs, by the node's name. */
   readonly measurements = new Map<string, string>();
   readonly #options: MonitorOptions;
-  readonly #history = new History();
+  readonly #history = new MetricSamples();
   #overview: Overview | undefined;
 
   constructor(options: MonitorOptions) {

@@ -16,13 +16,13 @@ export interface StatusPageOptions
   /** PEM: the authority of the nodes' TLS certificates, if the system does not trust it. */
   readonly authority: string | undefined;
   readonly tls: { readonly tlsCertificateFile: string; readonly tlsKeyFile: string };
-  readonly trace: Pick<OverviewListenerOptions['trace'], 'info' | 'warn'>;
+  readonly logger: Pick<OverviewListenerOptions['logger'], 'info' | 'warn'>;
 }
 
 export async function startStatusPage(
   options: StatusPageOptions,
 ): Promise<{ readonly address: Address; close(): Promise<void> }> {
-  const { fleet, metrics, root, authority, tls, trace, page, clients, address } = options;
+  const { fleet, metrics, root, authority, tls, logger, page, clients, address } = options;
   const client = new HttpClient({ tls: { ca: authority }, timeoutMs: ANSWER_MS, bytesMax: ANSWER_BYTES_MAX });
   const read = async (url: string) => {
     const { status, body } = await client.read(url);
@@ -30,12 +30,12 @@ export async function startStatusPage(
   };
   const monitor = new FleetMonitor({ fleet, metrics, root, read, clock: systemClock });
   const onError = (error: unknown) =>
-    trace.warn({ why: error instanceof Error ? error.message : 'unknown' }, 'the page could not be renewed');
+    logger.warn({ why: error instanceof Error ? error.message : 'unknown' }, 'the page could not be renewed');
   const credentials = await fileCredentials(tls, {}, onError);
   const listener = await startOverviewListener({
     page,
     overview: () => monitor.overview,
-    trace: { ...trace, error: trace.warn },
+    logger: { ...logger, error: logger.warn },
     clients,
     credentials,
     address,

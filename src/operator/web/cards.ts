@@ -4,7 +4,7 @@ import { badge, card, disclosure, element, table, verdict } from '#platform/web-
 import type { NodeOverview, Overview } from '../status-page/overview.ts';
 import { type Assessment, assess, daysUntil, expiryName, isVoting } from './health.ts';
 
-export function statusParts(overview: Overview, nowMs: number): readonly HTMLElement[] {
+export function statusElements(overview: Overview, nowMs: number): readonly HTMLElement[] {
   const assessment = assess(overview, nowMs);
   const { tone, title, words } = assessment;
   return [verdict(tone, title, element('p', {}, words)), ...alertsCard(assessment), nodesCard(overview)];
@@ -54,11 +54,11 @@ function stateOf(node: NodeOverview): HTMLElement {
 
 export function expiryCard({ endings }: Overview, nowMs: number): HTMLElement {
   const rows = endings
-    .toSorted((one, other) => one.atMs - other.atMs)
-    .map((one) => [
-      expiryName(one),
-      `${daysUntil(one, nowMs)}`,
-      new Date(one.atMs).toLocaleDateString(undefined, { dateStyle: 'medium' }),
+    .toSorted((ending, other) => ending.atMs - other.atMs)
+    .map((ending) => [
+      expiryName(ending),
+      `${daysUntil(ending, nowMs)}`,
+      new Date(ending.atMs).toLocaleDateString(undefined, { dateStyle: 'medium' }),
     ]);
   return card(
     'Expiry dates',

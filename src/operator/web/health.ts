@@ -40,8 +40,8 @@ export function assess(overview: Overview, nowMs: number): Assessment {
             next: REMEDIES['bundle-old'],
           } as const,
         ]),
-    ...overview.endings.flatMap((one) => expiryAlerts(one, nowMs)),
-  ].toSorted((one, other) => RANK.indexOf(one.tone) - RANK.indexOf(other.tone));
+    ...overview.endings.flatMap((ending) => expiryAlerts(ending, nowMs)),
+  ].toSorted((alert, other) => RANK.indexOf(alert.tone) - RANK.indexOf(other.tone));
   const voting = nodes.filter(isVoting).length;
   const spare = voting - quorum;
   const voters = `${voting} of ${nodes.length} nodes vote, and ${quorum} must.`;

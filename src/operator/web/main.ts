@@ -2,7 +2,7 @@
 
 import { element, verdict } from '#platform/web-ui';
 import type { Overview } from '../status-page/overview.ts';
-import { expiryCard, statusParts } from './cards.ts';
+import { expiryCard, statusElements } from './cards.ts';
 import { makePlots } from './plots.ts';
 
 const EVERY_MS = 15_000;
@@ -15,7 +15,7 @@ function show(): void {
   if (overview === undefined) return;
   byId('subtitle').textContent =
     `${overview.namespace}, fleet ${overview.fleet.slice(0, 8)}, at ${new Date(overview.takenMs).toLocaleTimeString()}`;
-  byId('now').replaceChildren(...statusParts(overview, Date.now()));
+  byId('now').replaceChildren(...statusElements(overview, Date.now()));
   byId('endings').replaceChildren(expiryCard(overview, Date.now()));
   byId('plots').hidden = false;
   draw(overview);

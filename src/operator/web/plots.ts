@@ -71,10 +71,10 @@ export function makePlots(): {
 
 /** Describes a plot for people who cannot see it. */
 function lastHour({ key, label }: Line, samples: readonly Sample[]): string {
-  const numbers = samples.slice(-6).map((one) => one[key]);
+  const numbers = samples.slice(-6).map((sample) => sample[key]);
   return key === 'waiting'
     ? `at most ${Math.max(0, ...numbers)} ${label}`
-    : `${numbers.reduce((sum, one) => sum + one, 0)} ${label}`;
+    : `${numbers.reduce((sum, value) => sum + value, 0)} ${label}`;
 }
 
 /** As the operator's browser writes them. Minutes are shown only if the ticks need them. */
@@ -85,7 +85,7 @@ function timesOf(ticks: readonly number[], stepSeconds: number): string[] {
 
 /** From the first sample to the last. A single one stands in the middle. */
 function timeRange(samples: readonly Sample[]): [number, number] {
-  const [first, last] = [samples[0], samples.at(-1)].map((one) => (one?.atMs ?? Date.now()) / 1000) as [
+  const [first, last] = [samples[0], samples.at(-1)].map((sample) => (sample?.atMs ?? Date.now()) / 1000) as [
     number,
     number,
   ];
@@ -102,7 +102,7 @@ function plotOf(lines: readonly Line[], samples: readonly Sample[], container: H
   };
   const data = [
     samples.map(({ atMs }) => atMs / 1000),
-    ...lines.map(({ key }) => samples.map((one) => one[key])),
+    ...lines.map(({ key }) => samples.map((sample) => sample[key])),
   ] as uPlot.AlignedData;
   return new uPlot(
     {

@@ -22,7 +22,8 @@ export interface LogOutput {
 }
 
 export function openLogOutput(options: LoggerOptions, out: Out = process.stderr): LogOutput {
-  let [dropped, reported] = [0, 0];
+  let dropped = 0;
+  let reported = 0;
   // The disk of the log may be full, or its reader gone. That must not end the program.
   out.on('error', () => {
     dropped += 1;

@@ -35,7 +35,7 @@ export interface HttpsServerOptions {
   readonly connectionsPerAddressMax: number;
   /** How long a client may take to send a request. */
   readonly requestLimitMs: number;
-  readonly trace: Logger;
+  readonly logger: Logger;
 }
 
 const MINUTE_MS = 60_000;
@@ -55,7 +55,7 @@ const ANY_ADDRESS = ['0.0.0.0/0', '::/0'];
  * An Express application that reveals nothing about itself, trusts only the configured proxies, and logs
  * requests.
  */
-export function createApp({ proxies, trace }: Pick<HttpsServerOptions, 'proxies' | 'trace'>): Express {
+export function createApp({ proxies, logger }: Pick<HttpsServerOptions, 'proxies' | 'logger'>): Express {
   const app = express();
   app.disable('etag');
   app.disable('x-powered-by');
@@ -65,23 +65,24 @@ export function createApp({ proxies, trace }: Pick<HttpsServerOptions, 'proxies'
   app.enable('case sensitive routing');
   app.enable('strict routing');
   app.use((request, _, next) => withRequestId(request, next));
-  app.use(logRequests(trace));
+  app.use(logRequests(logger));
   app.use(requireOneHost);
   return app;
 }
 
 /** The log gets no headers, queries or bodies, so that no access token, PIN or key material can get into it. */
-function logRequests(trace: Logger): RequestHandler {
+function logRequests(logger: Logger): RequestHandler {
   return ({ method, url }, response, next) => {
-    const [id, beganMs] = [requestId() ?? '', Date.now()];
+    const id = requestId() ?? '';
+    const beganMs = Date.now();
     response.setHeader('x-request-id', id).once('close', () => {
       const { statusCode, writableEnded } = response;
       // Metrics count the refusals of an overload. A line for each would add to it.
       const level = statusCode >= 500 && !response.hasHeader('retry-after') ? 'warn' : 'debug';
-      if (!trace.isLevelEnabled(level)) return;
+      if (!logger.isLevelEnabled(level)) return;
       const req = { id, method, path: url.split('?')[0]?.slice(0, 64) };
       const outcome = statusCode >= 500 ? 'errored' : writableEnded ? 'completed' : 'aborted';
-      trace[level]({ req, res: { statusCode }, responseTime: Date.now() - beganMs }, `request ${outcome}`);
+      logger[level]({ req, res: { statusCode }, responseTime: Date.now() - beganMs }, `request ${outcome}`);
     });
     next();
   };

@@ -82,7 +82,7 @@ export async function signerOf(
   const [, signedLabel, signature = ''] = SIGNATURE.exec(String(headers['signature'])) ?? [];
   const parameter = (name: string) => new RegExp(`;${name}="?([^";]*)`).exec(parameters)?.[1];
   const names = list.replaceAll('"', '').split(' ');
-  const key = keys.find((one) => keyId(one) === parameter('keyid'));
+  const key = keys.find((key) => keyId(key) === parameter('keyid'));
   const isFit =
     label === signedLabel &&
     names.includes('content-digest') &&

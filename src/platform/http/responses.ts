@@ -43,7 +43,8 @@ function limited(bytesMax: number, parse: RequestHandler): RequestHandler {
   const tooLarge = () => new HoldfastError('too-large', TOO_LARGE, { bytesMax });
   return (request, response, next) => {
     if (Number(request.headers['content-length'] ?? 0) > bytesMax) throw tooLarge();
-    let [bytes, isDone] = [0, false];
+    let bytes = 0;
+    let isDone = false;
     const finish = (error?: unknown): void => {
       if (isDone) return;
       isDone = true;
@@ -71,13 +72,13 @@ export const notFoundHandler: RequestHandler = (request) => {
 };
 
 /** The error handler. Register it last. Metrics count the refusals of an overload, so it does not log them. */
-export function errorHandler(trace: Diagnostics): ErrorRequestHandler {
+export function errorHandler(logger: Diagnostics): ErrorRequestHandler {
   return (thrown: unknown, { method, path }, response, next) => {
     // In other errors it may be negative, or mean something else.
     const seconds =
       thrown instanceof HoldfastError && thrown.code === 'overloaded' && thrown.evidence['secondsLeft'];
     const isShed = typeof seconds === 'number';
-    const { http, body } = errorResponse(thrown, isShed ? undefined : trace, method, path);
+    const { http, body } = errorResponse(thrown, isShed ? undefined : logger, method, path);
     if (response.headersSent) return next(thrown);
     if (isShed) response.setHeader('retry-after', seconds);
     response.status(http).json(body);
@@ -87,15 +88,15 @@ export function errorHandler(trace: Diagnostics): ErrorRequestHandler {
 /** Writes the error to the log, and returns the answer. */
 export function errorResponse(
   thrown: unknown,
-  trace: Diagnostics | undefined,
+  logger: Diagnostics | undefined,
   method: string,
   path: string,
 ): { readonly http: number; readonly body: Input<typeof errorBody> } {
   const error = toHoldfastError(thrown);
   const what = { code: error.code, operation: `${method} ${path.slice(0, 64)}`, evidence: error.evidence };
-  if (error.code !== 'alarm') trace?.info(what, error.message);
+  if (error.code !== 'alarm') logger?.info(what, error.message);
   else
-    trace?.error(
+    logger?.error(
       { ...what, bug: thrown instanceof HoldfastError ? undefined : stackOf(thrown) },
       error.message,
     );

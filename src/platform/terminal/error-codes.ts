@@ -72,7 +72,10 @@ export function coded(thrown: unknown): HoldfastError {
  */
 export function plain(text: string): string {
   // A byte of a name that is not UTF-8 (backup/format/tar/names.ts).
-  const whole = text.replace(/[\udc80-\udcff]/gu, (one) => `\\x${(one.charCodeAt(0) - 0xdc00).toString(16)}`);
+  const whole = text.replace(
+    /[\udc80-\udcff]/gu,
+    (character) => `\\x${(character.charCodeAt(0) - 0xdc00).toString(16)}`,
+  );
   return escapeInvisible(whole);
 }
 

@@ -52,7 +52,8 @@ export function exitCodeOf(error: unknown): number {
  */
 function describeError(error: HoldfastError): string {
   const { code, message, cause } = error;
-  const [details, next] = [describeEvidence(detailsOf(error)), nextStep(code)];
+  const details = describeEvidence(detailsOf(error));
+  const next = nextStep(code);
   const where =
     code === 'alarm' && cause instanceof Error
       ? `\n${(cause.stack ?? '').split('\n').slice(1).join('\n')}`
@@ -147,7 +148,11 @@ export function printJson(value: unknown): void {
 }
 
 export function jsonOf(value: unknown): string {
-  return JSON.stringify(value, (_, one: unknown) => (typeof one === 'bigint' ? `${one}` : one), 2);
+  return JSON.stringify(
+    value,
+    (_, member: unknown) => (typeof member === 'bigint' ? `${member}` : member),
+    2,
+  );
 }
 
 export type Colour = 'green' | 'yellow' | 'red';

@@ -42,7 +42,7 @@ export class PlaintextSocket extends Socket {
 
   /** That certificate and those that followed it, as the other side sent them. */
   getPeerCertificates(): readonly X509Certificate[] {
-    return this.#peer.certificates.map((one) => new X509Certificate(one));
+    return this.#peer.certificates.map((certificate) => new X509Certificate(certificate));
   }
 }
 

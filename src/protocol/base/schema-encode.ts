@@ -6,14 +6,14 @@ import * as v from 'valibot';
 import { assert } from './errors.ts';
 
 /** The parts of a schema that `encode` follows. A pipe has those of its first schema. */
-interface Parts extends v.GenericSchema {
+interface SchemaTree extends v.GenericSchema {
   readonly encode?: (value: never) => unknown;
-  readonly entries?: Readonly<Record<string, Parts>>;
-  readonly item?: Parts;
-  readonly wrapped?: Parts;
+  readonly entries?: Readonly<Record<string, SchemaTree>>;
+  readonly item?: SchemaTree;
+  readonly wrapped?: SchemaTree;
   /** Of a variant: the member that tells its options apart, and the literal that each option has there. */
   readonly key?: unknown;
-  readonly options?: readonly Parts[];
+  readonly options?: readonly SchemaTree[];
   readonly literal?: unknown;
 }
 
@@ -47,20 +47,20 @@ export function oneOf<const O extends v.UnionOptions>(
  *   unchecked. A member that a strict object does not know would get lost, and that is a bug of the caller.
  */
 export function encode<T>(schema: v.GenericSchema<unknown, T>, value: T): unknown {
-  const { encode: own, entries, item, wrapped, key, options } = schema as Parts;
+  const { encode: own, entries, item, wrapped, key, options } = schema as SchemaTree;
   if (own !== undefined) return own(value as never);
   if (wrapped !== undefined) return encode(wrapped, value);
-  if (item !== undefined) return (value as readonly unknown[]).map((one) => encode(item, one));
+  if (item !== undefined) return (value as readonly unknown[]).map((element) => encode(item, element));
   const members = value as Readonly<Record<string, unknown>>;
   if (typeof key === 'string') {
-    const option = options?.find((one) => one.entries?.[key]?.literal === members[key]);
+    const option = options?.find((option) => option.entries?.[key]?.literal === members[key]);
     assert(option !== undefined, `a value does not match its own schema: ${key}`);
     return encode(option, value);
   }
   if (entries === undefined) return value;
   const json: Record<string, unknown> = {};
   for (const name in entries)
-    if (members[name] !== undefined) json[name] = encode(entries[name] as Parts, members[name]);
+    if (members[name] !== undefined) json[name] = encode(entries[name] as SchemaTree, members[name]);
   if (schema.type === 'strict_object')
     for (const name in members)
       if (!Object.hasOwn(entries, name)) assert(false, `a value does not match its own schema: ${name}`);

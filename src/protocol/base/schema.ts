@@ -34,6 +34,7 @@ export {
 } from 'valibot';
 export { codec, encode, oneOf } from './schema-encode.ts';
 export { decodeJson, describeIssue, examine, explain, parse, parseJson } from './schema-parse.ts';
+export { renamed } from './schema-rename.ts';
 
 /** Reads a value of the type T from JSON. */
 export type Schema<T = unknown, Json = unknown> = v.GenericSchema<Json, T>;
@@ -86,7 +87,7 @@ export function variant<const K extends string, const O extends v.VariantOptions
     return propertiesOf(entries[key])['literal'] ?? option;
   };
   const byLiteral = new Map<unknown, Pick<typeof all, '~run'>>(
-    options.map((one) => [literalOf(one), one as never]),
+    options.map((option) => [literalOf(option), option as never]),
   );
   return {
     ...all,

@@ -36,7 +36,8 @@ export function drillShareOf(fleet: Fleet, node: Id, { standing, copies }: Proof
   if (standing === undefined) return undefined;
   const { digest, core, shares } = registrationOf(standing, fleet);
   const position = shareIndex(fleet, node) - 1;
-  const [share, publicShare] = [shares[position], core.publicShares[position]];
+  const share = shares[position];
+  const publicShare = core.publicShares[position];
   if (share === undefined || publicShare === undefined || 'hash' in share) return undefined;
   const own = copiesIn(copies).filter((copy) => copy.node === node);
   return {

@@ -89,7 +89,7 @@ function lostRecordsOf(fleet: Fleet, parts: readonly VerifiedPart[]): number {
   return Math.max(...[...byNode.values()].sort((a, b) => a - b).slice(0, weakQuorum(fleet)));
 }
 
-export interface Snapshot {
+export interface FleetSnapshot {
   readonly digest: Id;
   readonly parts: readonly VerifiedPart[];
   /** When its earliest part began, in milliseconds since 1970. */
@@ -101,8 +101,8 @@ export interface Snapshot {
 }
 
 /** @throws `malformed`, `no-quorum`, and the errors of `verifyNodeStatement` */
-export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], verify: Verify): Snapshot {
-  const verified = given.map((one) => verifyPart(fleet, one, verify));
+export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], verify: Verify): FleetSnapshot {
+  const verified = given.map((unverified) => verifyPart(fleet, unverified, verify));
   if (verified.some(({ key, first }) => first !== firstPartDigest(key)))
     fail('malformed', 'the snapshot is damaged: a part has another key than its node signed');
   const nodes = new Set(verified.map(({ signer }) => signer)).size;
@@ -115,7 +115,7 @@ export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], ver
     lostRecords: lostRecordsOf(fleet, verified),
     takenMs: 1000 * Math.min(...verified.map(({ time }) => Number(time))),
     recipients: (given[0]?.key.recipients ?? []).filter(({ to }) =>
-      given.every(({ key }) => key.recipients.some((one) => hash(one.to) === hash(to))),
+      given.every(({ key }) => key.recipients.some((recipient) => hash(recipient.to) === hash(to))),
     ),
   };
 }
@@ -126,7 +126,7 @@ export interface SnapshotPage {
   readonly page: string;
 }
 
-export interface SnapshotFile extends Snapshot {
+export interface SnapshotFile extends FleetSnapshot {
   readonly entryFleet: EntryFleet;
   /** It throws `malformed` at the end of a part that is damaged, so read it to its end. */
   readonly pages: AsyncIterable<SnapshotPage>;

@@ -76,8 +76,8 @@ export const peerRequest = v.variant('op', [
 ]);
 export type PeerRequest = v.Output<typeof peerRequest>;
 
-const reply = v.oneOf([signedStatement, helloReply, refusal], (one) =>
-  'refused' in one ? refusal : 'memory' in one ? helloReply : signedStatement,
+const reply = v.oneOf([signedStatement, helloReply, refusal], (value) =>
+  'refused' in value ? refusal : 'memory' in value ? helloReply : signedStatement,
 );
 const recorded = v.literal(true);
 const cursor = v.int(0);
@@ -114,7 +114,7 @@ export const peerOperations = {
   ask: { request: peerRequest, reply },
   cancel: {
     request: v.strictObject({ place, cancelled }),
-    reply: v.oneOf([recorded, refusal], (one) => (one === true ? recorded : refusal)),
+    reply: v.oneOf([recorded, refusal], (value) => (value === true ? recorded : refusal)),
   },
   /** Brings a proof to a node that is behind. */
   teach: { request: v.strictObject({ proof }), reply: v.strictObject({}) },
@@ -145,7 +145,7 @@ export const peerOperations = {
   /** A page of all counters, for a member that resynchronises. Nodes of release 0.2 do not know it. */
   counters: {
     request: v.strictObject({ hello: signedStatement, page: v.int(0, 0xffff_ffff) }),
-    reply: v.oneOf([countersPage, noPage], (one) => ('obstacle' in one ? noPage : countersPage)),
+    reply: v.oneOf([countersPage, noPage], (value) => ('obstacle' in value ? noPage : countersPage)),
   },
   /** Returns the bundle that the peer serves, unless it is the named one. The bundle proves itself. */
   bundle: {

@@ -37,7 +37,7 @@ export function readClaim(text: string): Uint8Array {
   return fail('malformed', `the claim is mistyped: expected ${CLAIM}1..., as holdfast key --claim prints it`);
 }
 
-interface ResetTerms {
+interface ResetParameters {
   readonly tenant: string;
   readonly issuer: string;
   readonly user: string;
@@ -50,7 +50,7 @@ interface ResetTerms {
 /** Signs the statements of one person. @param key the scalar of that person's key, 32 bytes */
 export function signReset(
   { namespace, fleets }: FleetEntry,
-  { tenant, issuer, user, owner, until }: ResetTerms,
+  { tenant, issuer, user, owner, until }: ResetParameters,
   key: Secret<Uint8Array>,
 ): string {
   const slot = slotId({ tenant, account: accountId(namespace, issuer, user), way: PASSCODE });

@@ -97,8 +97,8 @@ export function verifySuccession(
   const alone = { ...fleet };
   const incarnations: Incarnation[] = [];
   const withdrawn = steps
-    .flatMap((one) => one.withdrawn ?? [])
-    .map((one) => ({ ...one, ...verifyWithdrawal(fleet, one.votes, verify) }));
+    .flatMap((step) => step.withdrawn ?? [])
+    .map((withdrawal) => ({ ...withdrawal, ...verifyWithdrawal(fleet, withdrawal.votes, verify) }));
   let last: Incarnation = {
     ...{ incarnation: 0, identityKey, sealingKey, certificates: [] },
     ...{ chain: undefined, token: undefined, spare: undefined },
@@ -112,7 +112,9 @@ export function verifySuccession(
       spare.incarnation === incarnation &&
       equalBytes(spare.sealingKey, last.sealingKey);
     if (!isOfLast) fail('not-signed', 'a step of the succession is of another token', { incarnation });
-    const withdrawals = withdrawn.filter((one) => one.spareIncarnation <= incarnation + 1).length;
+    const withdrawals = withdrawn.filter(
+      (withdrawal) => withdrawal.spareIncarnation <= incarnation + 1,
+    ).length;
     incarnations.push({ ...last, spare: { ...spare, signed, ...(withdrawals > 0 && { withdrawals }) } });
     const chain = concatBytes(last.chain ?? new Uint8Array(), spare.spareIdentityKey, link);
     last = {
@@ -149,7 +151,7 @@ function requireWithdrawalsInOrder({ node, withdrawn, incarnations }: Succession
 export function parseSuccession(text: string, fleets: readonly Fleet[], verify: Verify): Succession {
   const read = decodeText(file, text, 'the succession file');
   const fleet =
-    fleets.find((one) => one.id === read.fleet) ??
+    fleets.find((fleet) => fleet.id === read.fleet) ??
     fail('wrong-fleet', 'the succession file belongs to a fleet that the entry does not name');
   return verifySuccession(fleet, read.node, read.steps, verify);
 }
@@ -160,7 +162,7 @@ export function encodeSuccession({ fleet, node, steps }: Omit<Succession, 'withd
 }
 
 export function incarnationWith(succession: Succession, identityKey: Uint8Array): Incarnation | undefined {
-  return succession.incarnations.find((one) => equalBytes(one.identityKey, identityKey));
+  return succession.incarnations.find((incarnation) => equalBytes(incarnation.identityKey, identityKey));
 }
 
 /** Makes `fleet` refuse chains that leave the tokens of this succession, or lead to a withdrawn spare. */

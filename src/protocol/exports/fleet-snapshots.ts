@@ -2,6 +2,7 @@
 
 export {
   encodeManifest,
+  type FleetSnapshot,
   firstPartDigest,
   isSnapshot,
   nextPartDigest,
@@ -9,7 +10,6 @@ export {
   pageItems,
   readSnapshot,
   type SealedSnapshotKey,
-  type Snapshot,
   type SnapshotFile,
   type SnapshotPage,
   type SnapshotPart,

@@ -34,7 +34,7 @@ export { importLostSlot, importProof } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { shareHolders } from '../quorum/member/share-holders.ts';
 export { signStatement } from '../quorum/member/sign.ts';
-export { appendEvent, countedHistory, type NewEvent } from '../quorum/member/slot-events.ts';
+export { appendEvent, countedEvents, type NewEvent } from '../quorum/member/slot-events.ts';
 export { reportEvents } from '../quorum/member/status.ts';
 export { acceptWithdrawal, recallWithdrawal, requireNoTakeover } from '../quorum/member/withdrawal.ts';
 export type {

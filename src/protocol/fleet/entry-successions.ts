@@ -48,13 +48,13 @@ export function forEarlierReleases(succession: PublishedSuccession): PublishedSu
 
 /** Joins the readmitted successors with the other readmitted nodes. */
 export function readmissionOf({ readmitted, nodes, successions = [] }: Members): Members['readmitted'] {
-  const successors = successions.filter((one) => one.readmitted !== undefined);
+  const successors = successions.filter((succession) => succession.readmitted !== undefined);
   const since = successors[0]?.readmitted;
   if (since === undefined) return readmitted;
-  const named = [...(readmitted?.nodes ?? []), ...successors.map((one) => one.node)];
+  const named = [...(readmitted?.nodes ?? []), ...successors.map((successor) => successor.node)];
   return {
     entry: readmitted?.entry ?? since,
-    nodes: nodes.map((one) => one.id).filter((one) => named.includes(one)),
+    nodes: nodes.map((node) => node.id).filter((nodeId) => named.includes(nodeId)),
   };
 }
 
@@ -65,7 +65,8 @@ export function requireSuccessions(
   const refuse = (expected: string) =>
     fail('malformed', `successions: expected ${expected}`, { fleet: claimed });
   if (
-    nodes.filter((one) => successions.some(({ node: other }) => other === one.id)).length < successions.length
+    nodes.filter((listedNode) => successions.some(({ node: other }) => other === listedNode.id)).length <
+    successions.length
   )
     refuse('nodes of the fleet, each once');
   for (const succession of successions) {
@@ -73,7 +74,9 @@ export function requireSuccessions(
     const inForce = incarnationInForce(succession);
     if (!destroyed.every(({ incarnation }, i) => incarnation < (destroyed[i + 1]?.incarnation ?? inForce)))
       refuse('only replaced tokens as destroyed, in ascending order');
-    if (inForce === 0 ? isLost : state !== 'retired' && !absent.some((one) => one.node === member))
+    if (
+      inForce === 0 ? isLost : state !== 'retired' && !absent.some((absentNode) => absentNode.node === member)
+    )
       refuse('the first token of a replaced node in absent, and only a successor marked as absent');
   }
 }

@@ -189,16 +189,16 @@ export function parseEntry(text: string): FleetEntry {
   if (read.validFrom >= read.validUntil) fail('malformed', 'validUntil: expected a time after validFrom');
   if ((read.sequence === 1) !== (read.previous === NO_ID))
     fail('malformed', 'previous: expected zeros in the first entry, and only there');
-  const fleets = listed.map((one) =>
+  const fleets = listed.map((fleet) =>
     checkFleet(
       read.namespace,
-      one.successions ? { ...one, successions: one.successions.map(withTakeover) } : one,
+      fleet.successions ? { ...fleet, successions: fleet.successions.map(withTakeover) } : fleet,
     ),
   );
   // If two fleets shared a key, it would survive the destruction of a retired fleet's keys.
   const keys = fleets
     .flatMap(({ nodes, successions = [] }) => [...nodes, ...successions.flatMap(laterTokens)])
-    .flatMap((one) => [one.identityKey, one.sealingKey])
+    .flatMap((token) => [token.identityKey, token.sealingKey])
     .map(hash);
   if (new Set(keys).size !== keys.length)
     fail('malformed', 'fleets: every identity and sealing key must be different');
@@ -238,7 +238,7 @@ function checkFleet(
   }
   if (claimed !== computed.id)
     fail('malformed', 'the id of a fleet does not match its members', { claimed, actual: computed.id });
-  const names = new Set(rest.nodes.map((one) => one.name));
+  const names = new Set(rest.nodes.map((node) => node.name));
   if (names.size !== rest.nodes.length)
     fail('malformed', 'two nodes of a fleet have the same name', { fleet: claimed });
   const { rejoinAnswers } = rest;
@@ -248,14 +248,15 @@ function checkFleet(
   const absent = new Set(rest.absent?.map(({ node: one }) => one));
   if (
     absent.size !== (rest.absent?.length ?? 0) ||
-    ![...absent].every((one) => computed.nodes.some(({ id: member }) => member === one))
+    ![...absent].every((absentId) => computed.nodes.some(({ id: member }) => member === absentId))
   )
     fail('malformed', 'absent: expected nodes of the fleet, each once', { fleet: claimed });
   if (absent.size > 0 && rest.state === 'retired')
     fail('malformed', 'absent: of a retired fleet no node signs', { fleet: claimed });
   const { readmitted, successions = [] } = rest;
   requireSuccessions(rest, claimed);
-  const isNamed = (one: Id) => computed.nodes.some(({ id: member }) => member === one) && !absent.has(one);
+  const isNamed = (nodeId: Id) =>
+    computed.nodes.some(({ id: member }) => member === nodeId) && !absent.has(nodeId);
   if (
     readmitted !== undefined &&
     (new Set(readmitted.nodes).size !== readmitted.nodes.length || !readmitted.nodes.every(isNamed))
@@ -264,9 +265,9 @@ function checkFleet(
       fleet: claimed,
     });
   const all = readmissionOf(rest);
-  const isReadmittedRightly = (one: EntrySuccession) =>
-    one.readmitted === undefined ||
-    (one.readmitted === all?.entry && incarnationInForce(one) > 0 && !one.absent);
+  const isReadmittedRightly = (succession: EntrySuccession) =>
+    succession.readmitted === undefined ||
+    (succession.readmitted === all?.entry && incarnationInForce(succession) > 0 && !succession.absent);
   if (!successions.every(isReadmittedRightly))
     fail('malformed', 'successions: expected as readmitted only successors that sign, all by one entry', {
       fleet: claimed,
@@ -291,7 +292,7 @@ function knownSuite(name: string): SealingSuite {
  */
 export function nodeText({ line }: Pick<FleetEntry, 'line'>, wanted: Id): string | undefined {
   const { fleets } = JSON.parse(line) as { readonly fleets: readonly FleetInput[] };
-  const found = fleets.flatMap(({ nodes }) => nodes).find((one) => one.id === wanted);
+  const found = fleets.flatMap(({ nodes }) => nodes).find((node) => node.id === wanted);
   return found && JSON.stringify(found);
 }
 
@@ -331,7 +332,7 @@ export function custodyOf(
   { custody }: Pick<EntryFleet, 'custody'>,
   { sealingKey }: Pick<EntryNode, 'sealingKey'>,
 ): EntryCustody | undefined {
-  return custody?.find((one) => equalBytes(one.sealingKey, sealingKey));
+  return custody?.find((record) => equalBytes(record.sealingKey, sealingKey));
 }
 
 /**
@@ -339,20 +340,20 @@ export function custodyOf(
  * @param allowTpmOnly whether a real TPM is enough to protect a software token
  */
 export function simulatedNodes(listed: EntryFleet, allowTpmOnly = false): readonly EntryNode[] {
-  const isSimulated = (one: Pick<EntryNode, 'sealingKey' | 'token'>): boolean => {
-    const held = custodyOf(listed, one);
-    return held?.host.simulated || (one.token.simulated && !(allowTpmOnly && held?.storage === 'disk'));
+  const isSimulated = (holder: Pick<EntryNode, 'sealingKey' | 'token'>): boolean => {
+    const held = custodyOf(listed, holder);
+    return held?.host.simulated || (holder.token.simulated && !(allowTpmOnly && held?.storage === 'disk'));
   };
-  const later = (listed.successions ?? []).filter((one) => laterTokens(one).some(isSimulated));
+  const later = (listed.successions ?? []).filter((succession) => laterTokens(succession).some(isSimulated));
   return listed.nodes.filter(
-    (one) => isSimulated(one) || later.some(({ node: member }) => member === one.id),
+    (other) => isSimulated(other) || later.some(({ node: member }) => member === other.id),
   );
 }
 
 function refuseSimulated(found: EntryFleet, { allowSimulated }: Tolerance): EntryFleet {
   const simulated = simulatedNodes(found);
   if (simulated.length === 0 || allowSimulated) return found;
-  const names = simulated.map((one) => one.name).join(', ');
+  const names = simulated.map((node) => node.name).join(', ');
   return fail(
     'untrusted-answer',
     'this fleet keeps keys in simulated tokens, which protect nothing; allow them only in development',

@@ -28,10 +28,10 @@ export function homeOf<F extends Choice>(
 ): F | undefined {
   const draws = fleets
     .filter(({ state }) => state === 'active')
-    .flatMap((one) =>
-      Array.from({ length: one.weight ?? 1 }, (_, number) => ({
-        one,
-        drawn: draw(account, one.fleet.id, number),
+    .flatMap((fleet) =>
+      Array.from({ length: fleet.weight ?? 1 }, (_, number) => ({
+        one: fleet,
+        drawn: draw(account, fleet.fleet.id, number),
       })),
     );
   return draws.reduce<(typeof draws)[number] | undefined>(

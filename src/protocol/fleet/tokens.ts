@@ -58,7 +58,7 @@ export function replacementsOf(fleet: Pick<EntryFleet, 'successions'>, node: Pic
 export function isAbsent(fleet: EntryFleet, node: Pick<EntryNode, 'id'>): boolean {
   return replacementsOf(fleet, node) > 0
     ? successionOf(fleet, node)?.absent === true
-    : (fleet.absent ?? []).some((one) => one.node === node.id);
+    : (fleet.absent ?? []).some((absent) => absent.node === node.id);
 }
 
 /** In `node/takeover`: the successor cannot know which shares an earlier token has. */

@@ -73,7 +73,8 @@ export function addCheck(element: Uint8Array, blind: Secret<Uint8Array>): Uint8A
   const check = encodePoint(add(multiply(B, a), multiply(GENERATOR, r)));
   const commitment = encodePoint(add(multiply(B, s), multiply(GENERATOR, u)));
   const c = challenge(element, check, commitment);
-  const [z, y] = [addScalars(s, multiplyScalars(c, a)), addScalars(u, multiplyScalars(c, r))];
+  const z = addScalars(s, multiplyScalars(c, a));
+  const y = addScalars(u, multiplyScalars(c, r));
   return concatBytes(element, check, encodeScalar(c), encodeScalar(z), encodeScalar(y));
 }
 
@@ -88,12 +89,11 @@ type CommitmentIn = (checked: Uint8Array) => Uint8Array | undefined;
 
 const commitmentIn: CommitmentIn = (checked) => {
   try {
-    const [B, check] = [decodePoint(elementIn(checked)), decodePoint(checkIn(checked))];
-    const [z, y, c] = [
-      decodeScalar(numberIn(checked, 1)),
-      decodeScalar(numberIn(checked, 2)),
-      decodeScalar(numberIn(checked, 0)),
-    ];
+    const B = decodePoint(elementIn(checked));
+    const check = decodePoint(checkIn(checked));
+    const z = decodeScalar(numberIn(checked, 1));
+    const y = decodeScalar(numberIn(checked, 2));
+    const c = decodeScalar(numberIn(checked, 0));
     return encodePoint(
       subtract(add(multiplyPublic(B, z), multiplyPublic(GENERATOR, y)), multiplyPublic(check, c)),
     );

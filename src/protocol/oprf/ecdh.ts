@@ -16,7 +16,7 @@ export function multiplyByEcdh(ecdh: Ecdh, point: Point, scalar: bigint): Point 
   if (point.is0()) return point;
   if (point.equals(GENERATOR)) return Q;
   if (point.equals(GENERATOR.negate())) return Q.negate();
-  const xOf = (one: Point) => bytesToNumberBE(sharedX(encodeUncompressed(one)));
+  const xOf = (point: Point) => bytesToNumberBE(sharedX(encodeUncompressed(point)));
   return recoverY(xOf(point), Q, xOf(point.add(GENERATOR)));
 }
 

@@ -11,9 +11,13 @@ import { hash } from '../statements/signed.ts';
 import type { Assertion } from './assertion.ts';
 
 /** Authenticator data (section 6.1): 32 hash of the relying party | u8 flags | u32 counter | extensions. */
-const [FLAGS_AT, COUNTER_AT] = [32, 33];
+const FLAGS_AT = 32;
+const COUNTER_AT = 33;
 const EXTENSIONS_AT = 37;
-const [USER_PRESENT, USER_VERIFIED, BACKUP_ELIGIBLE, BACKED_UP] = [0x01, 0x04, 0x08, 0x10];
+const USER_PRESENT = 0x01;
+const USER_VERIFIED = 0x04;
+const BACKUP_ELIGIBLE = 0x08;
+const BACKED_UP = 0x10;
 
 const collected = v.object({
   type: v.string(),

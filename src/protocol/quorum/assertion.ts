@@ -33,6 +33,6 @@ export interface Assertion extends Pick<ChallengeContext, 'offered' | 'nonces'> 
 }
 
 /** Returns the challenge, 32 bytes. */
-export function challengeOf(parts: ChallengeContext): Uint8Array {
-  return idToBytes(hash(concatBytes(DOMAIN, context.write(parts))));
+export function challengeOf(values: ChallengeContext): Uint8Array {
+  return idToBytes(hash(concatBytes(DOMAIN, context.write(values))));
 }

@@ -56,12 +56,12 @@ export function selectCopies(statements: readonly Signed[]): readonly Signed[] {
   }));
   const ranked = [...read].sort((a, b) => b.withdrawals - a.withdrawals);
   const distinct = read.filter(
-    (one) =>
-      one === ranked.find((other) => other.signer === one.signer && other.incarnation === one.incarnation),
+    (copy) =>
+      copy === ranked.find((other) => other.signer === copy.signer && other.incarnation === copy.incarnation),
   );
-  const later = (one: (typeof read)[number]) =>
-    distinct.filter((other) => other.signer === one.signer && other.incarnation > one.incarnation).length;
-  return distinct.filter((one) => later(one) < 2).map(({ signed }) => signed);
+  const later = (copy: (typeof read)[number]) =>
+    distinct.filter((other) => other.signer === copy.signer && other.incarnation > copy.incarnation).length;
+  return distinct.filter((copy) => later(copy) < 2).map(({ signed }) => signed);
 }
 
 /**
@@ -103,7 +103,7 @@ export function mergeCopies(
     readMemberCopy(signed).signer === member.self &&
     incarnationOf(signed) > incarnationOf(member);
   const candidates = received.filter(
-    (one) => !isLaterSelf(one) && !competesWithCopyInUse(member, one, known),
+    (copy) => !isLaterSelf(copy) && !competesWithCopyInUse(member, copy, known),
   );
   const kept = selectCopies([...(known ?? []), ...candidates]);
   const added = kept.filter((signed) => !known?.includes(signed));

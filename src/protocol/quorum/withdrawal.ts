@@ -77,9 +77,9 @@ export function mergeWithdrawals(
   for (const votes of received)
     tryVerify(() => {
       const { site, ordinal } = readWithdrawal(votes);
-      const ofSite = merged.map(readWithdrawal).filter((one) => one.site === site);
-      if (ofSite.some((one) => one.ordinal === ordinal)) return;
-      const later = ofSite.filter((one) => one.ordinal > ordinal);
+      const ofSite = merged.map(readWithdrawal).filter((withdrawal) => withdrawal.site === site);
+      if (ofSite.some((withdrawal) => withdrawal.ordinal === ordinal)) return;
+      const later = ofSite.filter((withdrawal) => withdrawal.ordinal > ordinal);
       if (!applyWithdrawal(fleet, verifyWithdrawal(fleet, votes, verify), later.length > 0)) return;
       merged = [...merged, votes];
       // An old entry may have pinned this spare again since.

@@ -44,7 +44,8 @@ export function sealAttachment(
   blockBytes: number,
   random: Random,
 ): Uint8Array {
-  const [salt, dataKey] = [random(SALT_BYTES), random(32)];
+  const salt = random(SALT_BYTES);
+  const dataKey = random(32);
   const padded = new Uint8Array(Math.ceil(data.length / blockBytes) * blockBytes);
   padded.set(data);
   const wrapped = backupKeys.map((key) => encryptOnce(wrappingKey(key, salt), slot, dataKey));
@@ -61,7 +62,7 @@ export function openAttachment(
   const salt = from.take(SALT_BYTES);
   const wrapped = Array.from({ length: u8.read(from) }, () => from.take(WRAPPED_BYTES));
   const [dataKey] = backupKeys.flatMap((key) =>
-    wrapped.flatMap((one) => decryptOnce(wrappingKey(key, salt), slot, one) ?? []),
+    wrapped.flatMap((ciphertext) => decryptOnce(wrappingKey(key, salt), slot, ciphertext) ?? []),
   );
   const sealed = attachment.subarray(SALT_BYTES + 1 + wrapped.length * WRAPPED_BYTES);
   return dataKey && decryptOnce(dataKey, slot, sealed);

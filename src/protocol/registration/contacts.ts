@@ -24,7 +24,8 @@ import { decryptOnce, encryptOnce, openAttachment, sealAttachment } from './atta
 import { findCodes, readRecoveryCode } from './recovery-code.ts';
 import type { Registration } from './registration.ts';
 
-const [CONTACTS_MAX, NAME_BYTES_MAX] = [5, 64];
+const CONTACTS_MAX = 5;
+const NAME_BYTES_MAX = 64;
 const BOX_BYTES = 1 + POINT + 16;
 const LIST_AT = POINT + CONTACTS_MAX * BOX_BYTES;
 const LIST_BYTES = 512;
@@ -81,7 +82,8 @@ export function dealToContacts(
 ): { readonly input: Secret<Uint8Array>; readonly credential: Uint8Array } {
   checkContacts(list);
   const { needed, contacts } = list;
-  const [scalar, ephemeral] = [randomScalar(random), randomScalar(random)];
+  const scalar = randomScalar(random);
+  const ephemeral = randomScalar(random);
   const ephemeralKey = encodePoint(multiply(GENERATOR, ephemeral));
   const { publicShares } = split(new Secret(encodeScalar(scalar)), needed, CONTACTS_MAX, random);
   const boxes = publicShares.map((share, i) => {
@@ -91,7 +93,7 @@ export function dealToContacts(
   });
   const data = concatBytes(
     Uint8Array.of(needed, contacts.length),
-    ...contacts.map((one) => contact.write(one)),
+    ...contacts.map((other) => contact.write(other)),
   );
   return {
     input: new Secret(encodePoint(multiply(GENERATOR, scalar))),

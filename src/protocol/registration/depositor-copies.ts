@@ -29,7 +29,8 @@ export function copyForSpares(
   const ephemeral = randomScalar(random);
   const from = encodePoint(multiply(GENERATOR, ephemeral));
   const copies = fleet.nodes.flatMap(({ id: node }, position) => {
-    const [spare, key] = [spares.get(node), keys[position]];
+    const spare = spares.get(node);
+    const key = keys[position];
     if (spare === undefined || key === undefined) return [];
     const to = spare.spareSealingKey;
     const h = decodeScalar(copyScalar({ node, to, from, digest }));

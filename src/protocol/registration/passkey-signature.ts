@@ -15,7 +15,9 @@ import type { PasskeyCredential } from './passkey-credential.ts';
 type Algorithm = PasskeyCredential['algorithm'];
 type VerifyBytes = (key: Uint8Array, message: Uint8Array, signature: Uint8Array) => boolean;
 
-const [INTEGER, BIT_STRING, SEQUENCE] = [0x02, 0x03, 0x30];
+const INTEGER = 0x02;
+const BIT_STRING = 0x03;
+const SEQUENCE = 0x30;
 const { decode } = DER._tlv;
 
 /** The contents of AlgorithmIdentifier: RFC 5480, RFC 8410 and RFC 3279. */
@@ -64,11 +66,9 @@ export function isSignedByPasskey(
 /** RSASSA-PKCS1-v1_5 with SHA-256, by encoding and comparing (RFC 8017, section 8.2.2). */
 function verifyRsa(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
   const { v: modulus, l: rest } = decode(INTEGER, decode(SEQUENCE, key).v);
-  const [n, e, s] = [
-    bytesToNumberBE(modulus),
-    bytesToNumberBE(decode(INTEGER, rest).v),
-    bytesToNumberBE(signature),
-  ];
+  const n = bytesToNumberBE(modulus);
+  const e = bytesToNumberBE(decode(INTEGER, rest).v);
+  const s = bytesToNumberBE(signature);
   const length = Math.ceil(n.toString(16).length / 2);
   const end = `00${SHA256_INFO}${toHex(sha256(message))}`;
   const expected = BigInt(`0x0001${end.padStart(2 * (length - 2), 'f')}`);

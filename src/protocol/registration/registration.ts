@@ -55,7 +55,8 @@ import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
 import { checkWayIn, isDataSlot, slotAddress, slotId } from './slot.ts';
 
 /** The length of `credential` in the slots that carry data, and in all others. */
-const [DATA_BYTES_MAX, CREDENTIAL_BYTES_MAX] = [5120, 2048];
+const DATA_BYTES_MAX = 5120;
+const CREDENTIAL_BYTES_MAX = 2048;
 
 const core = struct({
   suite: u16,

@@ -107,7 +107,8 @@ function cosignedAt(
   if (line.length <= TIME_BYTES) return undefined;
   const time = new DataView(line.buffer, line.byteOffset, TIME_BYTES).getBigUint64(0);
   if (time > TIME_MAX) return undefined;
-  const [seconds, signature] = [Number(time), line.subarray(TIME_BYTES)];
+  const seconds = Number(time);
+  const signature = line.subarray(TIME_BYTES);
   const isGood =
     vkey.type === ML_DSA_COSIGNATURE_KEY
       ? algorithms.mlDsa44(

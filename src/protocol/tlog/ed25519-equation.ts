@@ -14,7 +14,8 @@ import { L, POINT_BYTES } from './ed25519-points.ts';
  */
 export function holdsEquation(key: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
   const { Point } = ed25519;
-  const [r, s] = [signature.subarray(0, POINT_BYTES), bytesToNumberLE(signature.subarray(POINT_BYTES))];
+  const r = signature.subarray(0, POINT_BYTES);
+  const s = bytesToNumberLE(signature.subarray(POINT_BYTES));
   const k = bytesToNumberLE(sha512(concatBytes(r, key, message))) % L;
   return Point.BASE.multiplyUnsafe(s).equals(Point.fromBytes(r).add(Point.fromBytes(key).multiplyUnsafe(k)));
 }

@@ -21,14 +21,16 @@ export function isStrongPoint(bytes: Uint8Array): boolean {
   if (bytes.length !== POINT_BYTES || y >= P) return false;
   // x² = u / v (section 5.1.3). Euler's criterion gives 1 if there is such an x, and 0 for x = 0 (orders 1
   // and 2).
-  const [u, v] = [y * y - 1n, D * y * y + 1n];
+  const u = y * y - 1n;
+  const v = D * y * y + 1n;
   if (pow(mod(u * v, P), (P - 1n) / 2n, P) !== 1n) return false;
   // Points of order 4 have y = 0. Points of order 8 double to those, so they have x² + y² = 0.
   return y !== 0n && mod(u + v * y * y, P) !== 0n;
 }
 
 export function isWellFormed(key: Uint8Array, signature: Uint8Array): boolean {
-  const [r, s] = [signature.subarray(0, POINT_BYTES), signature.subarray(POINT_BYTES)];
+  const r = signature.subarray(0, POINT_BYTES);
+  const s = signature.subarray(POINT_BYTES);
   return (
     signature.length === 2 * POINT_BYTES && bytesToNumberLE(s) < L && isStrongPoint(key) && isStrongPoint(r)
   );

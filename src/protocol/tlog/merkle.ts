@@ -123,7 +123,9 @@ export interface SubtreeClaim {
 export function verifySubtree({ subtree, size, root, proof }: SubtreeClaim): boolean {
   if (!isSubtree(subtree, size)) return false;
   // Indexes at the current level: of the subtree's first and last node, and of the tree's last node.
-  let [first, at, last] = [subtree.start, subtree.end - 1, size - 1];
+  let first = subtree.start;
+  let at = subtree.end - 1;
+  let last = size - 1;
   const climb = () => {
     [first, at, last] = [half(first), half(at), half(last)];
   };
@@ -132,7 +134,8 @@ export function verifySubtree({ subtree, size, root, proof }: SubtreeClaim): boo
   // If that node is the whole subtree, the proof leaves its hash out.
   const [lowest, ...rest] = first === at ? [subtree.hash, ...proof] : proof;
   if (lowest === undefined) return false;
-  let [ofSubtree, ofTree] = [lowest, lowest];
+  let ofSubtree = lowest;
+  let ofTree = lowest;
   for (const sibling of rest) {
     if (last === 0) return false;
     if (odd(at) || at === last) {

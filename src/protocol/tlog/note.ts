@@ -72,7 +72,7 @@ export function formatSignatureLine({ name, keyId, signature }: NoteSignature): 
 
 /** @throws `malformed`, `too-large` if `parseNote` would refuse the note */
 export function formatNote({ text, signatures }: Note): string {
-  const note = `${text}\n${signatures.map((one) => `${formatSignatureLine(one)}\n`).join('')}`;
+  const note = `${text}\n${signatures.map((signature) => `${formatSignatureLine(signature)}\n`).join('')}`;
   const read = parseNote(note);
   return read.text === text ? note : fail('malformed', 'the text of a note ends in a line feed');
 }
@@ -82,7 +82,7 @@ export function signaturesOf(
   { signatures }: Pick<Note, 'signatures'>,
   { name, keyId }: Pick<Vkey, 'name' | 'keyId'>,
 ): readonly NoteSignature[] {
-  return signatures.filter((one) => one.name === name && one.keyId === keyId);
+  return signatures.filter((signature) => signature.name === name && signature.keyId === keyId);
 }
 
 /**

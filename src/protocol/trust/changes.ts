@@ -54,7 +54,7 @@ export function changesOf({
 }
 
 export function changeIdsIn({ fleets }: Pick<FleetEntry, 'fleets'>): Id[] {
-  return fleets.flatMap((one) => changesOf(one).map((change) => changeId(one.fleet.id, change)));
+  return fleets.flatMap((fleet) => changesOf(fleet).map((change) => changeId(fleet.fleet.id, change)));
 }
 
 /** What a log's key signs before the text of its checkpoint. The second line is no number, so it is no checkpoint. */

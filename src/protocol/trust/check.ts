@@ -98,7 +98,7 @@ export class Checklist {
     needs: { readonly [K in keyof N]: N[K] | undefined },
     body: (...needs: N) => Passed<T>,
   ): T | undefined {
-    if (needs.some((one) => one === undefined)) {
+    if (needs.some((need) => need === undefined)) {
       this.#record(name, 'skipped', 'Not checked: a check that this one needs did not pass.', {});
       return undefined;
     }
@@ -127,6 +127,6 @@ export class Checklist {
   }
 
   resultOf(name: CheckName): CheckResult | undefined {
-    return this.checks.find((one) => one.name === name)?.result;
+    return this.checks.find((check) => check.name === name)?.result;
   }
 }

@@ -19,7 +19,9 @@ export function custodiesOf(fleet: EntryFleet, node: EntryNode) {
 /** Finds a node for which the entry lists custodians, residual access, or a wait of less than a week. */
 export function checkTpmCustody(fleet: EntryFleet): RuleResult {
   const open = fleet.nodes.find((node) =>
-    custodiesOf(fleet, node).some((one) => !one || one.waysBack.length > 0 || one.waitSeconds < WAIT_SECONDS),
+    custodiesOf(fleet, node).some(
+      (custody) => !custody || custody.waysBack.length > 0 || custody.waitSeconds < WAIT_SECONDS,
+    ),
   );
   return open && { words: 'people can open a token of the fleet', evidence: { node: open.name } };
 }

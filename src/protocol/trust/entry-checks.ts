@@ -47,7 +47,7 @@ export function checkReleaseSignatures(
   { release }: Root,
   { ed25519 }: Algorithms,
 ): Passed<true> {
-  const signers = release.keys.filter((one) => isSignedByWith(note, one, ed25519)).map(({ name }) => name);
+  const signers = release.keys.filter((key) => isSignedByWith(note, key, ed25519)).map(({ name }) => name);
   const evidence = { got: signers.length, expected: release.threshold, signers: signers.join(', ') };
   if (signers.length < release.threshold) failCheck('too few entry-signing keys signed the entry', evidence);
   return {
@@ -160,7 +160,7 @@ export function checkSimulated(
     allowTpmOnly,
   }: { readonly allowSimulated: boolean; readonly allowTpmOnly?: boolean | undefined },
 ): Passed<true> {
-  const names = simulatedNodes(fleet).map((one) => one.name);
+  const names = simulatedNodes(fleet).map((node) => node.name);
   if (names.length === 0)
     return { value: true, words: 'No node of the fleet keeps its keys in a simulated token.' };
   const evidence = { nodes: names.join(', ') };

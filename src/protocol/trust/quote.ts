@@ -171,7 +171,8 @@ export const isSignedByHost = (
  * @throws `not-signed` for another TPM, another nonce, or values that the TPM did not sign; `malformed`
  */
 export function verifyQuote(quote: Quote, attestationKey: Uint8Array, nonce: Id, verify: Verify): Attested {
-  const [attest, pcrs] = [fromBase64url(quote.attest), fromBase64url(quote.pcrs)];
+  const attest = fromBase64url(quote.attest);
+  const pcrs = fromBase64url(quote.pcrs);
   if (!isSignedByHost(quote, { attestationKey }, verify))
     fail('not-signed', 'the quote comes from another TPM than the enrolled one');
   const { magic, type, extraData, attested } = parseAttest(attest);

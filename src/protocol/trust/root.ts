@@ -137,14 +137,14 @@ export function parseRoot(text: string): Root {
     version: signed.version,
     expires: signed.expires,
     namespace,
-    keys: new Map(signed.roles.root.keyids.map((one) => [one, keyOf(signed, one)])),
+    keys: new Map(signed.roles.root.keyids.map((keyId) => [keyId, keyOf(signed, keyId)])),
     threshold: signed.roles.root.threshold,
     sides,
-    release: { threshold: release.threshold, keys: release.keys.map((one) => vkeyOf(one, NOTE_KEY)) },
+    release: { threshold: release.threshold, keys: release.keys.map((key) => vkeyOf(key, NOTE_KEY)) },
     log: vkeyOf(log, NOTE_KEY),
     witness: vkeyOf(witness, COSIGNATURE_KEY),
     operator: vkeyOf(operator, COSIGNATURE_KEY),
-    thirdParties: thirdParties.map((one) => vkeyOf(one, COSIGNATURE_KEY, ML_DSA_COSIGNATURE_KEY)),
+    thirdParties: thirdParties.map((party) => vkeyOf(party, COSIGNATURE_KEY, ML_DSA_COSIGNATURE_KEY)),
     spread: signed.holdfast_spread === 'regions' ? 'regions' : 'regions-and-operators',
     ...(signed.holdfast_custody && { custody: signed.holdfast_custody }),
     text: line,
@@ -174,7 +174,7 @@ const DEPTH_MAX = 16;
 function isCanonical(value: unknown, depth = 0): boolean {
   if (typeof value === 'number') return Number.isSafeInteger(value);
   if (typeof value !== 'object' || value === null) return true;
-  return depth < DEPTH_MAX && Object.values(value).every((one) => isCanonical(one, depth + 1));
+  return depth < DEPTH_MAX && Object.values(value).every((member) => isCanonical(member, depth + 1));
 }
 
 function keyOf({ keys }: Signed, keyId: Id): Uint8Array {
@@ -201,7 +201,11 @@ function vkeyOf(text: string, ...types: readonly VkeyType[]): Vkey {
 function checkRules(root: Root, signed: Signed): void {
   const { keys, threshold, sides, release } = root;
   const both = [...sides.operator, ...sides.witness];
-  if (both.length !== keys.size || !both.every((one) => keys.has(one)) || new Set(both).size !== both.length)
+  if (
+    both.length !== keys.size ||
+    !both.every((keyId) => keys.has(keyId)) ||
+    new Set(both).size !== both.length
+  )
     fail('malformed', 'root.json: the two sides are not exactly the keys of the role root');
   // Neither side can replace the other's keys alone. This is why there are two sides.
   if (threshold <= Math.max(sides.operator.length, sides.witness.length) || threshold > keys.size)
@@ -218,10 +222,10 @@ function checkRules(root: Root, signed: Signed): void {
     fail('malformed', 'root.json: the release threshold cannot be reached');
   // A signature for one purpose must not count for another.
   const vkeys = [...release.keys, root.log, root.witness, root.operator, ...root.thirdParties];
-  const all = [...keys.values(), ...vkeys.map((one) => one.key)].map(toHex);
+  const all = [...keys.values(), ...vkeys.map((vkey) => vkey.key)].map(toHex);
   if (new Set(all).size !== all.length) fail('malformed', 'root.json: the same key is listed twice');
   // A signature line names its key by name and id, so two keys must not share both.
-  if (new Set(vkeys.map((one) => `${one.name} ${one.keyId}`)).size !== vkeys.length)
+  if (new Set(vkeys.map((vkey) => `${vkey.name} ${vkey.keyId}`)).size !== vkeys.length)
     fail('malformed', 'root.json: two keys have one name and id');
   // Clients count keys. A witness may have one key of each type under its name, and must not count twice.
   if (new Set(root.thirdParties.map(({ name }) => name)).size !== root.thirdParties.length)
@@ -231,13 +235,16 @@ function checkRules(root: Root, signed: Signed): void {
 
 /** Other TUF clients read the entry-signing keys from the roles, so these must agree with `holdfast`. */
 function checkRoles({ roles, keys: listed }: Signed, release: Root['release'], rootKeys: Root['keys']): void {
-  const expected = release.keys.map((one) => tufKeyId(one.key)).sort();
+  const expected = release.keys.map((key) => tufKeyId(key.key)).sort();
   for (const name of ['timestamp', 'snapshot', 'targets'] as const) {
     const { keyids, threshold } = roles[name];
     if (threshold !== release.threshold || [...keyids].sort().join() !== expected.join())
       fail('malformed', `root.json: the role ${name} must name the entry-signing keys and their threshold`);
   }
   const named = new Set([...expected, ...rootKeys.keys()]);
-  if (Object.keys(listed).length !== named.size || !Object.keys(listed).every((one) => named.has(one as Id)))
+  if (
+    Object.keys(listed).length !== named.size ||
+    !Object.keys(listed).every((keyId) => named.has(keyId as Id))
+  )
     fail('malformed', 'root.json: keys: expected exactly the keys that the roles name');
 }

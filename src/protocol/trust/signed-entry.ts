@@ -97,7 +97,7 @@ export function makeSignedEntry(entry: FleetEntry, signatures: readonly NoteSign
  * @throws `not-signed` if a signature of one of them does not verify
  */
 export function releaseSigners({ note }: SignedEntry, keys: readonly Vkey[]): readonly Vkey[] {
-  return keys.filter((one) => isSignedBy(note, one));
+  return keys.filter((key) => isSignedBy(note, key));
 }
 
 /** The fleets whose nodes must sign: all that are not retired. */

@@ -5,7 +5,7 @@ import { cosignatureTime } from '../tlog/cosignature.ts';
 import { parseNote } from '../tlog/note.ts';
 import type { Vkey } from '../tlog/vkey.ts';
 import type { Root } from './root.ts';
-import { requireStandby, rootKeyId, witnessIdOf } from './standby-witness.ts';
+import { requireStandbyWitness, rootKeyId, witnessIdOf } from './standby-witness.ts';
 
 /** This witness of this log gave no heartbeat for so long, and its newest root names this standby. */
 export interface Silence {
@@ -20,7 +20,7 @@ export type SilenceState = 'silent' | 'replaced';
 
 /** The silence after which the standby of this root may take over. @throws `missing` */
 export function silenceFor(root: Root): Silence {
-  const standby = requireStandby(root);
+  const standby = requireStandbyWitness(root);
   return {
     origin: root.log.name,
     witness: witnessIdOf(root),

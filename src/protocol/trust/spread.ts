@@ -51,7 +51,7 @@ export function spreadViolation(
 export const checkSpread = (listed: EntryFleet, spread: Spread): RuleResult =>
   spreadViolation(listed.nodes, listed.fleet.threshold, spread, (name) => name) ??
   providerViolation(
-    listed.nodes.map((node) => custodiesOf(listed, node).map((one) => one?.provider)),
+    listed.nodes.map((node) => custodiesOf(listed, node).map((custody) => custody?.provider)),
     listed.fleet.threshold,
   );
 

@@ -11,7 +11,7 @@ import { verifyEd25519 } from '../tlog/ed25519.ts';
 import type { SignBytes } from '../tlog/vkey.ts';
 import { parseRoot, type Root, tufKey, tufKeyId } from './root.ts';
 
-export const standbySchema = v.strictObject({
+export const standbyWitnessSchema = v.strictObject({
   /** Ed25519, in base64url. */
   rootKey: v.pipe(v.string(), v.regex(/^[\w-]{43}$/)),
   /** The vkeys that take the place of the root's `log` and `witness`. */
@@ -21,10 +21,10 @@ export const standbySchema = v.strictObject({
   threshold: v.int(1, 32),
   silenceSeconds: v.int(1),
 });
-export type Standby = v.Output<typeof standbySchema>;
+export type StandbyWitness = v.Output<typeof standbyWitnessSchema>;
 
 const members = v.object({
-  signed: v.object({ holdfast_standby: v.optional(standbySchema) }),
+  signed: v.object({ holdfast_standby: v.optional(standbyWitnessSchema) }),
   signatures: v.array(
     v.object({ holdfast_takeover: v.optional(v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/))) }),
   ),
@@ -33,10 +33,11 @@ const membersOf = ({ text }: Root): v.Output<typeof members> =>
   v.decodeJson(members, JSON.parse(text), 'root.json');
 
 /** @throws `malformed` */
-export const standbyOf = (root: Root): Standby | undefined => membersOf(root).signed.holdfast_standby;
+export const standbyWitnessOf = (root: Root): StandbyWitness | undefined =>
+  membersOf(root).signed.holdfast_standby;
 
-export const requireStandby = (root: Root): Standby =>
-  standbyOf(root) ?? fail('missing', `root ${root.version} names no standby witness`);
+export const requireStandbyWitness = (root: Root): StandbyWitness =>
+  standbyWitnessOf(root) ?? fail('missing', `root ${root.version} names no standby witness`);
 
 /** A witness goes by the TUF key id of its root key. */
 export const rootKeyId = ({ rootKey }: { readonly rootKey: string }): Id => tufKeyId(fromBase64url(rootKey));
@@ -58,7 +59,7 @@ export function witnessIdOf({ sides }: Root): Id {
  * @throws `malformed` if the standby could not continue this log; `missing`
  */
 export function draftTakeover(root: Root): Root {
-  const standby = requireStandby(root);
+  const standby = requireStandbyWitness(root);
   const standbyId = rootKeyId(standby);
   if (root.keys.has(standbyId)) fail('malformed', "root.json: the standby's root key is on a side already");
   if (standby.threshold > root.thirdParties.length)
@@ -80,7 +81,7 @@ export function draftTakeover(root: Root): Root {
 }
 
 export const isTakeoverOf = (before: Root, next: Root): boolean =>
-  standbyOf(before) !== undefined && equalBytes(draftTakeover(before).signedBytes, next.signedBytes);
+  standbyWitnessOf(before) !== undefined && equalBytes(draftTakeover(before).signedBytes, next.signedBytes);
 
 /**
  * Adds the witness's signature. If the root names a standby, the witness also signs the takeover in advance. That
@@ -92,7 +93,7 @@ export async function signAsWitness(root: Root, sign: SignBytes): Promise<string
   const signature = {
     keyid: witnessIdOf(root),
     sig: toHex(await sign(root.signedBytes)),
-    ...(standbyOf(root) && { holdfast_takeover: toHex(await sign(draftTakeover(root).signedBytes)) }),
+    ...(standbyWitnessOf(root) && { holdfast_takeover: toHex(await sign(draftTakeover(root).signedBytes)) }),
   };
   return canonicalize({ signed, signatures: [...signatures, signature] });
 }
@@ -108,7 +109,7 @@ export function takeoverOf(root: Root): Root {
   const sig =
     membersOf(root)
       .signatures.flatMap(({ holdfast_takeover }) => holdfast_takeover ?? [])
-      .find((one) => verifyEd25519(key, draft.signedBytes, hexToBytes(one))) ??
+      .find((takeover) => verifyEd25519(key, draft.signedBytes, hexToBytes(takeover))) ??
     fail('not-signed', `root ${root.version} names a standby, but the witness has not signed its takeover`);
   return parseRoot(canonicalize({ ...JSON.parse(draft.text), signatures: [{ keyid, sig }] }));
 }

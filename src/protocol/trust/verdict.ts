@@ -94,8 +94,10 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
   const roots = checklist.check('roots', [bundle], (b) => checkRoots(b, options, algorithms));
   const signed = checklist.check('entry-form', [bundle], (b) => checkEntryForm(b.entry));
   checklist.check('namespace', [signed, roots], ({ entry }, root) => checkNamespace(entry, root));
-  checklist.check('release', [signed, roots], (one, root) => checkReleaseSignatures(one, root, algorithms));
-  checklist.check('nodes', [signed], (one) => checkNodeSignatures(one, verify));
+  checklist.check('release', [signed, roots], (signedEntry, root) =>
+    checkReleaseSignatures(signedEntry, root, algorithms),
+  );
+  checklist.check('nodes', [signed], (signedEntry) => checkNodeSignatures(signedEntry, verify));
   const included = checklist.check('inclusion', [bundle, roots], (b, root) =>
     checkInclusion(b, root, algorithms),
   );
@@ -123,8 +125,8 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
   const fleet = checklist.check('fleet', [signed], ({ entry }) =>
     checkFleet(entry, purpose, roots, policy.custody === 'tpm'),
   );
-  checklist.check('spread', [fleet], (one) => checkFleetSpread(one, roots));
-  checklist.check('simulated', [fleet], (one) => checkSimulated(one, roots, policy));
+  checklist.check('spread', [fleet], (listed) => checkFleetSpread(listed, roots));
+  checklist.check('simulated', [fleet], (listed) => checkSimulated(listed, roots, policy));
 
   const { checks, trusted } = checklist;
   const unverified = { ...(signed && { entry: signed.entry }), ...(roots && { roots }) };

@@ -26,7 +26,7 @@ const replace = struct({
 export function* remove(client: Client, old: Registration, sign: Sign): ClientMachine<Deposited> {
   const { fleet } = client;
   const { reports } = yield* fetchStatus(client);
-  const used = reports.map((one) => Math.max(one.voted, one.generation));
+  const used = reports.map((report) => Math.max(report.voted, report.generation));
   const registration = encodeTombstone(old.core, nextNumber(used, fleet));
   const { slot, generation, digest } = parseRegistration(registration, fleet);
   const subject = { fleet: fleet.id, signer: keyId(old.core.unlockKey), slot, generation, digest };

@@ -41,7 +41,7 @@ export async function auditImage(
   }
   try {
     const quote = parseQuote(text);
-    const held = custodies.find((one) => one && isSignedByHost(quote, one.host, verify));
+    const held = custodies.find((custody) => custody && isSignedByHost(quote, custody.host, verify));
     const hosted = { ...node, host: held?.host ?? host };
     const attested = verifyHost(quote, hosted, fleet.nodes, nonce, verify);
     const waiting = held ? firmwaresWaitingFor(fleet, held.sealingKey) : [];

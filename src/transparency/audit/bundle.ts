@@ -22,7 +22,7 @@ import {
 import { auditNames } from './confusable-names.ts';
 import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
-import { auditStandby } from './standby-witness.ts';
+import { auditStandbyWitness } from './standby-witness.ts';
 
 /** The result of auditing one bundle. */
 export interface BundleAudit {
@@ -73,11 +73,11 @@ export function auditBundle(text: string, given: Omit<VerifyOptions, 'purpose'>)
     findings.push(
       ...auditNames(entry),
       ...auditTokens(entry),
-      ...signingFleets(entry).flatMap((one) => auditCustody(one, roots)),
+      ...signingFleets(entry).flatMap((listed) => auditCustody(listed, roots)),
       // Also of retired fleets, whose hosts may still have their keys.
       ...entry.fleets.flatMap(auditWaiting),
     );
-  if (roots !== undefined) findings.push(...auditStandby(roots));
+  if (roots !== undefined) findings.push(...auditStandbyWitness(roots));
   const trusted = bundle && entry && roots && seenAfter ? { bundle, entry, roots, seenAfter } : undefined;
   return { findings, unverified: registering.unverified, ...(trusted && { trusted }) };
 }
@@ -89,12 +89,12 @@ function checkFleets(
 ): readonly Check[] {
   const checklist = new Checklist(() => true);
   for (const fleet of entry === undefined ? [] : signingFleets(entry)) {
-    checklist.check('spread', [fleet], (one) => ({
-      ...checkFleetSpread(one, roots),
+    checklist.check('spread', [fleet], (listed) => ({
+      ...checkFleetSpread(listed, roots),
       // The root may allow one organisation, and numbered names pass. A reader must still be told.
-      ...(sharedOrganisation(one.nodes, one.fleet.threshold).length > 0 && { warning: true as const }),
+      ...(sharedOrganisation(listed.nodes, listed.fleet.threshold).length > 0 && { warning: true as const }),
     }));
-    checklist.check('simulated', [fleet], (one) => checkSimulated(one, roots, policy));
+    checklist.check('simulated', [fleet], (listed) => checkSimulated(listed, roots, policy));
   }
   return checklist.checks;
 }

@@ -29,11 +29,11 @@ import { describeChange } from './describe-change.ts';
 export function changesBetween(before: FleetEntry | undefined, after: FleetEntry): readonly string[] {
   const lines: string[] = [];
   for (const fleet of after.fleets) {
-    const old = before?.fleets.find((one) => one.fleet.id === fleet.fleet.id);
+    const old = before?.fleets.find((candidate) => candidate.fleet.id === fleet.fleet.id);
     lines.push(...(old === undefined ? added(fleet) : changed(old, fleet)), ...custodyChanges(old, fleet));
   }
   for (const { fleet } of before?.fleets ?? []) {
-    if (!after.fleets.some((one) => one.fleet.id === fleet.id))
+    if (!after.fleets.some((candidate) => candidate.fleet.id === fleet.id))
       lines.push(`- fleet ${fleet.id} is not listed any more`);
   }
   return lines;
@@ -63,11 +63,11 @@ function changed(old: EntryFleet, now: EntryFleet): readonly string[] {
   return [
     ...(old.state === now.state ? [] : [`  ${name}: ${old.state} -> ${now.state}`]),
     ...codes(now)
-      .filter((one) => !codes(old).includes(one))
-      .map((one) => `+ ${name} may run the code ${one}`),
+      .filter((code) => !codes(old).includes(code))
+      .map((code) => `+ ${name} may run the code ${code}`),
     ...codes(old)
-      .filter((one) => !codes(now).includes(one))
-      .map((one) => `- ${name} may not run the code ${one} any more`),
+      .filter((code) => !codes(now).includes(code))
+      .map((code) => `- ${name} may not run the code ${code} any more`),
     ...(now.restored && now.restored.entry !== old.restored?.entry
       ? [`+ ${name} is restored from the snapshot ${now.restored.snapshot}`]
       : []),
@@ -118,14 +118,14 @@ function absenceChange(fleet: string, old: EntryFleet, now: EntryFleet, node: En
 
 function tokenChanges(name: string, old: EntryFleet, now: EntryFleet, node: EntryNode): readonly string[] {
   const withdrawn = withdrawnOf(now, node).slice(withdrawnOf(old, node).length);
-  const known = Math.min(tokensOf(old, node).length, ...withdrawn.map((one) => one.spareIncarnation));
+  const known = Math.min(tokensOf(old, node).length, ...withdrawn.map((spare) => spare.spareIncarnation));
   const [before = [], after = []] = [old, now].map((fleet) =>
     successionOf(fleet, node)?.destroyed?.map(({ incarnation }) => incarnation),
   );
   const inForce = replacementsOf(now, node);
   return [
     ...withdrawn.map(
-      (one) => `- ${name}: the spare with the sealing key ${toHex(one.sealingKey)} is withdrawn`,
+      (spare) => `- ${name}: the spare with the sealing key ${toHex(spare.sealingKey)} is withdrawn`,
     ),
     ...(inForce === replacementsOf(old, node) ? [] : [`  ${name}: token ${inForce} has taken over`]),
     ...tokensOf(now, node)
@@ -135,7 +135,9 @@ function tokenChanges(name: string, old: EntryFleet, now: EntryFleet, node: Entr
         `+     identity key ${toHex(token.identityKey)}`,
         `+     sealing key  ${toHex(token.sealingKey)}`,
       ]),
-    ...after.filter((one) => !before.includes(one)).map((one) => `- ${name}: token ${one} is destroyed`),
+    ...after
+      .filter((token) => !before.includes(token))
+      .map((token) => `- ${name}: token ${token} is destroyed`),
   ];
 }
 
@@ -163,7 +165,8 @@ function nodeChanges(fleet: string, old: EntryNode | undefined, now: EntryNode):
     token: tokenOf(node),
     host: hostOf(node),
   });
-  const [before, after] = [facts(old), facts(now)];
+  const before = facts(old);
+  const after = facts(now);
   return (Object.keys(after) as (keyof typeof after)[])
     .filter((key) => before[key] !== after[key])
     .map((key) => `  ${fleet}, node ${now.name}: ${key} ${before[key]} -> ${after[key]}`);

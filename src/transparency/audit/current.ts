@@ -45,8 +45,10 @@ export function auditGiven(text: string, options: Parameters<typeof auditBundle>
   // The chain in a bundle has all roots after the first.
   if (roots === undefined || parseBundle(text).roots.length + 1 >= roots.version) return audit;
   const words = `This is from before version ${roots.version} of the root, and signed by other keys than it names. Check newer evidence, or a node.`;
-  const findings = audit.findings.map((one) =>
-    one.result === 'bad' && BY_ROOT_KEYS.includes(one.name) ? finding(one.name, 'unknown', words) : one,
+  const findings = audit.findings.map((other) =>
+    other.result === 'bad' && BY_ROOT_KEYS.includes(other.name)
+      ? finding(other.name, 'unknown', words)
+      : other,
   );
   return { ...audit, findings };
 }
@@ -108,7 +110,8 @@ async function auditSuccession(
   now: Certain,
   log: LogSource | undefined,
 ): Promise<readonly Finding[]> {
-  const [older, newer] = [viewIn(given), viewIn(now)];
+  const older = viewIn(given);
+  const newer = viewIn(now);
   if (newer.sequence === older.sequence) return [];
   const evidence = { given: older.sequence, current: newer.sequence };
   const follows =

@@ -37,7 +37,9 @@ export function auditCustody(fleet: EntryFleet, root: Root | undefined): Finding
     const openers = new Set(custodiesOf(fleet, node).flatMap(openersOf));
     if (
       root &&
-      custodiesOf(fleet, node).some((one) => one && !root.sides.witness.includes(successor ?? one.witness))
+      custodiesOf(fleet, node).some(
+        (custody) => custody && !root.sides.witness.includes(successor ?? custody.witness),
+      )
     )
       openers.add("an image in another witness's log");
     return openers.size > 0 ? `${node.name} by ${[...openers].join(' and by ')}` : [];
@@ -66,7 +68,7 @@ function policyDoubts({ policy }: EntryFleet, root: Root | undefined): string[] 
 /** @returns nothing if people can open a token, because no bound holds for them */
 function auditGuesses(fleet: EntryFleet): Finding[] {
   const isSealed = fleet.nodes.every((node) =>
-    custodiesOf(fleet, node).every((one) => one?.waysBack.length === 0),
+    custodiesOf(fleet, node).every((custody) => custody?.waysBack.length === 0),
   );
   if (!isSealed || fleet.policy === undefined) return [];
   const bound = guessBound(fleet);
@@ -77,7 +79,7 @@ function auditGuesses(fleet: EntryFleet): Finding[] {
 
 export function auditWaiting(fleet: EntryFleet): Finding[] {
   const { id } = fleet.fleet;
-  const waitSeconds = Math.min(...(fleet.custody?.map((one) => one.waitSeconds) ?? [0]));
+  const waitSeconds = Math.min(...(fleet.custody?.map((custody) => custody.waitSeconds) ?? [0]));
   return changesOf(fleet).map((change) =>
     finding(
       'waiting',
@@ -133,14 +135,17 @@ export function auditHeld(
 function unpublished(fleet: EntryFleet, node: EntryNode, { gate }: HeldToken): string | undefined {
   const changes = changesOf(fleet);
   if (fleet.policy !== undefined) {
-    const policies = [fleet.policy, ...changes.flatMap((one) => (one.kind === 'policy' ? one.policy : []))];
-    if (!policies.some((one) => policyDigest(one) === gate?.policy))
+    const policies = [
+      fleet.policy,
+      ...changes.flatMap((change) => (change.kind === 'policy' ? change.policy : [])),
+    ];
+    if (!policies.some((policy) => policyDigest(policy) === gate?.policy))
       return 'not sealed the policy that the entry names';
   }
   if (gate?.awaitsFirstSpare) return 'the right to certify a spare without a wait';
   const spares = [
     ...tokensOf(fleet, node).map(({ sealingKey }) => toBase64url(sealingKey)),
-    ...changes.flatMap((one) => (one.kind === 'spare' ? one.sealingKey : [])),
+    ...changes.flatMap((change) => (change.kind === 'spare' ? change.sealingKey : [])),
   ];
   return gate?.spare && !spares.includes(gate.spare) ? 'a spare that the entry does not name' : undefined;
 }

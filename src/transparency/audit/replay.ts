@@ -122,7 +122,7 @@ export class Replay {
     const released = this.#roots
       .slice(this.#root)
       .filter(({ release }) => releaseSigners(signed, release.keys).length >= release.threshold);
-    const root = released.find((one) => spreadUnder(one).length === 0) ?? released[0];
+    const root = released.find((candidate) => spreadUnder(candidate).length === 0) ?? released[0];
     if (root === undefined)
       return [
         ...spreadUnder(this.#newest),

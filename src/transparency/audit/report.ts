@@ -43,7 +43,7 @@ const WORST: readonly Outcome[] = ['bad', 'unknown', 'stale'];
  */
 export function reportOf(findings: readonly Finding[], doesNotProve: readonly string[]): Report {
   const outcome =
-    WORST.find((one) => findings.some(({ result }) => result === one)) ??
+    WORST.find((candidate) => findings.some(({ result }) => result === candidate)) ??
     (findings.length === 0 ? 'unknown' : 'good');
   return { outcome, findings, doesNotProve };
 }

@@ -1,12 +1,12 @@
 /** Tells a reader of a standby witness, because it is one more party that clients trust. */
-import { draftTakeover, rootKeyId, standbyOf } from '#protocol/publishing';
+import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import { errorFinding } from './log-source.ts';
 import { type Finding, finding } from './report.ts';
 
-export function auditStandby(root: Root): Finding[] {
+export function auditStandbyWitness(root: Root): Finding[] {
   try {
-    const standby = standbyOf(root);
+    const standby = standbyWitnessOf(root);
     if (standby === undefined) return [];
     const { threshold, silenceSeconds } = standby;
     const words = `With the operator, ${draftTakeover(root).witness.name} can take the witness's place.`;

@@ -20,7 +20,7 @@ export function policyOf({ log, witness, operator, thirdParties, version }: Root
     `log ${log.text}`,
     `witness witness ${witness.text}`,
     `witness operator ${operator.text}`,
-    ...others.map((one) => `witness ${one.join(' ')}`),
+    ...others.map((other) => `witness ${other.join(' ')}`),
     ...(wanted === 0 ? [] : [`group third-parties ${wanted} ${others.map(([name]) => name).join(' ')}`]),
     `group everybody all witness operator${wanted === 0 ? '' : ' third-parties'}`,
     'quorum everybody',

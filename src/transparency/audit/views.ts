@@ -58,10 +58,10 @@ export function compareBundles(audited: readonly Audited[]): readonly Finding[] 
 export function newestAudited(audited: readonly Audited[]): Audited | undefined {
   const sequence = ({ trusted }: Audited) => trusted?.entry.sequence ?? 0;
   const aged = ({ findings }: Audited) => findings.filter(({ result }) => result === 'stale').length;
-  const isNewer = (one: Audited, best: Audited) =>
-    (sequence(one) - sequence(best) || (one.trusted ? aged(best) - aged(one) : 0)) > 0;
+  const isNewer = (candidate: Audited, best: Audited) =>
+    (sequence(candidate) - sequence(best) || (candidate.trusted ? aged(best) - aged(candidate) : 0)) > 0;
   return audited.reduce<Audited | undefined>(
-    (best, one) => (best === undefined || isNewer(one, best) ? one : best),
+    (best, candidate) => (best === undefined || isNewer(candidate, best) ? candidate : best),
     undefined,
   );
 }

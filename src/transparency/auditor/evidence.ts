@@ -63,8 +63,8 @@ export function auditTranscripts(
     try {
       const { entry: derived, signers, exceptions, head } = verifyTranscript(fromUtf8(bytes));
       const evidence = { head, signers: signers.length, exceptions: exceptions.length };
-      const derivedFleet = derived?.fleets.find((one) => one.fleet.id === fleet);
-      const published = entry.fleets.find((one) => one.fleet.id === fleet);
+      const derivedFleet = derived?.fleets.find((candidate) => candidate.fleet.id === fleet);
+      const published = entry.fleets.find((candidate) => candidate.fleet.id === fleet);
       if (derivedFleet === undefined || published === undefined)
         return finding(name, 'bad', 'The fleet does not follow from the keys that this ceremony read back.', {
           ...evidence,

@@ -41,8 +41,8 @@ export async function verifyFleet({
   verifyTranscript,
 }: VerifyFleetOptions): Promise<VerifyFleetResult> {
   const found = await Promise.all(sources.map((location) => findBundle(location, web)));
-  const bundles = found.filter((one): one is FoundBundle => 'text' in one);
-  const missing = found.filter((one): one is Finding => !('text' in one));
+  const bundles = found.filter((answer): answer is FoundBundle => 'text' in answer);
+  const missing = found.filter((answer): answer is Finding => !('text' in answer));
   const options = { roots: root, policy, nowMs: systemClock(), verify: verifyP256 };
   const audit = (from: string, text: string, before: Seen | undefined): Audited => ({
     from,
@@ -69,7 +69,7 @@ export async function verifyFleet({
   const findings = [
     ...missing,
     ...compareBundles(audited),
-    ...audited.filter((one) => one !== current).flatMap(failuresOf),
+    ...audited.filter((other) => other !== current).flatMap(failuresOf),
     ...(newest?.findings ?? []),
     ...bundles.flatMap((bundle, i) => auditEvidence(bundle, audited[i]?.trusted, verifyTranscript)),
     ...(now?.findings ?? []),

@@ -100,7 +100,7 @@ async function run(
       );
     if (!options.json && verified.safetyNumber !== undefined)
       print(`Safety number, to compare with others: ${verified.safetyNumber}`);
-    showReport(report, { ...options, failureOf: (one) => adviceFor(one, options) }, verified);
+    showReport(report, { ...options, failureOf: (failed) => adviceFor(failed, options) }, verified);
     if (report.outcome === 'good') await writeSeen(options.seen, newest?.trusted?.seenAfter);
   } finally {
     await web.close();

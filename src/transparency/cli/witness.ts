@@ -24,7 +24,7 @@ export function witnessCommands(): Command {
     .action(async ({ config, json }: { config: string; json?: true }) => {
       useFilesBeside(config);
       const { witness, log, mlDsa, tls } = await setUpWitness(readConfig(config), {
-        trace: stderrLogger(),
+        logger: stderrLogger(),
         stop: new AbortController().signal,
       });
       const tlsKey = toBase64url(tls);

@@ -51,7 +51,10 @@ export function auditPublication(files: Files, verified: VerifiedKeys | undefine
   const signed =
     verified === undefined ? [] : [auditListNote(files, aboutIn(files), verified.roots.operator)];
   if (wrong.length > 0)
-    return [...wrong.filter(({ name }, i) => wrong.findIndex((one) => one.name === name) === i), ...signed];
+    return [
+      ...wrong.filter(({ name }, i) => wrong.findIndex((other) => other.name === name) === i),
+      ...signed,
+    ];
   const digest = hash(list);
   const words = `All ${namesToList(files).length} files are as listed. The feed told the digest of the list: ${digest}`;
   return [finding('files', 'good', words, { list: digest }), ...signed];

@@ -125,7 +125,7 @@ function cosigners(note: Note, { witness, operator, thirdParties }: Root): reado
   return [
     ...by('witness', witness),
     ...by('operator', operator),
-    ...others.map((one) => ({ ...one, text: `signatures/${one.file}.text` })),
+    ...others.map((other) => ({ ...other, text: `signatures/${other.file}.text` })),
   ];
 }
 

@@ -27,17 +27,17 @@ function toHtml(value: Value): string {
   if (value instanceof Markup) return value.text;
   if (typeof value === 'object') return value.map(toHtml).join('');
   // XML forbids control characters, even escaped ones.
-  return escapeInvisible(String(value)).replace(/[&<>"']/g, (one) => ESCAPED[one] as string);
+  return escapeInvisible(String(value)).replace(/[&<>"']/g, (character) => ESCAPED[character] as string);
 }
 
 export function markup(strings: TemplateStringsArray, ...values: readonly Value[]): Markup {
   return new Markup(
-    strings.map((one, i) => one + (i < values.length ? toHtml(values[i] as Value) : '')).join(''),
+    strings.map((text, i) => text + (i < values.length ? toHtml(values[i] as Value) : '')).join(''),
   );
 }
 
-export function lines<T>(items: readonly T[], one: (item: T) => Markup): Markup {
-  return new Markup(items.map((item) => one(item).text).join('\n'));
+export function lines<T>(items: readonly T[], render: (item: T) => Markup): Markup {
+  return new Markup(items.map((item) => render(item).text).join('\n'));
 }
 
 /** As the web client's, whose icon.svg it repeats: these pages load nothing. */

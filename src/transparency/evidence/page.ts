@@ -99,7 +99,7 @@ paper. Do not take it from here. Read a command before you run it: this page com
 ${sectionsOf(sections)}
 <h2>What none of this proves</h2>
 <ul>
-${lines([...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT], (one) => markup`<li>${one}</li>`)}
+${lines([...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT], (sentence) => markup`<li>${sentence}</li>`)}
 </ul>
 </main>`;
   return htmlPage({ title, body, style: look + EVIDENCE_STYLE });
@@ -160,7 +160,7 @@ function nodeOf(
     ['Token', `${token.model}, objects ${token.class === 'device' ? 'in the HSM' : 'as files on its host'}`],
     [
       'Simulated',
-      simulatedNodes(fleet, true).some((one) => one.id === id)
+      simulatedNodes(fleet, true).some((simulated) => simulated.id === id)
         ? markup`<strong class="bad">yes: protects nothing</strong>`
         : real,
     ],

@@ -51,7 +51,8 @@ export function indexFiles(
   look = '',
 ): ReadonlyMap<string, string> {
   const publications = listedWithChanges.map(({ changes: _, ...listed }) => listed);
-  const [page, atom] = [indexPage(publications, look), feed(listedWithChanges)];
+  const page = indexPage(publications, look);
+  const atom = feed(listedWithChanges);
   const files: Index['files'] = { 'index.html': hash(utf8(page)), 'feed.xml': hash(utf8(atom)) };
   const json = jsonText({ type: 'holdfast/evidence-index/v1', publications, files });
   return new Map([

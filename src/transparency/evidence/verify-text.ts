@@ -47,7 +47,7 @@ export function verifyText({ about, entry }: Publication, sections: readonly Sec
     'What none of this proves',
     '------------------------',
     '',
-    ...[...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT].flatMap((one) => wrapped(`- ${one}`)),
+    ...[...BUNDLE_PROVES_NOT, LIVE_PROVES_NOT].flatMap((sentence) => wrapped(`- ${sentence}`)),
   ];
   return `${[...head, ...body, ...proves].join('\n')}\n`;
 }

@@ -14,7 +14,7 @@ import {
 } from '#protocol/attestation';
 import { type Id, toBase64url } from '#protocol/base';
 import { custodyOf, type EntryFleet, type FleetEntry } from '#protocol/fleet';
-import { hasWitness, rootKeyId, standbyOf } from '#protocol/publishing';
+import { hasWitness, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import {
   namedTokensOf,
   possibleWithdrawalsOf,
@@ -97,7 +97,9 @@ function whyNoSpare(
       (token.id !== site.id && custodyOf(fleet, token)?.host.endorsement === change.endorsement),
   );
   // A site may have certified what once waited for it, without any entry saying so.
-  const earlier = admitted.flatMap(({ fleets }) => fleets.filter((one) => one.fleet.id === fleet.fleet.id));
+  const earlier = admitted.flatMap(({ fleets }) =>
+    fleets.filter((other) => other.fleet.id === fleet.fleet.id),
+  );
   const ownTokens = tokensOf(fleet, site).map(({ identityKey }) => toBase64url(identityKey));
   const isProposed = [fleet, ...earlier]
     .flatMap(changesOf)
@@ -114,10 +116,11 @@ function whyNoSpare(
 
 /** Whether the policy names the root's log, and none but its cosigners, its witness and its standby. */
 export function isPolicyOf(root: Root, { origin, cosigners, standby, successors }: CustodyPolicy): boolean {
-  const [named, successor] = [standby && tryVerify(() => standbyOf(root)), successors?.at(-1)];
+  const named = standby && tryVerify(() => standbyWitnessOf(root));
+  const successor = successors?.at(-1);
   return (
     origin === root.log.name &&
-    cosigners.every((one) => root.thirdParties.some(({ text }) => text === one)) &&
+    cosigners.every((cosigner) => root.thirdParties.some(({ text }) => text === cosigner)) &&
     standby === (named && rootKeyId(named)) &&
     (successor === undefined || hasWitness(root, successor))
   );
@@ -129,7 +132,7 @@ export function isPolicyOf(root: Root, { origin, cosigners, standby, successors 
  */
 export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, policy } of entry.fleets) {
-    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id);
+    const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id);
     if (before?.policy === undefined) {
       if (before?.custody && policy?.isAdopted === false)
         return violation('the entry hides that TPMs had these tokens before they had a policy', {
@@ -138,8 +141,8 @@ export function checkPolicies(entry: FleetEntry, previous: FleetEntry | undefine
       continue;
     }
     const waited = changesOf(before).flatMap((change) => (change.kind === 'policy' ? change.policy : []));
-    const allowed = [before.policy, ...waited].flatMap((one) =>
-      one.standby ? [one, withSuccessor(one, one.standby)] : one,
+    const allowed = [before.policy, ...waited].flatMap((policy) =>
+      policy.standby ? [policy, withSuccessor(policy, policy.standby)] : policy,
     );
     if (!policy || !allowed.map(policyDigest).includes(policyDigest(policy)))
       return violation('the entry drops the sealed policy, or has one that did not wait', {
@@ -161,7 +164,7 @@ export function firmwaresWaitingFor(fleet: EntryFleet, sealingKey: Uint8Array): 
 /** A host's firmware is that of the previous entry, or one that waited there. */
 export function checkFirmwares(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, custody = [] } of entry.fleets) {
-    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id);
+    const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id);
     for (const held of custody) {
       const old = before && custodyOf(before, held)?.host.firmware;
       if (old && ![old, ...firmwaresWaitingFor(before, held.sealingKey)].includes(held.host.firmware))

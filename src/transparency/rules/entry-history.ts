@@ -57,7 +57,7 @@ function keyUses(fleet: EntryFleet): [Id, string][] {
   return fleet.nodes.flatMap((node) =>
     [
       ...tokensOf(fleet, node).entries(),
-      ...withdrawnOf(fleet, node).map((one) => [one.spareIncarnation, one] as const),
+      ...withdrawnOf(fleet, node).map((spare) => [spare.spareIncarnation, spare] as const),
     ].flatMap(([i, { identityKey, sealingKey }]): [Id, string][] => {
       const owner = `${i === 0 ? '' : `token ${i} of `}node ${node.id}, fleet ${fleet.fleet.id}`;
       return [
@@ -75,7 +75,7 @@ function keyUses(fleet: EntryFleet): [Id, string][] {
  * @param admitted all earlier entries, in order
  */
 export function checkContinuity(entry: FleetEntry, admitted: readonly FleetEntry[]): RuleResult {
-  const now = new Map(entry.fleets.map((one) => [one.fleet.id, one.state]));
+  const now = new Map(entry.fleets.map((fleet) => [fleet.fleet.id, fleet.state]));
   for (const { fleet, state } of admitted.at(-1)?.fleets ?? []) {
     // Attack: somebody drops the fleet that holds people's records, and their clients believe that it never
     // existed.
@@ -102,7 +102,7 @@ export function checkAbsent(entry: FleetEntry, admitted: readonly FleetEntry[]):
   const before = admitted.at(-1);
   for (const listed of entry.fleets) {
     const { fleet, absent = [] } = listed;
-    const isNew = !admitted.some(({ fleets }) => fleets.some((one) => one.fleet.id === fleet.id));
+    const isNew = !admitted.some(({ fleets }) => fleets.some((candidate) => candidate.fleet.id === fleet.id));
     for (const { node, signed } of absent) {
       const isUnlogged = isReplacedUnlogged(listed, { id: node });
       // Its successor signs the first description.
@@ -129,7 +129,7 @@ export function checkAbsent(entry: FleetEntry, admitted: readonly FleetEntry[]):
  */
 export function checkSuccessions(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const fleet of entry.fleets) {
-    const before = previous?.fleets.find((one) => one.fleet.id === fleet.fleet.id) ?? {};
+    const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.fleet.id) ?? {};
     for (const node of fleet.nodes) {
       const had = tokensToKeep(before, fleet, node);
       const has = successionOf(fleet, node)?.tokens ?? [];
@@ -162,13 +162,14 @@ function tokensToKeep(before: Successions, fleet: EntryFleet, node: EntryNode): 
   const { identityKey, sealingKey, token } = spare;
   const moved = { spareIncarnation: had.length, identityKey, sealingKey, token };
   const isReplaced =
-    tokensOf(fleet, node).length > had.length && withdrawnOf(fleet, node).some((one) => isSame(one, moved));
+    tokensOf(fleet, node).length > had.length &&
+    withdrawnOf(fleet, node).some((spare) => isSame(spare, moved));
   return isReplaced ? had.slice(0, -1) : had;
 }
 
 function keepsWithdrawals(before: Successions, fleet: EntryFleet, node: EntryNode): boolean {
   return (['withdrawn', 'replaceable'] as const).every((list) => {
-    const [had = [], has = []] = [before, fleet].map((one) => successionOf(one, node)?.[list]);
+    const [had = [], has = []] = [before, fleet].map((listed) => successionOf(listed, node)?.[list]);
     return isSame(has.slice(0, had.length), had);
   });
 }
@@ -180,7 +181,7 @@ function keepsWithdrawals(before: Successions, fleet: EntryFleet, node: EntryNod
 export function checkReadmitted(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const { fleet, readmitted } of entry.fleets) {
     if (readmitted === undefined || readmitted.entry === entry.sequence) continue;
-    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id)?.readmitted;
+    const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.readmitted;
     if (before === undefined || JSON.stringify(before) !== JSON.stringify(readmitted))
       return violation('the entry continues a readmission that the previous entry does not state', {
         fleet: fleet.id,
@@ -204,7 +205,7 @@ export function isSameRestore(
 export function checkRestored(entry: FleetEntry, previous: FleetEntry | undefined): RuleResult {
   for (const listed of entry.fleets) {
     const { fleet, state, restored, readmitted } = listed;
-    const before = previous?.fleets.find((one) => one.fleet.id === fleet.id)?.restored;
+    const before = previous?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.restored;
     if (state === 'retired' || JSON.stringify(restored) === JSON.stringify(before)) continue;
     if (restored?.entry !== entry.sequence || isSameRestore(restored, before))
       return violation('the entry drops, changes or repeats a restore', { fleet: fleet.id });

@@ -3,7 +3,7 @@ import type { Id } from '#protocol/base';
 import { fail } from '#protocol/base';
 import { isSignedBy, parseNote } from '#protocol/notes';
 import type { Silence } from '#protocol/publishing';
-import { silenceFor, standbyOf } from '#protocol/publishing';
+import { silenceFor, standbyWitnessOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import { openRoot } from '#protocol/trust';
 
@@ -49,6 +49,6 @@ export function observe(
 
 /** @returns the silence that the cosigner may state now */
 export function observedSilence({ root, silentMs }: Observation): Silence | undefined {
-  const silence = standbyOf(root) && silenceFor(root);
+  const silence = standbyWitnessOf(root) && silenceFor(root);
   return silence && silentMs >= silence.seconds * 1000 ? silence : undefined;
 }

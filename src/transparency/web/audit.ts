@@ -86,13 +86,15 @@ export async function runAudit({
  */
 function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly Finding[] {
   const live = findings.filter(({ name }) => name.startsWith('live '));
-  const answers = live.filter((one) => !isSilent(one)).length;
+  const answers = live.filter((found) => !isSilent(found)).length;
   const needed = entry.fleets.find(({ state }) => state === 'active')?.fleet.quorum ?? live.length;
   // A browser gets the quote of an appliance only from its node.
   const isDown = ({ name }: Finding) =>
-    live.some((one) => isSilent(one) && one.name === name.replace(/^image /, 'live '));
+    live.some((found) => isSilent(found) && found.name === name.replace(/^image /, 'live '));
   const judged = (result: Result, words: string) =>
-    findings.map((one) => (isDown(one) && one.result === 'unknown' ? { ...one, result, words } : one));
+    findings.map((finding) =>
+      isDown(finding) && finding.result === 'unknown' ? { ...finding, result, words } : finding,
+    );
   if (answers >= needed)
     return judged('noted', 'It does not answer now. The others are enough for the vault to work.');
   if (answers > 0) return judged('unknown', 'It does not answer now, and too few others do.');
@@ -153,7 +155,7 @@ function anchorFor(
       const [, version] = /^roots\/([0-9]+)[.]root[.]json$/.exec(path) ?? [];
       return version === undefined ? [] : [{ version: Number(version), text: fromUtf8(bytes) }];
     })
-    .sort((one, other) => one.version - other.version);
+    .sort((root, other) => root.version - other.version);
   const found =
     wanted === undefined ? published[0] : published.find(({ text }) => rootDigest(text) === wanted);
   return found && { text: found.text, borrowed: wanted === undefined };

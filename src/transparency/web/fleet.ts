@@ -12,7 +12,7 @@ import { isSilent } from './sentences.ts';
 export const mainFleet = ({ fleets }: FleetEntry): EntryFleet | undefined =>
   fleets.find(({ state }) => state === 'active') ?? fleets[0];
 
-const count = (n: number, one: string): string => `${n} ${n === 1 ? one : `${one}s`}`;
+const count = (n: number, singular: string): string => `${n} ${n === 1 ? singular : `${singular}s`}`;
 
 /** @param reachedAny if none was reached, the cause is probably not at the nodes */
 function answerOf(live: Finding | undefined, reachedAny: boolean): HTMLElement {
@@ -32,15 +32,15 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
   const operators = new Set(nodes.map(({ operator }) => operator)).size;
   const isSpread = findings.some(({ name, result }) => name === 'spread' && result === 'good');
   const runBy = isSpread ? `, run by ${count(operators, 'organisation')}` : '';
-  const reachedAny = findings.some((one) => one.name.startsWith('live ') && !isSilent(one));
+  const reachedAny = findings.some((finding) => finding.name.startsWith('live ') && !isSilent(finding));
   const hasAppliances = nodes.some(({ host }) => host !== undefined);
   const rows = nodes.map(({ name, region, operator }) => [
     name,
     answerOf(
-      findings.find((one) => one.name === `live ${name}`),
+      findings.find((finding) => finding.name === `live ${name}`),
       reachedAny,
     ),
-    ...(hasAppliances ? [codeOf(findings.find((one) => one.name === `image ${name}`))] : []),
+    ...(hasAppliances ? [codeOf(findings.find((finding) => finding.name === `image ${name}`))] : []),
     region,
     operator,
   ]);
@@ -98,7 +98,8 @@ export function changesCard(entry: FleetEntry, previous: FleetEntry | undefined)
         `This is entry ${entry.sequence} of the public log. This page could not read the one before. The published evidence has it.`,
       ),
     );
-  const [now, before] = [mainFleet(entry), mainFleet(previous)];
+  const now = mainFleet(entry);
+  const before = mainFleet(previous);
   const lines = changesBetween(previous, entry).map(escapeInvisible);
   return card(
     title,

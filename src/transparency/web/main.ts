@@ -12,7 +12,7 @@ import { escapeInvisible, HoldfastError, sentence } from '#protocol/base';
 import { type AuditInput, runAudit } from './audit.ts';
 import { parseLink } from './link.ts';
 import { readQrCode } from './qr-code.ts';
-import { reportParts } from './report.ts';
+import { reportElements } from './report.ts';
 import type { Compared } from './verdict.ts';
 
 const byId = (id: string): HTMLInputElement => document.getElementById(id) as HTMLInputElement;
@@ -43,7 +43,7 @@ async function check(input: AuditInput): Promise<void> {
     };
     const render = (compared: Compared): void =>
       show(
-        ...reportParts({
+        ...reportElements({
           examined: audit,
           address: input.bundle === undefined ? input.address : undefined,
           compared,
@@ -81,7 +81,8 @@ function showError(words: string): void {
 
 /** Audits what the form names. */
 async function submit(): Promise<void> {
-  const [bundle, rootFile] = [await textOf('file'), await textOf('root')];
+  const bundle = await textOf('file');
+  const rootFile = await textOf('root');
   const request = parseLink(byId('address').value);
   showError(
     request === undefined && bundle === undefined

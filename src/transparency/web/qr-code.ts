@@ -37,7 +37,8 @@ export function drawQrCode(text: string): SVGElement {
 export async function readQrCode(picture: Blob): Promise<string> {
   const image = await createImageBitmap(picture).catch(() => fail('malformed', 'this file is not a picture'));
   const scale = Math.min(1, SIDE_MAX / Math.max(image.width, image.height));
-  const [width, height] = [Math.round(image.width * scale), Math.round(image.height * scale)];
+  const width = Math.round(image.width * scale);
+  const height = Math.round(image.height * scale);
   const context =
     new OffscreenCanvas(width, height).getContext('2d') ??
     fail('malformed', 'this browser cannot read pictures');

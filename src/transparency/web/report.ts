@@ -27,7 +27,7 @@ export interface ReportOptions {
   readonly onAllowSimulated: () => void;
 }
 
-export function reportParts({
+export function reportElements({
   examined,
   address,
   compared,
@@ -71,7 +71,7 @@ export function reportParts({
 
 /** Passed checks are collapsed, so that a person sees the others first. */
 function checksCard(findings: readonly Finding[]): HTMLElement {
-  const open = ORDER.flatMap((result) => findings.filter((one) => one.result === result));
+  const open = ORDER.flatMap((result) => findings.filter((finding) => finding.result === result));
   const passed = findings.filter(({ result }) => result === 'good');
   const list = (listed: readonly Finding[]) => element('ul', { class: 'checks' }, ...listed.map(checkOf));
   return card(

@@ -24,7 +24,8 @@ export interface InitOptions {
   readonly ceremony?: string;
 }
 
-const [TOKEN, ROOT_TOKEN] = ['witness', 'witness-root'];
+const TOKEN = 'witness';
+const ROOT_TOKEN = 'witness-root';
 const pinFileOf = (label: string): string => `${label}.pin`;
 
 /** @throws `configuration` unless it is an https address without a path */

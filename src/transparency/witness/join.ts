@@ -9,7 +9,13 @@ import { withLockFile } from '#platform/deployment';
 import { readJson, writeAtomically } from '#platform/system';
 import { equalBytes, fail, jsonText, systemClock } from '#protocol/base';
 import { parseVkey, type Vkey } from '#protocol/notes';
-import { draftTakeover, hasWitness, signAsWitness, standbyOf, witnessIdOf } from '#protocol/publishing';
+import {
+  draftTakeover,
+  hasWitness,
+  signAsWitness,
+  standbyWitnessOf,
+  witnessIdOf,
+} from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { openRoot, parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId, verifyNextRoot } from '#protocol/trust';
 import { type Config, type ConfigFile, configSchema, type LogConfig, readConfig } from './config.ts';
@@ -44,7 +50,7 @@ export async function joinDeployment(
   const root = parseRoot(request.root);
   const isStandby = log !== undefined && isStandingBy(log);
   if (isStandby && request.takeover === undefined) {
-    await checkStandby(config, log, root, options);
+    await checkStandbyWitness(config, log, root, options);
     return 'standing-by';
   }
   await requireNamed(config, root);
@@ -80,13 +86,13 @@ async function cosignLog(file: string, root: Root, takeover: Takeover | undefine
 }
 
 /** A drill: the takeover of this root would be for these keys, and the root token still opens. */
-async function checkStandby(
+async function checkStandbyWitness(
   config: Config,
   log: LogConfig,
   root: Root,
   pinOptions: PinOptions,
 ): Promise<void> {
-  if (standbyOf(root) === undefined)
+  if (standbyWitnessOf(root) === undefined)
     fail('configuration', 'the request names no standby: the operator lists this offer in "logged.standby"');
   requireStandbyFor(log, root);
   const takeover = draftTakeover(root);
@@ -131,7 +137,7 @@ function admitPartners(file: string, request: Request): void {
     if (authority !== undefined) writeAtomically(join(dirname(file), authorityFile), authority);
     return { vkey, url, ...(authority !== undefined && { authorityFile }) };
   });
-  const kept = witnesses.filter(({ vkey }) => !named.some((one) => one.vkey === vkey));
+  const kept = witnesses.filter(({ vkey }) => !named.some((cosigner) => cosigner.vkey === vkey));
   const clients = [...new Set([...(operator.clients ?? []), request.client])];
   save(file, {
     ...written,

@@ -52,11 +52,11 @@ export async function startWitness(
 ): Promise<RunningWitness> {
   if (config.log && isStandingBy(config.log))
     fail('configuration', 'a standby runs only after it has joined with the request for its takeover');
-  const parts = new Closers();
+  const closers = new Closers();
   try {
-    return await assemble(config, stop, clock, parts);
+    return await assemble(config, stop, clock, closers);
   } catch (error) {
-    await parts.close();
+    await closers.close();
     throw error;
   }
 }
@@ -65,21 +65,21 @@ async function assemble(
   config: Config,
   stop: AbortSignal,
   clock: Clock,
-  parts: Closers,
+  closers: Closers,
 ): Promise<RunningWitness> {
-  const { logger: trace } = openLogOutput({ level: config.trace.level, base: { witness: config.name } });
-  const token = parts.add(await openWitnessToken(config, { trace, stop }), (it) => it.close());
+  const { logger } = openLogOutput({ level: config.trace.level, base: { witness: config.name } });
+  const token = closers.add(await openWitnessToken(config, { logger, stop }), (opened) => opened.close());
   const files = new Files(config.dataDir);
   const { keys, signAsWitness: sign, mlDsa } = token;
   await requireSetUp(files, keys);
-  parts.add(await lockDataFolder(config.dataDir), (it) => it.release());
+  closers.add(await lockDataFolder(config.dataDir), (lock) => lock.release());
   const logs = logsOf(config, keys);
   const onInconsistent = (checkpoint: string, { size }: TreeHead, why: string) =>
-    trace.warn(
+    logger.warn(
       { checkpoint, cosigned: size, why },
       'a log signed a checkpoint that was not cosigned: keep it, it may be proof of two histories',
     );
-  const cosigner = parts.add(
+  const cosigner = closers.add(
     new Cosigner({
       vkey: keys.witness,
       sign,
@@ -90,46 +90,48 @@ async function assemble(
       clock,
       onInconsistent,
     }),
-    (it) => it.idle(),
+    (opened) => opened.idle(),
   );
   await cosigner.requireNoRollback();
   const stopped = Promise.withResolvers<RestartReason>();
   const onFailure = (error: unknown) => {
-    trace.error({ why: messageOf(error) }, 'the log stopped');
+    logger.error({ why: messageOf(error) }, 'the log stopped');
     stopped.resolve({
       why: new HoldfastError('alarm', `the log stopped: ${messageOf(error)}`),
       inPlace: false,
     });
   };
   const log =
-    config.log && (await openLog(config.log, { token, cosigner, files, clock, trace, onFailure }, parts));
+    config.log && (await openLog(config.log, { token, cosigner, files, clock, logger, onFailure }, closers));
   const watchers = await startWatchers(
     config.watched,
-    { vkey: keys.witness, sign, files, clock, trace },
-    parts,
+    { vkey: keys.witness, sign, files, clock, logger },
+    closers,
   );
 
-  const renewalFailed = (error: unknown) => trace.warn({ why: messageOf(error) }, 'TLS renewal failed');
-  const tls = parts.add(await openTlsKey(config, { trace, stop }), (it) => it.close());
-  const credentials = parts.add(await fileCredentials(config.public, tls.key, renewalFailed), (it) =>
-    it.stop(),
+  const renewalFailed = (error: unknown) => logger.warn({ why: messageOf(error) }, 'TLS renewal failed');
+  const tls = closers.add(await openTlsKey(config, { logger, stop }), (opened) => opened.close());
+  const credentials = closers.add(
+    await fileCredentials(config.public, tls.key, renewalFailed),
+    (credentials) => credentials.stop(),
   );
   const tokens = tls.token === undefined ? [token] : [token, tls.token];
   let stopByMs = 0;
-  const closeListener = (it: Listener) => it.close(Math.max(0, stopByMs - clock()));
+  const closeListener = (listener: Listener) => listener.close(Math.max(0, stopByMs - clock()));
   const witness = {
     addCheckpoint: (body: string) => cosigner.addCheckpoint(body),
     signSubtree: (body: string) => cosigner.signSubtree(body),
     cosignedCheckpoint: (originHash: Id) => cosigner.cosignedCheckpoint(originHash),
-    silence: async (originHash: Id, id: Id) => watchers.find((one) => one.watches(originHash, id))?.report(),
+    silence: async (originHash: Id, id: Id) =>
+      watchers.find((watcher) => watcher.watches(originHash, id))?.report(),
     tokenState: () => token.state,
   };
-  const publicListener = parts.add(
+  const publicListener = closers.add(
     await startWitnessListener(witness, log, {
       ...config.public,
       address: config.public,
       credentials,
-      trace,
+      logger,
     }),
     closeListener,
   );
@@ -137,19 +139,19 @@ async function assemble(
   const operator =
     config.log &&
     log &&
-    parts.add(
+    closers.add(
       await startOperatorListener(log, {
         ...config.log.operator,
         address: config.log.operator,
         credentials,
         requestLimitMs,
-        trace,
+        logger,
       }),
       closeListener,
     );
   const metrics =
-    config.metrics && parts.add(await startWitnessMetrics(witness, log, config.metrics), closeListener);
-  trace.info(
+    config.metrics && closers.add(await startWitnessMetrics(witness, log, config.metrics), closeListener);
+  logger.info(
     {
       public: publicListener.address,
       metrics: metrics?.address,
@@ -164,10 +166,10 @@ async function assemble(
     ...(operator && { operator: operator.address }),
     spent: Promise.race([stopped.promise, whenRestartNeeded(tokens, 'witness', tlsThread())]),
     close: async () => {
-      trace.info({}, 'stopping');
+      logger.info({}, 'stopping');
       stopByMs = clock() + config.shutdownMs;
-      await parts.close();
-      trace.info({}, 'stopped');
+      await closers.close();
+      logger.info({}, 'stopped');
     },
   };
 }

@@ -6,7 +6,7 @@
 import { readConfiguration, readJson } from '#platform/system';
 import { fail, HoldfastError, utf8 } from '#protocol/base';
 import { NOTE_KEY, parseVkey, VKEY_LENGTH_MAX } from '#protocol/notes';
-import { standbyOf } from '#protocol/publishing';
+import { standbyWitnessOf } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
 import type { Root } from '#protocol/trust';
@@ -76,7 +76,11 @@ export type Request = v.Output<typeof request>;
 export const makeOffer = (fields: Omit<Offer, 'type'>): Offer => ({ type: OFFER, ...fields });
 
 export function makeRequest(root: Root, fields: Omit<Request, 'type' | 'root'>): Request {
-  return { type: fields.takeover || standbyOf(root) ? STANDBY_REQUEST : REQUEST, root: root.text, ...fields };
+  return {
+    type: fields.takeover || standbyWitnessOf(root) ? STANDBY_REQUEST : REQUEST,
+    root: root.text,
+    ...fields,
+  };
 }
 
 /** What people compare. It is the same after a mail program has changed the line ends. */

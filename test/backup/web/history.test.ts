@@ -1,9 +1,9 @@
 /** What an owner reads of guesses. */
 import { expect, it } from 'vitest';
-import { type HistoryEvent, readableHistory } from '../../../src/backup/device/account/events.ts';
+import { type AccountEvent, readableEvents } from '../../../src/backup/device/account/events.ts';
 
-const event = (kind: HistoryEvent['kind'], attempt: number, count = 1, digest = 'a') =>
-  ({ kind, attempt, count, digest }) as HistoryEvent;
+const event = (kind: AccountEvent['kind'], attempt: number, count = 1, digest = 'a') =>
+  ({ kind, attempt, count, digest }) as AccountEvent;
 
 it('the history lists each wrong guess, and does not list the right one as a guess', () => {
   const others = event('guess', 7, 1, 'of another passcode');
@@ -15,7 +15,7 @@ it('the history lists each wrong guess, and does not list the right one as a gue
     event('guess', 3),
     others,
   ];
-  const told = readableHistory(events).map(({ kind, attempt, count }) => [kind, attempt, count]);
+  const told = readableEvents(events).map(({ kind, attempt, count }) => [kind, attempt, count]);
   expect(told).toEqual([
     ['guess', 7, 1],
     ['success', 6, 1],

@@ -20,7 +20,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { activeFleet } from '../../../src/protocol/fleet/entry.ts';
 import { encodeMessage, type Message, type MessageType } from '../../../src/protocol/statements/message.ts';
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
-import { forwardTo, memoryTrace, newPair, unpublished, vaultOf } from '../../node/server/http/fleet.ts';
+import { forwardTo, memoryLogger, newPair, unpublished, vaultOf } from '../../node/server/http/fleet.ts';
 import { issuerWith } from '../../node/server/http/passes.ts';
 import type { TestFleet } from '../fleet.ts';
 import { accountsFile } from '../raw.ts';
@@ -126,7 +126,7 @@ export class Traitor {
     );
     const vault = vaultOf(this.#fleetOf(), { id: this.id } as never, member);
     const address = { host: host ?? '127.0.0.1', port };
-    const { trace } = memoryTrace();
+    const { logger } = memoryLogger();
     await this.#listener?.close(100);
     this.#listener = await startPeerListener(vault, {
       address,
@@ -134,7 +134,7 @@ export class Traitor {
       passes,
       forward: forwardTo(vault, passes),
       publication: unpublished,
-      trace,
+      logger,
       ...LISTENER,
     });
   }

@@ -40,13 +40,13 @@ export async function openSite() {
   const issuer = await newIssuer();
   const passes = passesWith(issuer.jwks, fleet.namespace, () => bench.began.wallMs);
   const errors: string[] = [];
-  const trace = pino({ level: 'error' }, { write: (line: string) => void errors.push(line) });
+  const logger = pino({ level: 'error' }, { write: (line: string) => void errors.push(line) });
   const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
   const address = { host: '127.0.0.1', port: 0 };
   const both = {
     address,
     credentials: await credentialsOf(self),
-    trace,
+    logger,
     connectionsMax: 100,
     requestLimitMs: LONG_MS,
   };

@@ -4,7 +4,7 @@
  */
 
 import type { Readmission } from '../../../src/node/core/counters/readmission.ts';
-import type { MemberParts } from '../../../src/node/core/member/dependencies.ts';
+import type { MemberDependencies } from '../../../src/node/core/member/dependencies.ts';
 import type { Driver } from '../../../src/node/core/member/driver.ts';
 import type { ServerPort } from '../../../src/node/core/ports.ts';
 import { rejoinTask } from '../../../src/node/core/tasks/rejoin.ts';
@@ -81,7 +81,7 @@ export class Host {
       logEvent: nothing,
       token,
       store,
-    } as unknown as MemberParts;
+    } as unknown as MemberDependencies;
     const run: Driver['run'] = async (_, machine) => member.run(machine(member.member));
     const greet: ServerPort['greet'] = async (hello, memory) =>
       members

@@ -1,6 +1,6 @@
 /** Healing ends only when n-q+1 feeds are read to their heads (src/node/server/service.ts). */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { NodeService, type ServiceParts } from '../../../src/node/server/service.ts';
+import { NodeService, type ServiceDependencies } from '../../../src/node/server/service.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import type { ChangePage } from '../../../src/protocol/quorum/record.ts';
 import { Bench } from '../../protocol/quorum/bench.ts';
@@ -30,7 +30,7 @@ test.each([
     peers: { at: (node: Id) => ({ changes: node === last ? lastFeed : atHead }) },
     core: { requests: 0, start: vi.fn(), cursor: async () => 0, healed: () => steps.push('votes') },
     healing: { done: () => steps.push('done') },
-  } as unknown as ServiceParts);
+  } as unknown as ServiceDependencies);
   await service.start();
   await vi.advanceTimersByTimeAsync(60_000);
   expect(steps).toEqual([]);

@@ -16,7 +16,7 @@ import { callAgent, fetchQuote } from '../../../src/operator/appliance/client.ts
 import { enrol } from '../../../src/operator/appliance/enrol.ts';
 import { checkForCustodian, findHost } from '../../../src/operator/appliance/host.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
-import { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
 import { enrolParameters, signParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
@@ -63,7 +63,7 @@ async function load() {
   const deployment = readDeployment(save(folder, file));
   return {
     deployment,
-    history: new History(deployment),
+    history: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };

@@ -27,7 +27,7 @@ import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts'
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { requireTokens } from '../../../src/operator/ceremony/run/preflight.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
-import { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { certifyHosts } from '../../../src/operator/deployment/certificates.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { formerCustodians } from '../../../src/operator/deployment/former-custodians.ts';
@@ -65,7 +65,12 @@ function build(version: string): Promise<void> {
 async function load(changes = {}) {
   const deployment = readDeployment(save(folder, { ...file, ...changes }));
   const softHsms = new Map([['node-3', at('ceremonies/1-deployment/node-3')]]);
-  return { deployment, history: new History(deployment), release: await readRelease(deployment), softHsms };
+  return {
+    deployment,
+    history: new CeremonyHistory(deployment),
+    release: await readRelease(deployment),
+    softHsms,
+  };
 }
 
 async function generated(changes = {}): Promise<void> {

@@ -8,7 +8,7 @@ import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { openShares } from '../../../src/operator/ceremony/cards/share-files.ts';
 import type { Person } from '../../../src/operator/ceremony/participants.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
-import { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { formerCustodians } from '../../../src/operator/deployment/former-custodians.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
@@ -51,7 +51,7 @@ let release: Release;
 function load() {
   const deployment = readDeployment(save(folder, file));
   const softHsms = new Map(NODES.map((name) => [name, join(ceremonies, '1-deployment', name)]));
-  return { deployment, history: new History(deployment), release, softHsms };
+  return { deployment, history: new CeremonyHistory(deployment), release, softHsms };
 }
 
 function hold(kind: string, parameters: unknown): Promise<void> {

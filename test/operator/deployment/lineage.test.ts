@@ -14,7 +14,7 @@ import { RETIREMENT } from '../../../src/operator/ceremony/plans/retirement.ts';
 import { retire } from '../../../src/operator/cli/deploy/retire.ts';
 import { hold, load, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
-import { readLineage } from '../../../src/operator/deployment/fleet-lineage/lineage.ts';
+import { readFleetLineage } from '../../../src/operator/deployment/fleet-lineage/lineage.ts';
 import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/fleet-lineage/links.ts';
 import {
   retirementParameters,
@@ -78,7 +78,7 @@ test('a copied folder, and a token of the first fleet, are refused', async () =>
   cpSync(at('old'), at('copy'), { recursive: true });
   await expect(loaded('copy')).rejects.toThrow('a folder without ceremonies');
   const keys = { modules: { hsm: { path: '/hsm.so' } }, signing: { module: 'hsm', label: 'old-1' } };
-  const lineage = readLineage(await loaded('other', keys));
+  const lineage = readFleetLineage(await loaded('other', keys));
   lineage.earlier[0]!.history.locationOf = () => ({ module: '/hsm.so' });
   expect(() => requireCompatible(lineage)).toThrow('the label or serial number of old-1');
 });

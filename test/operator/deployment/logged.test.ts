@@ -21,7 +21,7 @@ import { warningsOf } from '../../../src/operator/ceremony/plans/kind.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { readOperatorConfig } from '../../../src/operator/config.ts';
-import { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
@@ -67,7 +67,7 @@ async function load(changes: object = {}) {
   const deployment = readDeployment(save(folder, { ...file, level: 'logged', logged, ...changes }));
   return {
     deployment,
-    history: new History(deployment),
+    history: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };
@@ -79,7 +79,7 @@ async function signRoot(changes: object = {}): Promise<string | undefined> {
   const wanted = await rootCeremony(context, false, Date.now());
   const ceremony = at(`ceremonies/${context.history.nextNumber}-${wanted?.kind}`);
   if (wanted) await runCeremony({ ...wanted, folder: ceremony, prompter, shares: [at('ceremonies')] });
-  const history = new History(context.deployment);
+  const history = new CeremonyHistory(context.deployment);
   await writeOperatorSecrets(context.deployment, history);
   generate(context.deployment, history, context.release);
   return wanted?.kind;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { pinnedReadmissionIn } from '../../../src/node/core/counters/readmission.ts';
-import type { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
 import {
   approvePinnedRestore,
@@ -25,7 +25,7 @@ test('a repeated restore is approved once, and outlasts its readmission', () => 
   const restore = { snapshot: NO_ID, tokens: fleet.nodes.map(({ id }) => ({ node: id, incarnation: 1 })) };
   const approveAndRead = () => {
     approvePinnedRestore(deployment, { fleet: fleet.id, restore, absent: [] });
-    const { restored, readmitted } = pinnedEntryOf(deployment, { entry } as History).fleets[0]!;
+    const { restored, readmitted } = pinnedEntryOf(deployment, { entry } as CeremonyHistory).fleets[0]!;
     return [restored?.entry, readmitted?.entry];
   };
   expect(approveAndRead()).toEqual([2, 2]);

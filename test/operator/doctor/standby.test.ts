@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { History } from '../../../src/operator/deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
-import { checkStandby } from '../../../src/operator/doctor/standby-witness.ts';
+import { checkStandbyWitness } from '../../../src/operator/doctor/standby-witness.ts';
 import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { rootKeyId } from '../../../src/protocol/trust/standby-witness.ts';
@@ -34,9 +34,13 @@ test.for([
   'hosts demand %i cosigners and %i seconds, and doctor warns: %s',
   async ([threshold, waitSeconds, warns]) => {
     const policy = { standby: rootKeyId(STANDBY), threshold };
-    const history = { policy, tpmCustody: [{ published: { waitSeconds } }] } as History;
+    const history = { policy, tpmCustody: [{ published: { waitSeconds } }] } as CeremonyHistory;
     const lines: string[] = [];
-    await checkStandby({ add: (...line) => void lines.push(line.join()) }, deployment as Deployment, history);
+    await checkStandbyWitness(
+      { add: (...line) => void lines.push(line.join()) },
+      deployment as Deployment,
+      history,
+    );
     expect(lines.join().includes('than the hosts demand')).toBe(warns);
   },
 );

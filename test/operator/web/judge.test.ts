@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest';
 import { exampleOverview } from '../../../scripts/pages/example-overview.ts';
-import { History, parseMetrics } from '../../../src/operator/status-page/metrics.ts';
+import { MetricSamples, parseMetrics } from '../../../src/operator/status-page/metrics.ts';
 import type { NodeOverview, Overview } from '../../../src/operator/status-page/overview.ts';
 import { assess } from '../../../src/operator/web/health.ts';
 import { REMEDIES, TROUBLES } from '../../../src/protocol/base/remedies.ts';
@@ -135,7 +135,7 @@ test('the charts count a guess once across nodes, handle counters that restart, 
 holdfast_events_total{kind="guess"} ${guesses}
 holdfast_request_seconds_count{path="/v1/attempt",status="429"} ${refused}
 holdfast_request_seconds_count{path="/v1/attempt",status="200"} 900`);
-  const history = new History();
+  const history = new MetricSamples();
   const look = (seconds: number, one: [number, number], other: [number, number]) =>
     history.add(
       NOW_MS + seconds * 1000,
@@ -156,7 +156,7 @@ test.each([
   ['ten minutes ago are shown at once', 600_000, 48, NOW_MS - 600_000],
   ['yesterday are left out, and the page knows from when it counts', 86_400_000, 0, NOW_MS],
 ])('the guesses of a node that started %s', (_, ageMs, guesses, sinceMs) => {
-  const history = new History();
+  const history = new MetricSamples();
   const text = `process_start_time_seconds ${(NOW_MS - ageMs) / 1000}\nholdfast_events_total{kind="guess"} 48`;
   history.add(NOW_MS, new Map([['node-1', parseMetrics(text)]]));
   expect(history).toMatchObject({ samples: [{ guesses }], sinceMs });

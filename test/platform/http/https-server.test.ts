@@ -17,7 +17,7 @@ import {
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { credentialsOf, newFleet } from '../../node/server/http/fleet.ts';
 
-const trace = pino({ level: 'silent' });
+const logger = pino({ level: 'silent' });
 const agent = new Agent({ connect: { rejectUnauthorized: false } });
 const credentials = await credentialsOf(newFleet().nodes[0]!);
 const open: Listener[] = [];
@@ -33,7 +33,7 @@ async function serve(
 ): Promise<number> {
   const options = {
     proxies,
-    trace,
+    logger,
     requestsPerMinute,
     requestLimitMs: 20_000,
     connectionsMax: 20,
@@ -53,7 +53,7 @@ async function serve(
     ({ body }, response) => void response.json(body),
   );
   app.use(notFoundHandler);
-  app.use(errorHandler(trace));
+  app.use(errorHandler(logger));
   const listener = await serveHttps(app, { ...options, address: { host, port: 0 }, credentials });
   open.push(listener);
   return listener.address.port;
@@ -78,7 +78,7 @@ it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bu
   try {
     full();
   } catch (error) {
-    expect(errorResponse(error, trace, 'GET', '/')).toMatchObject({
+    expect(errorResponse(error, logger, 'GET', '/')).toMatchObject({
       http: 503,
       body: {
         error: {

@@ -28,7 +28,7 @@ async function serve(changed: object = {}): Promise<number> {
     credentials,
     proxies: [],
     proxyProtocol: [LOOPBACK],
-    trace: pino({ level: 'silent' }),
+    logger: pino({ level: 'silent' }),
     requestsPerMinute: 1000,
     requestLimitMs: 600_000,
     connectionsMax: 20,

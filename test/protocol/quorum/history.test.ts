@@ -8,7 +8,7 @@ import { medianTimeMs } from '../../../src/protocol/quorum/client/median-time.ts
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
 import {
   appendEvent,
-  countedHistory,
+  countedEvents,
   guessEvent,
   type NewEvent,
 } from '../../../src/protocol/quorum/member/slot-events.ts';
@@ -144,11 +144,11 @@ describe('times in a history', () => {
     bench.activateEverywhere(deal);
     for (const attempt of [1, 2, 3]) bench.guess(deal, attempt, Uint8Array.of(attempt), [a, b]);
     c.learn({ lock: [a, b].map((member) => accepted(member.handle({ op: 'lock', place: core.place }, 2))) });
-    expect(countedHistory(c.records.get(slot)!, c.counters.get(slot)!, false)).toMatchObject([
+    expect(countedEvents(c.records.get(slot)!, c.counters.get(slot)!, false)).toMatchObject([
       { kind: 'locked', attempt: 3, time: 0 },
       { kind: 'guess', attempt: 1, count: 3, firstTime: 0, time: 0 },
     ]);
-    expect(countedHistory(c.records.get(slot)!, c.counters.get(slot)!, true)).toMatchObject([
+    expect(countedEvents(c.records.get(slot)!, c.counters.get(slot)!, true)).toMatchObject([
       { kind: 'locked' },
     ]);
   });

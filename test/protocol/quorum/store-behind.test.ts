@@ -11,7 +11,7 @@ import {
 } from '../../../src/protocol/quorum/counters.ts';
 import { activeRegistrationFor } from '../../../src/protocol/quorum/member/active-registration.ts';
 import { isBehindToken } from '../../../src/protocol/quorum/member/lost-record.ts';
-import { countedHistory } from '../../../src/protocol/quorum/member/slot-events.ts';
+import { countedEvents } from '../../../src/protocol/quorum/member/slot-events.ts';
 import { registrationOf } from '../../../src/protocol/quorum/proofs.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
@@ -146,7 +146,7 @@ it('a record is lost if the token has a later registration, or a success without
 
 it('the history adds what the token counts, for the registration in force only', () => {
   const lines = (counters: Partial<Counters>) =>
-    countedHistory(recordOf(a), counted(counters), false).map(
+    countedEvents(recordOf(a), counted(counters), false).map(
       ({ kind, attempt, count }) => `${kind} ${attempt} x${count}`,
     );
   expect(lines({ tried: 5, cleared: 2, locked: true })).toEqual(['locked 5 x1', 'guess 3 x3']);

@@ -4,7 +4,7 @@ import { makeRoot, type RootPlan, serialiseRoot } from '../../../src/operator/ce
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { parseRoot, type Root, tufKeyId } from '../../../src/protocol/trust/root.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
-import { type Standby, signAsWitness } from '../../../src/protocol/trust/standby-witness.ts';
+import { type StandbyWitness, signAsWitness } from '../../../src/protocol/trust/standby-witness.ts';
 import { cosignatureKey, noteKey } from '../tlog/keys.ts';
 import { type RootKey, rootKey, World } from './world.ts';
 
@@ -19,7 +19,7 @@ export const STANDBY_KEYS = {
   witness: cosignatureKey('standby.example'),
 };
 export const COSIGNERS = [...world.thirdParties, cosignatureKey('fifth.example.org')];
-export const STANDBY: Standby = {
+export const STANDBY: StandbyWitness = {
   rootKey: toBase64url(ROOT_KEYS.standby.publicKey),
   log: STANDBY_KEYS.log.vkey.text,
   witness: STANDBY_KEYS.witness.vkey.text,

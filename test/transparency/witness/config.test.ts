@@ -79,7 +79,7 @@ describe('the configuration is refused, naming the key:', () => {
     const config = read(good);
     const traced: string[] = [];
     const told = (_: object, words: string) => traced.push(words);
-    const obtaining = { trace: { info: told, warn: told }, stop: new AbortController().signal };
+    const obtaining = { logger: { info: told, warn: told }, stop: new AbortController().signal };
     site.write('pin', '123456\n');
     expect((await withPin(config.token, obtaining)).pin.reveal()).toBe('123456');
     expect(traced).toEqual([expect.stringContaining('DEVELOPMENT')]);

@@ -26,7 +26,7 @@ import { bareEntry, beginSoftwareLog, openSoftwareLog } from './software-log.ts'
 const world = new World();
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-go-witness-'));
 const traced: string[] = [];
-const trace = {
+const logger = {
   info: () => undefined,
   warn: (fields: object, words: string) => void traced.push(`${words} ${JSON.stringify(fields)}`),
   error: (_: object, words: string) => void traced.push(words),
@@ -80,7 +80,7 @@ function fresh(mirror = false): ThirdParties {
     new ThirdParties(
       [{ vkey, url: mirror ? `${url}/mirror` : url, mirror, authority: undefined }],
       60_000,
-      trace,
+      logger,
     ),
   );
   return all.at(-1)!;

@@ -58,7 +58,7 @@ export class ModelCosigner {
   async restart(): Promise<void> {
     const watched = this.config.watched[0]!;
     const clock = () => this.#model.nowMs;
-    const ports = { ...this.#key, files: this.#files, clock, monotonicMs: clock, trace: quiet };
+    const ports = { ...this.#key, files: this.#files, clock, monotonicMs: clock, logger: quiet };
     const observation = await readObservation(this.#files, watched);
     this.#watcher = new Watcher(watched, observation, { ...ports, get: (url) => this.#get(url) });
   }

@@ -46,7 +46,7 @@ function send(file: string, root: string, earlier?: readonly Root[]): Promise<st
   return joinDeployment(
     file,
     { type: STANDBY_REQUEST, root, client: NO_ID, thirdParties: [], takeover },
-    { confirm: async () => undefined, trace: console, stop: new AbortController().signal },
+    { confirm: async () => undefined, logger: console, stop: new AbortController().signal },
   );
 }
 

@@ -35,7 +35,7 @@ test('after a restart, it polls before it states a silence', async () => {
     clock: () => NOW_MS,
     monotonicMs: () => 0,
     get: nothing,
-    trace: { info: nothing, warn: nothing, error: nothing },
+    logger: { info: nothing, warn: nothing, error: nothing },
   });
   expect(await watcher.report()).not.toHaveProperty('statement');
   await watcher.poll();

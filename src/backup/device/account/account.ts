@@ -19,7 +19,7 @@ import { equalBytes, systemClock } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
 import { wayName } from '../format.ts';
 import type { Log } from '../ui.ts';
-import type { HistoryEvent } from './events.ts';
+import type { AccountEvent } from './events.ts';
 
 /** What the entry says of the account's fleet. */
 type AccountSession = Pick<Vault, 'fleet'>;
@@ -48,7 +48,7 @@ export interface AccountStatus extends GuessCounts, Pick<VaultStatus, 'fromSnaps
   /** What is announced, and not active yet. */
   readonly waiting: readonly PendingChange[];
   /** The newest first. */
-  readonly history: readonly HistoryEvent[];
+  readonly history: readonly AccountEvent[];
 }
 
 export const passkeysOf = (methods: readonly ActiveWay[]): readonly Passkey[] =>
@@ -76,14 +76,12 @@ function toAccountEvents(
   { fleet }: AccountSession,
   events: Overview['events'],
   passkeys: readonly Passkey[],
-): readonly HistoryEvent[] {
-  const nodeOf = (id: string) => fleet.nodes.find((one) => one.id === id)?.name ?? id;
+): readonly AccountEvent[] {
+  const nodeOf = (id: string) => fleet.nodes.find((node) => node.id === id)?.name ?? id;
   return events.map(({ seen, way: known, ...event }) => {
     const way = known === undefined ? event.slot : wayName(known);
-    const [firstTimeMs, timeMs] = [
-      medianTimeMs(seen.map((one) => one.firstTimeMs)),
-      medianTimeMs(seen.map((one) => one.timeMs)),
-    ];
+    const firstTimeMs = medianTimeMs(seen.map((report) => report.firstTimeMs));
+    const timeMs = medianTimeMs(seen.map((report) => report.timeMs));
     // Another passkey may have had this slot before.
     const passkey = passkeys.find(
       ({ registration }) => registration.slot === event.slot && registration.generation === event.generation,

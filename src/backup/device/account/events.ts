@@ -3,7 +3,7 @@
  */
 import type { SeenEvent } from '#client';
 
-export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
+export interface AccountEvent extends Omit<SeenEvent, 'seen'> {
   /** The median of the nodes' clocks, in milliseconds since 1970; 0 if no node knows it. */
   readonly timeMs: number;
   /** When it first happened, if it happened more than once. */
@@ -21,17 +21,18 @@ export interface HistoryEvent extends Omit<SeenEvent, 'seen'> {
  * may be somebody else's.
  * @returns the events, where `guess` counts only wrong ones
  */
-export function readableHistory(events: readonly HistoryEvent[]): readonly HistoryEvent[] {
+export function readableEvents(events: readonly AccountEvent[]): readonly AccountEvent[] {
   return events.flatMap((event) => {
     // A node that came later takes the first registration that it sees for the first of the slot.
-    const replacedAnother = ({ kind, digest }: HistoryEvent) =>
+    const replacedAnother = ({ kind, digest }: AccountEvent) =>
       digest === event.digest && (kind === 'replaced' || kind === 'freed');
     if (event.kind === 'registered' && events.some(replacedAnother)) return [];
     if (event.kind !== 'guess') return [event];
     // Guesses are counted together until one is right, and that is the last of them.
     const last = event.attempt + event.count - 1;
     const wasRight = events.some(
-      (one) => one.kind === 'success' && one.digest === event.digest && one.attempt === last,
+      (candidate) =>
+        candidate.kind === 'success' && candidate.digest === event.digest && candidate.attempt === last,
     );
     const count = event.count - (wasRight ? 1 : 0);
     return count === 0 ? [] : [{ ...event, count }];

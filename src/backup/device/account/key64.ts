@@ -170,9 +170,12 @@ export async function recipientOfKey64(home: DeviceHome, target: string, x25519 
   const { device } = (await home.backupIndex()) ?? {};
   const hasOwn = ({ header }: Version) => own.includes(header?.recipient);
   // A backup that another device made with this key shows that it was typed correctly.
-  const isProven = versions.some((one) => hasOwn(one) && one.device !== device);
+  const isProven = versions.some((version) => hasOwn(version) && version.device !== device);
   const isSuspect =
-    !isProven && versions.some((one) => one.header !== undefined && !('fleet' in one.header) && !hasOwn(one));
+    !isProven &&
+    versions.some(
+      (version) => version.header !== undefined && !('fleet' in version.header) && !hasOwn(version),
+    );
   return { header: headerFor(recipients, x25519), recordKey, risks: isSuspect ? [MISTYPED] : [] };
 }
 

@@ -26,8 +26,8 @@ export function withCurrentKey(profile: Profile, now: Pick<Profile, 'backup' | '
   const { key, earlierKeys = [], tools, earlierTools = [], backup: _, owner, ...rest } = profile;
   const isSame = owner !== undefined && owner === now.owner;
   const keys = key === undefined ? earlierKeys : [key, ...earlierKeys];
-  const current = keys.find((one) => encodeOwner(decodeKey(one)) === now.owner);
-  const others = keys.filter((one) => one !== current);
+  const current = keys.find((key) => encodeOwner(decodeKey(key)) === now.owner);
+  const others = keys.filter((key) => key !== current);
   const otherTools = tools === undefined || isSame ? earlierTools : [tools, ...earlierTools];
   return {
     ...rest,

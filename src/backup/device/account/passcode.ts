@@ -113,7 +113,7 @@ async function confirmReplacement(
   log: Log,
 ): Promise<{ readonly key: BackupKey; readonly mustMove: boolean } | undefined> {
   const methods = await vault.account.methods();
-  const [passcode, secrets] = [PASSCODE, SECRETS].map((way) => methods.find((one) => one.way === way));
+  const [passcode, secrets] = [PASSCODE, SECRETS].map((way) => methods.find((method) => method.way === way));
   // A passcode whose record is lost is not among the methods, and may come back.
   const replaces = passcode?.registration ?? (await vault.account.registration(PASSCODE).catch(unlessLost));
   if (replaces === undefined) return undefined;

@@ -31,7 +31,8 @@ export async function runWithPasswords(
   environment: (command: string) => NodeJS.ProcessEnv,
 ): Promise<number> {
   const folder = executableTempFolder();
-  const [socket, command] = [join(folder, 'socket'), join(folder, 'password')];
+  const socket = join(folder, 'socket');
+  const command = join(folder, 'password');
   const server = createServer({ allowHalfOpen: true }, (connection) => {
     let tool = '';
     connection.on('error', () => undefined);

@@ -24,21 +24,21 @@ const line = v.object({
   leftOut: count,
   changed: count,
 });
-export type HistoryEntry = v.Output<typeof line>;
+export type BackupLogEntry = v.Output<typeof line>;
 
 const fileOf = (home: DeviceHome): string => join(home.path, 'history.jsonl');
 
-async function addToHistory(home: DeviceHome, entry: HistoryEntry): Promise<void> {
+async function addToBackupLog(home: DeviceHome, entry: BackupLogEntry): Promise<void> {
   await mkdir(home.path, { recursive: true, mode: 0o700 });
   // The line feed comes first, so that a line that a crash cut short does not spoil this one.
   await appendFile(fileOf(home), `\n${JSON.stringify(entry)}`, { mode: 0o600 });
 }
 
-export async function loadHistory(home: DeviceHome): Promise<readonly HistoryEntry[]> {
+export async function loadBackupLog(home: DeviceHome): Promise<readonly BackupLogEntry[]> {
   const text = await readFile(fileOf(home), 'utf8').catch(() => '');
-  return text.split('\n').flatMap((one) => {
+  return text.split('\n').flatMap((json) => {
     try {
-      return [v.parse(line, JSON.parse(one))];
+      return [v.parse(line, JSON.parse(json))];
     } catch {
       return [];
     }
@@ -52,13 +52,16 @@ export async function recordBackup(
   what: FolderAndTarget,
   { version, files, contentBytes, leftOut, changed }: NewVersion,
 ): Promise<void> {
-  const isThis = (one: BackupIndex['last'][number]) =>
-    one.folder === what.folder && one.target === what.target;
+  const isThis = (entry: BackupIndex['last'][number]) =>
+    entry.folder === what.folder && entry.target === what.target;
   await home.updateBackupIndex(
-    (all) => [{ ...all.find(isThis), ...what, atMs: systemClock() }, ...all.filter((one) => !isThis(one))],
+    (all) => [
+      { ...all.find(isThis), ...what, atMs: systemClock() },
+      ...all.filter((entry) => !isThis(entry)),
+    ],
     { device, last: [] },
   );
-  await addToHistory(home, {
+  await addToBackupLog(home, {
     version,
     ...what,
     files,
@@ -72,7 +75,7 @@ type FolderAndTarget = Pick<BackupIndex['last'][number], 'folder' | 'target'>;
 
 async function matching({ folder, target }: FolderAndTarget): Promise<(one: FolderAndTarget) => boolean> {
   const root = await realpath(folder).catch(() => folder);
-  return (one) => one.folder === root && one.target === target;
+  return (entry) => entry.folder === root && entry.target === target;
 }
 
 /**
@@ -94,7 +97,7 @@ export async function recordSchedule(
     ...one,
     ...(schedule && { scheduled: schedule }),
   });
-  await home.updateBackupIndex((all) => all.map((one) => (isThis(one) ? noted(one) : one)));
+  await home.updateBackupIndex((all) => all.map((entry) => (isThis(entry) ? noted(entry) : entry)));
 }
 
 /** A device that has made no backup yet gets a random id. */

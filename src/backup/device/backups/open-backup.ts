@@ -34,7 +34,7 @@ export async function openBackup<T>(
 ): Promise<{ readonly result: T; readonly nodesThatLied: number }> {
   const all = await versionsAt(from, wanted);
   const versions = all.filter(
-    (one): one is FleetVersion => one.header !== undefined && 'fleet' in one.header,
+    (candidate): candidate is FleetVersion => candidate.header !== undefined && 'fleet' in candidate.header,
   );
   // Without its header file, nobody knows whose a version is until a key was tried.
   const isAnyDamaged = all.some(({ header }) => header === undefined);

@@ -16,7 +16,7 @@ import { formatDate } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Progress } from '../ui.ts';
 import { refuseAnomaly } from './anomaly-messages.ts';
-import { loadBackupIndex, loadHistory } from './backup-log.ts';
+import { loadBackupIndex, loadBackupLog } from './backup-log.ts';
 
 /** How the person wants backups to be made. */
 export interface BackupOptions {
@@ -59,9 +59,9 @@ export async function preflight(
   const into = options.lockDays === undefined ? storage : lockedFor(storage, options.lockDays);
   const index = await loadBackupIndex(home);
   const place = storage.folder ?? target;
-  const lastMs = index.last.find((one) => one.target === place)?.atMs;
+  const lastMs = index.last.find((entry) => entry.target === place)?.atMs;
   const versions = await listVersions(storage);
-  const history = new Map((await loadHistory(home)).map((one) => [one.version, one]));
+  const history = new Map((await loadBackupLog(home)).map((entry) => [entry.version, entry]));
   const newest = versions.find(({ name, device }) => device === index.device || history.has(name));
   if (lastMs !== undefined && newest === undefined)
     await options.confirm({ kind: 'new-place', place, lastMs }, root);
@@ -108,10 +108,8 @@ async function scanAndWarn(
     packing,
   );
   // Files that were meant to come back matter most.
-  const [negated, plain] = [
-    unused.filter((one) => one.startsWith('!')),
-    unused.filter((one) => !one.startsWith('!')),
-  ];
+  const negated = unused.filter((pattern) => pattern.startsWith('!'));
+  const plain = unused.filter((pattern) => !pattern.startsWith('!'));
   for (const pattern of negated)
     log(
       `warning: the pattern "${pattern}" brings no file back. To keep a part of an excluded folder, write "a/*" and then "!a/part"`,

@@ -143,6 +143,6 @@ export async function recordCheck(home: DeviceHome, from: string): Promise<void>
   const place = openTarget(from).folder ?? from;
   const checkedMs = systemClock();
   await home.updateBackupIndex((all) =>
-    all.map((one) => (one.target === place ? { ...one, checkedMs } : one)),
+    all.map((entry) => (entry.target === place ? { ...entry, checkedMs } : entry)),
   );
 }

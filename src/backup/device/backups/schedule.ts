@@ -100,7 +100,7 @@ export function launchdJob(plan: JobSpec, home: string, uid: number): Job {
   const name = jobName(plan);
   const file = join(home, 'Library', 'LaunchAgents', `${name}.plist`);
   const messages = join(home, 'Library', 'Logs', `${name}.log`);
-  const words = plan.command.map((word) => `    <string>${escaped(word)}</string>`);
+  const args = plan.command.map((word) => `    <string>${escaped(word)}</string>`);
   const times = Object.entries(CALENDAR[plan.every]).map(
     ([unit, at]) => `    <key>${unit}</key><integer>${at}</integer>`,
   );
@@ -117,7 +117,7 @@ export function launchdJob(plan: JobSpec, home: string, uid: number): Job {
   <key>Label</key><string>${name}</string>
   <key>ProgramArguments</key>
   <array>
-${words.join('\n')}
+${args.join('\n')}
   </array>
   <key>StartCalendarInterval</key>
   <dict>

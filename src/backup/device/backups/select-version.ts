@@ -49,7 +49,8 @@ export async function selectVersion(
   versions: readonly Version[],
   key: BackupKey,
 ): Promise<OpenedBackup | undefined> {
-  const [recordKey, recipients] = [recordKeyOf(key), await recipientsOf(key)];
+  const recordKey = recordKeyOf(key);
+  const recipients = await recipientsOf(key);
   const all = await inBatches(versions, async (version): Promise<Candidate> => {
     const record = await loadRecord(version, recordKey);
     const { header } = version;
@@ -59,7 +60,9 @@ export async function selectVersion(
       hasKey: record !== undefined || (header ? recipients.has(header.recipient) : await opens(key, version)),
     };
   });
-  const genuine = all.filter((one): one is Candidate & { record: BackupRecord } => one.record !== undefined);
+  const genuine = all.filter(
+    (candidate): candidate is Candidate & { record: BackupRecord } => candidate.record !== undefined,
+  );
   const chosen = genuine[0] ?? all.find(({ hasKey }) => hasKey);
   if (chosen === undefined) return undefined;
   const newest = new Map<string, (typeof genuine)[number]>();
@@ -70,18 +73,20 @@ export async function selectVersion(
   const newer = all
     .slice(0, all.indexOf(chosen))
     .filter(
-      (one) => !isForeign(one) || all.find(({ version }) => version.device === one.version.device) === one,
+      (candidate) =>
+        !isForeign(candidate) ||
+        all.find(({ version }) => version.device === candidate.version.device) === candidate,
     );
-  const skipped = await inBatches(newer, async (one) => ({
-    name: one.version.name,
-    ...(await explain(one, isForeign(one))),
+  const skipped = await inBatches(newer, async (candidate) => ({
+    name: candidate.version.name,
+    ...(await explain(candidate, isForeign(candidate))),
   }));
   return {
     version: chosen.version,
     record: chosen.record,
     key,
     skipped,
-    others: [...newest.values()].filter((one) => one !== chosen),
+    others: [...newest.values()].filter((candidate) => candidate !== chosen),
   };
 }
 

@@ -3,7 +3,7 @@ import { HEADER_FILE } from '../../format/header.ts';
 import { openTarget } from '../../storage/open-target.ts';
 import { parseVersionName } from '../../storage/version-name.ts';
 import type { DeviceHome } from '../home.ts';
-import { loadHistory } from './backup-log.ts';
+import { loadBackupLog } from './backup-log.ts';
 import type { OpenedBackup, SkippedVersion } from './select-version.ts';
 
 /** Adds the newer versions that the target does not list any more. @returns newest first */
@@ -15,12 +15,16 @@ export async function listSkippedVersions(
   const target = openTarget(from);
   const isNewer = (name: string) => (parseVersionName(name)?.startedMs ?? 0) > (version.startedMs ?? 0);
   const places = (await target.listFolders()).filter(isNewer);
-  const finished = (await loadHistory(home))
-    .filter((one) => one.target === (target.folder ?? from))
-    .map((one) => one.version);
-  const all = skipped.map((one) => ({ ...one, isLoss: one.isLoss || finished.includes(one.name) }));
+  const finished = (await loadBackupLog(home))
+    .filter((entry) => entry.target === (target.folder ?? from))
+    .map((entry) => entry.version);
+  const all = skipped.map((version) => ({
+    ...version,
+    isLoss: version.isLoss || finished.includes(version.name),
+  }));
   for (const name of places) {
-    if (all.some((one) => one.name === name) || (await target.subfolder(name).stat(HEADER_FILE))) continue;
+    if (all.some((version) => version.name === name) || (await target.subfolder(name).stat(HEADER_FILE)))
+      continue;
     const isLoss = finished.includes(name);
     all.push({
       name,

@@ -19,7 +19,8 @@ export async function askContacts(
   const before = await announcedDigests(vault);
   const got = await vault.recoverWithContacts(codes);
   if (got.kind !== 'waiting' || before === undefined) return got;
-  const [digest, another] = (await announcedDigests(vault))?.filter((one) => !before.includes(one)) ?? [];
+  const [digest, another] =
+    (await announcedDigests(vault))?.filter((digest) => !before.includes(digest)) ?? [];
   // If somebody else asked at the same time, both count as a stranger's.
   if (digest !== undefined && another === undefined) remember({ digest, untilMs: clock() + got.waitMs });
   return got;

@@ -28,7 +28,8 @@ export function candidateFleets(
       { wanted: header.fleet },
     );
   const own = known?.recipient === header.recipient ? [known.fleet] : [];
-  const inState = (state: string) => fleets.filter((one) => one.state === state).map(({ fleet }) => fleet.id);
+  const inState = (state: string) =>
+    fleets.filter((fleet) => fleet.state === state).map(({ fleet }) => fleet.id);
   const first = named.state === 'retired' ? [] : [header.fleet];
   return [...new Set([...own, ...first, ...inState('active'), ...inState('retiring')])];
 }

@@ -74,7 +74,8 @@ export function knownIn(home: DeviceHome, root: string): KnownStore {
   };
   const save: KnownStore['save'] = async (known) => {
     // Another command may have seen more meanwhile.
-    const [now, { sequence, origin, size }] = [(await load())?.seen, known.seen];
+    const now = (await load())?.seen;
+    const { sequence, origin, size } = known.seen;
     if (now?.origin === origin && (now.sequence > sequence || now.size > size)) return;
     await files.setItem(name, spellKnown(known));
   };

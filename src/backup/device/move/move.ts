@@ -63,12 +63,12 @@ export function moveKey(
       return moveTo(home, target, key, log, consent);
     }
     const to = target.fleet.fleet.id;
-    return unmoved.map((one) => ({
-      way: one.way.kind,
-      from: one.fleet,
+    return unmoved.map((item) => ({
+      way: item.way.kind,
+      from: item.fleet,
       to,
       done: false,
-      ...(!one.isOwn && { otherKey: true }),
+      ...(!item.isOwn && { otherKey: true }),
     }));
   };
   return withSession(home, log, move, 'active');
@@ -112,16 +112,16 @@ export async function moveTo(
   } = await target.vault.move(key.reveal(), { ...consent, beforeDeletion });
   for (const item of ended) log(`ended in the old fleet: your ${describeItem(item)}`);
   const foreign = left.length === 0 ? [] : await target.vault.residualAccess(key.reveal());
-  const isSameSlot = (one: AccountItem) => (other: AccountItem) =>
-    one.kind === other.kind && one.fleet === other.fleet;
+  const isSameSlot = (item: AccountItem) => (other: AccountItem) =>
+    item.kind === other.kind && item.fleet === other.fleet;
   const items = [...moved.filter(({ kind }) => kind !== 'key-history'), ...left];
   return items
-    .filter((one) => one.kind !== 'contacts' || items.find(isSameSlot(one)) === one)
-    .map((one) => {
-      const move = { way: one.kind, from: one.fleet, to, done: moved.includes(one) };
+    .filter((item) => item.kind !== 'contacts' || items.find(isSameSlot(item)) === item)
+    .map((item) => {
+      const move = { way: item.kind, from: item.fleet, to, done: moved.includes(item) };
       if (move.done) return move;
-      if (superseded.some(isSameSlot(one))) return { ...move, superseded: true };
-      return one.kind === 'key-history' || foreign.some(isSameSlot(one))
+      if (superseded.some(isSameSlot(item))) return { ...move, superseded: true };
+      return item.kind === 'key-history' || foreign.some(isSameSlot(item))
         ? { ...move, otherKey: true }
         : { ...move, conflict: true };
     });

@@ -55,7 +55,7 @@ async function loadOwn(store: PendingKeyStore, { account }: Vault): Promise<read
 async function forget(store: PendingKeyStore, keys: readonly PendingKey[]): Promise<void> {
   if (keys.length === 0) return;
   await store.update((all) =>
-    all.filter((one) => !keys.some(({ encrypted }) => encrypted === one.encrypted)),
+    all.filter((pending) => !keys.some(({ encrypted }) => encrypted === pending.encrypted)),
   );
 }
 

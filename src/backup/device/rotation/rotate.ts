@@ -14,7 +14,7 @@ import type { Log } from '../ui.ts';
 import { isInV1Fleet } from '../v1/fleet.ts';
 import { saveCurrentKey, withAccount } from './current-key.ts';
 import { type PendingKeyStore, rotateWithSavedKey, savedKeysInForce } from './pending-keys.ts';
-import { isHistoryFull, keyOfDigits, unopenedIn } from './state.ts';
+import { isKeyHistoryFull, keyOfDigits, unopenedIn } from './state.ts';
 import { type Start, unlockForRotation } from './unlock.ts';
 
 export interface RotationResult extends Omit<Rotated, 'key'> {
@@ -82,7 +82,9 @@ async function rotateWithConsent(
   let options: RotateOptions = {
     about: [profile.user],
     oldPasscode,
-    earlierKeys: [...(isLocalEarlier ? [local] : []), ...earlierKeysIn(profile)].map((one) => one.reveal()),
+    earlierKeys: [...(isLocalEarlier ? [local] : []), ...earlierKeysIn(profile)].map((secret) =>
+      secret.reveal(),
+    ),
   };
   for (;;) {
     try {
@@ -101,7 +103,7 @@ async function askAbout(
   { vault }: DeviceSession,
   dialog: RotationDialog,
 ): Promise<RotateOptions> {
-  if (isHistoryFull(error) && !dropOldestKeys) {
+  if (isKeyHistoryFull(error) && !dropOldestKeys) {
     await dialog.confirmDrop();
     return { dropOldestKeys: true };
   }

@@ -36,5 +36,5 @@ export function unopenedIn(error: unknown): readonly AccountItem['kind'][] {
 }
 
 /** Tells whether `Vault.rotate` threw because the account has no room for another earlier key. */
-export const isHistoryFull = (error: unknown): boolean =>
+export const isKeyHistoryFull = (error: unknown): boolean =>
   error instanceof HoldfastError && error.code === 'too-large' && 'earlierKeys' in error.evidence;

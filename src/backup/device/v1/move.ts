@@ -63,7 +63,7 @@ async function leaveAll(
   const current = await withSession(home, log, async (target) => target.entry.fleets, 'active');
   const moves: Move[] = [];
   for (const { fleet } of entry.fleets.filter(({ state }) => state !== 'retired')) {
-    if (current.some((one) => one.fleet.id === fleet.id))
+    if (current.some((listed) => listed.fleet.id === fleet.id))
       fail('not-allowed', `--from names a fleet that this device is set up for. To leave it, ${HOW_TO_MOVE}`);
     await home.save({ ...(await home.load()), previous: { fleet: fleet.id, profile: from } });
     moves.push(...(await leavePrevious(home, prompts, log)));

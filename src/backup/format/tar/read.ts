@@ -107,7 +107,8 @@ function parseEntry(header: Header): Entry & { readonly isSparse: boolean } {
   };
 }
 
-const fromLatin1 = (text: string): string => decodeName(Uint8Array.from(text, (one) => one.charCodeAt(0)));
+const fromLatin1 = (text: string): string =>
+  decodeName(Uint8Array.from(text, (character) => character.charCodeAt(0)));
 
 function parseOwner(digits: string | undefined): number | undefined {
   if (digits === undefined) return undefined;

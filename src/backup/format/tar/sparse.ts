@@ -49,14 +49,18 @@ export function encodeSparseMap(extents: readonly Extent[]): Uint8Array {
   return utf8(`${text}\n`.padEnd(paddedSize(text.length + 1), '\0'));
 }
 
-const [ZERO, NINE, NEWLINE] = [0x30, 0x39, 0x0a];
+const ZERO = 0x30;
+const NINE = 0x39;
+const NEWLINE = 0x0a;
 
 /** @returns undefined if the map is longer than `bytes` */
 function parseSparseMap(
   bytes: Uint8Array,
 ): { readonly extents: readonly Extent[]; readonly end: number } | undefined {
   const numbers: number[] = [];
-  let [value, digits, at] = [0, 0, 0];
+  let value = 0;
+  let digits = 0;
+  let at = 0;
   for (; numbers[0] === undefined || numbers.length <= 2 * numbers[0]; at += 1) {
     const byte = bytes[at];
     if (byte === undefined) return undefined;

@@ -57,7 +57,8 @@ export async function headObject(
   name: string,
   isTransfer?: true,
 ): Promise<HeadObjectOutput | undefined> {
-  const [Bucket, Key] = [bucket.name, `${prefix}${name}`];
+  const Bucket = bucket.name;
+  const Key = `${prefix}${name}`;
   const head = () =>
     bucket
       .send(

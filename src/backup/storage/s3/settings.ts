@@ -20,10 +20,8 @@ type Section = Readonly<Record<string, string | undefined>>;
 /** @throws `configuration` */
 export async function s3Settings(env: NodeJS.ProcessEnv = process.env): Promise<S3Settings> {
   const profile = env['AWS_PROFILE'] || 'default';
-  const [configFilepath, filepath] = [
-    pathOf(env['AWS_CONFIG_FILE'], 'config'),
-    pathOf(env['AWS_SHARED_CREDENTIALS_FILE'], 'credentials'),
-  ];
+  const configFilepath = pathOf(env['AWS_CONFIG_FILE'], 'config');
+  const filepath = pathOf(env['AWS_SHARED_CREDENTIALS_FILE'], 'credentials');
   const { configFile, credentialsFile } = await loadSharedConfigFiles({
     configFilepath,
     filepath,

@@ -6,7 +6,7 @@ import { texts } from '../texts.ts';
 import { Button, Notice, Page } from './page.tsx';
 import { QrCode } from './qr-code.tsx';
 
-const words = texts.contacts;
+const strings = texts.contacts;
 
 export function ContactCard({ card }: { readonly card: Card }) {
   const [copied, setCopied] = useState(false);
@@ -15,14 +15,14 @@ export function ContactCard({ card }: { readonly card: Card }) {
   const { code: buttons } = texts.protect;
   return (
     <section class="card">
-      <QrCode text={link} label={words.qr} />
+      <QrCode text={link} label={strings.qr} />
       <p class="contact-code">{card.code}</p>
-      <p class="small">{words.about(card.owner, service, card.date)}</p>
-      <p class="printed">{words.keepLead}</p>
+      <p class="small">{strings.about(card.owner, service, card.date)}</p>
+      <p class="printed">{strings.keepLead}</p>
       <div class="actions pair">
         <Button onClick={() => print()}>{buttons.print}</Button>
         <Button onClick={() => navigator.clipboard.writeText(link).then(() => setCopied(true))}>
-          {copied ? buttons.copied : words.copy}
+          {copied ? buttons.copied : strings.copy}
         </Button>
       </div>
     </section>
@@ -32,11 +32,11 @@ export function ContactCard({ card }: { readonly card: Card }) {
 /** What a contact sees who opens their link. It needs no sign-in, so it checks only the code's checksum. */
 export function ForContact({ card }: { readonly card: Card }) {
   if (!isIntact(card.code))
-    return <Page title={words.damaged} lead={words.damagedLead} icon="alert" tone="bad" />;
+    return <Page title={strings.damaged} lead={strings.damagedLead} icon="alert" tone="bad" />;
   return (
-    <Page title={words.keep} lead={words.keepLead} icon="person">
+    <Page title={strings.keep} lead={strings.keepLead} icon="person">
       <ContactCard card={card} />
-      <Notice tone="good">{words.intact}</Notice>
+      <Notice tone="good">{strings.intact}</Notice>
     </Page>
   );
 }

@@ -15,7 +15,7 @@ export function Notices() {
   const { account, session, go, reload } = useApp();
   const { status, relyingParty, retiring, unmoved, waitSeconds } = account;
   const { guessesLeft, guessesUsed, recoveryCode } = status;
-  const words = texts.overview;
+  const strings = texts.overview;
   const link = (action: string, to: Parameters<typeof go>[0]) => (
     <Button onClick={() => go(to)}>{action}</Button>
   );
@@ -23,12 +23,12 @@ export function Notices() {
     setCodeUnchecked(account, false);
     return reload();
   };
-  if (waitSeconds !== undefined) return advice('info', words.begun(waitSeconds));
+  if (waitSeconds !== undefined) return advice('info', strings.begun(waitSeconds));
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
   const { others, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
   const isRecovery = others.every(({ way }) => way.kind === 'contacts');
-  const makeCode = !retiring && link(words.makeCode, 'change/code');
+  const makeCode = !retiring && link(strings.makeCode, 'change/code');
   return (
     <>
       {unfinishedRotation.read(session) &&
@@ -36,7 +36,7 @@ export function Notices() {
       {others.length > 0 &&
         advice(
           'bad',
-          isRecovery ? texts.contacts.announced : words.announced,
+          isRecovery ? texts.contacts.announced : strings.announced,
           link(texts.change.object.action, 'change/object'),
         )}
       {secondsLeft !== undefined &&
@@ -46,30 +46,30 @@ export function Notices() {
           secondsLeft === 0 && link(texts.next, 'ask-contacts'),
         )}
       <UnsavedInvitation />
-      {isUsedUp && !status.locked && advice('warn', words.unsettled(status.lockAwaits?.missing))}
-      {isUsedUp && canOpen && !retiring && link(words.choose, 'change/passcode')}
+      {isUsedUp && !status.locked && advice('warn', strings.unsettled(status.lockAwaits?.missing))}
+      {isUsedUp && canOpen && !retiring && link(strings.choose, 'change/passcode')}
       {!canOpen && status.contacts && link(texts.contacts.ask, 'ask-contacts')}
       {!canOpen && (status.locked || status.lockAwaits) && link(texts.anew.title, 'anew')}
-      {!isUsedUp && guessesUsed > 0 && advice('warn', words.guessesUsed(guessesUsed, guessesLeft))}
-      {!isUsedUp && status.guessesSkipped && advice('info', words.fewer(guessesLeft))}
+      {!isUsedUp && guessesUsed > 0 && advice('warn', strings.guessesUsed(guessesUsed, guessesLeft))}
+      {!isUsedUp && status.guessesSkipped && advice('info', strings.fewer(guessesLeft))}
       {unmoved.length > 0 &&
         advice(
           'warn',
-          retiring ? words.retiring : words.halfMoved,
+          retiring ? strings.retiring : strings.halfMoved,
           link(texts.change.move.action, 'change/move'),
         )}
-      {!recoveryCode && !isUsedUp && !retiring && advice('warn', words.noCode, makeCode)}
+      {!recoveryCode && !isUsedUp && !retiring && advice('warn', strings.noCode, makeCode)}
       {recoveryCode &&
         isCodeUnchecked(account) &&
-        advice('warn', words.unchecked, <Button onClick={haveIt}>{words.haveIt}</Button>, makeCode)}
+        advice('warn', strings.unchecked, <Button onClick={haveIt}>{strings.haveIt}</Button>, makeCode)}
     </>
   );
 }
 
-function advice(tone: Tone, words: string, ...actions: readonly ComponentChildren[]) {
+function advice(tone: Tone, strings: string, ...actions: readonly ComponentChildren[]) {
   return (
     <Notice tone={tone}>
-      <p>{words}</p>
+      <p>{strings}</p>
       {actions}
     </Notice>
   );

@@ -18,31 +18,31 @@ interface StoreFormProps {
 export function StoreForm({ action, onChosen, onCancel }: StoreFormProps) {
   const [store, setStore] = useState(lastStore);
   const task = useTask();
-  const words = texts.store;
+  const strings = texts.store;
   const set = (name: keyof typeof store) => (typed: string) => setStore({ ...store, [name]: typed });
   return (
     <Form onSubmit={() => task.run(async () => onChosen(parseStore(store)))}>
-      <h2>{words.title}</h2>
+      <h2>{strings.title}</h2>
       <Field
-        label={words.address}
-        hint={words.addressHint}
+        label={strings.address}
+        hint={strings.addressHint}
         value={store.address}
         onType={set('address')}
         autoComplete="url"
       />
-      <Field label={words.bucket} hint={words.bucketHint} value={store.bucket} onType={set('bucket')} />
-      <Field label={words.region} value={store.region} onType={set('region')} />
-      <Field label={words.keyId} value={store.keyId} onType={set('keyId')} autoComplete="username" />
+      <Field label={strings.bucket} hint={strings.bucketHint} value={store.bucket} onType={set('bucket')} />
+      <Field label={strings.region} value={store.region} onType={set('region')} />
+      <Field label={strings.keyId} value={store.keyId} onType={set('keyId')} autoComplete="username" />
       <SecretField
-        label={words.secret}
+        label={strings.secret}
         value={store.secret}
         onType={set('secret')}
         autoComplete="current-password"
       />
-      <p class="muted small">{words.kept}</p>
+      <p class="muted small">{strings.kept}</p>
       <Failure error={task.error} />
       {task.busy ? (
-        <Busy text={words.working} />
+        <Busy text={strings.working} />
       ) : (
         <Actions>
           <Button kind="primary">{action}</Button>

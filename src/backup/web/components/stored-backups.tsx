@@ -13,15 +13,15 @@ interface StoredBackupsProps {
 
 export function StoredBackups({ onChosen, onCancel }: StoredBackupsProps) {
   const [found, setFound] = useState<readonly StoredBackup[]>();
-  const words = texts.store;
+  const strings = texts.store;
   if (found === undefined) {
     return (
       <StoreForm
-        action={words.find}
+        action={strings.find}
         onCancel={onCancel}
         onChosen={async (store) => {
           const all = await backupsIn(store);
-          if (all.length === 0) throw new UserError(words.none);
+          if (all.length === 0) throw new UserError(strings.none);
           setFound(all);
         }}
       />
@@ -29,10 +29,10 @@ export function StoredBackups({ onChosen, onCancel }: StoredBackupsProps) {
   }
   return (
     <Actions>
-      <h2>{words.choose}</h2>
-      {found.map((one) => (
-        <Button key={one.name} onClick={() => onChosen(one)}>
-          {words.backup(one.timeMs, one.bytes)}
+      <h2>{strings.choose}</h2>
+      {found.map((backup) => (
+        <Button key={backup.name} onClick={() => onChosen(backup)}>
+          {strings.backup(backup.timeMs, backup.bytes)}
         </Button>
       ))}
     </Actions>

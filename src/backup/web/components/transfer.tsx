@@ -34,7 +34,8 @@ export function useTransfer(): Transfer {
         const controller = new AbortController();
         stop.current = controller;
         const startedMs = performance.now();
-        let [done, shown] = [0, 0];
+        let done = 0;
+        let shown = 0;
         setAt({ done, total, perSecond: 0 });
         const read = (bytes: number) => {
           done += bytes;

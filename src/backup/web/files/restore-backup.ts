@@ -65,7 +65,8 @@ export async function restoreBackup(
 }
 
 async function unpack(tar: AsyncIterable<Uint8Array>, root: FileSystemDirectoryHandle, signal: AbortSignal) {
-  let [files, links] = [0, 0];
+  let files = 0;
+  let links = 0;
   for await (const { entry, content } of readTar(tar)) {
     const names = splitPath(entry.path);
     if (entry.kind === 'directory') await makeFolders(root, names);

@@ -96,7 +96,7 @@ export function backupsIn(place: Store): Promise<readonly StoredBackup[]> {
       const archive = await version.at.stat(ARCHIVE_FILE);
       return archive && { ...version, bytes: archive.bytes, timeMs: version.startedMs ?? archive.atMs };
     });
-    return found.filter((one) => one !== undefined);
+    return found.filter((backup) => backup !== undefined);
   });
 }
 

@@ -1,6 +1,6 @@
 /** What opens the account, and what happened to it. Each change asks for something that opens it now. */
 
-import { readableHistory } from '../../device/account/events.ts';
+import { readableEvents } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Item, Page } from '../components/page.tsx';
 import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
@@ -9,7 +9,7 @@ import { texts } from '../texts.ts';
 export function Account() {
   const { account, go } = useApp();
   const { status, passkeys, retiring } = account;
-  const words = texts.account;
+  const strings = texts.account;
   const button = (name: string, action: string, to: Place) => (
     <button type="button" aria-label={`${name}: ${action}`} onClick={() => go(to)}>
       {action}
@@ -19,45 +19,45 @@ export function Account() {
   const changes = !retiring;
   const { locked, recoveryCode } = status;
   return (
-    <Page title={words.title}>
+    <Page title={strings.title}>
       <UnsavedInvitation />
       <section class="stack tight">
-        <h2>{words.methods}</h2>
+        <h2>{strings.methods}</h2>
         <div class="card list">
           <Item
             icon="keypad"
             tone={locked ? 'bad' : undefined}
-            name={words.passcode}
-            state={locked ? words.passcodeLocked : texts.open.left(status.guessesLeft)}
+            name={strings.passcode}
+            state={locked ? strings.passcodeLocked : texts.open.left(status.guessesLeft)}
           >
-            {changes && button(words.passcode, words.change, 'change/passcode')}
+            {changes && button(strings.passcode, strings.change, 'change/passcode')}
           </Item>
-          <Item icon="paper" name={words.code} state={recoveryCode ? words.codeSet : words.codeMissing}>
-            {changes && button(words.code, recoveryCode ? words.replace : words.add, 'change/code')}
+          <Item icon="paper" name={strings.code} state={recoveryCode ? strings.codeSet : strings.codeMissing}>
+            {changes && button(strings.code, recoveryCode ? strings.replace : strings.add, 'change/code')}
           </Item>
           {passkeys.map(({ name, relyingParty, registration: { slot } }) => (
             <Item key={slot} icon="key" name={name} state={relyingParty}>
-              {button(name, words.removeOne, `change/unkey/${slot}`)}
+              {button(name, strings.removeOne, `change/unkey/${slot}`)}
             </Item>
           ))}
-          <Item icon="key" name={words.passkey} state={words.passkeyNone}>
-            {changes && button(words.passkey, words.add, 'change/passkey')}
+          <Item icon="key" name={strings.passkey} state={strings.passkeyNone}>
+            {changes && button(strings.passkey, strings.add, 'change/passkey')}
           </Item>
           <Item
             icon="person"
             name={texts.contacts.title}
-            state={status.contacts ? words.contactsSet : words.codeMissing}
+            state={status.contacts ? strings.contactsSet : strings.codeMissing}
           >
             {changes &&
-              button(texts.contacts.title, status.contacts ? words.change : words.add, 'change/contacts')}
+              button(texts.contacts.title, status.contacts ? strings.change : strings.add, 'change/contacts')}
           </Item>
         </div>
       </section>
       <Button onClick={() => go('lost-device')}>{texts.lost.title}</Button>
       <section class="stack tight">
-        <h2>{words.history}</h2>
+        <h2>{strings.history}</h2>
         <ol class="card plain">
-          {readableHistory(status.history).map((event) => (
+          {readableEvents(status.history).map((event) => (
             <li key={`${event.slot} ${event.kind} ${event.generation} ${event.attempt} ${event.digest}`}>
               <p>{texts.event(event)}</p>
               <p class="muted small">{texts.time(event.timeMs)}</p>

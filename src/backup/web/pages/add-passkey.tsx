@@ -23,7 +23,7 @@ export function AddPasskey({ backupKey, asksName = false, step, onDone, onSkip }
   const [name, setName] = useState(() => freeName(account.status.passkeys));
   const [question, setQuestion] = useState<{ readonly answer: (wanted: boolean) => void }>();
   const task = useTask();
-  const words = texts.passkey;
+  const strings = texts.passkey;
   const authenticators: Authenticators = {
     create: (options) => navigator.credentials.create(options),
     // The new passkey is checked at once. Some browsers allow that only after another click.
@@ -46,22 +46,27 @@ export function AddPasskey({ backupKey, asksName = false, step, onDone, onSkip }
       await onDone();
     });
   return (
-    <Page title={texts.change.passkey.title} lead={question ? words.made : words.lead} icon="key" step={step}>
+    <Page
+      title={texts.change.passkey.title}
+      lead={question ? strings.made : strings.lead}
+      icon="key"
+      step={step}
+    >
       <Failure error={task.error} />
       {question ? (
         <Actions>
           <Button kind="primary" onClick={() => question.answer(true)}>
-            {words.check}
+            {strings.check}
           </Button>
           <Button onClick={() => question.answer(false)}>{texts.cancel}</Button>
         </Actions>
       ) : task.busy ? (
-        <Busy text={words.working} />
+        <Busy text={strings.working} />
       ) : (
         <Form onSubmit={add}>
-          {asksName && <Field label={words.name} value={name} onType={setName} />}
+          {asksName && <Field label={strings.name} value={name} onType={setName} />}
           <Actions>
-            <Button kind="primary">{words.add}</Button>
+            <Button kind="primary">{strings.add}</Button>
             <Button onClick={onSkip}>{texts.later}</Button>
           </Actions>
         </Form>

@@ -18,7 +18,7 @@ export function AskContacts() {
   const [news, setNews] = useState<string>();
   const [key, setKey] = useState<string>();
   const task = useTask();
-  const words = texts.contacts;
+  const strings = texts.contacts;
   const submit = () =>
     task.run(async () => {
       setNews(undefined);
@@ -26,13 +26,13 @@ export function AskContacts() {
         ownRequest.save(session, request),
       );
       if (got.kind === 'unfinished') throw new UserError(texts.failed.noQuorum, got);
-      if (got.kind === 'nothing' || got.kind === 'cancelled') throw new UserError(words[got.kind]);
+      if (got.kind === 'nothing' || got.kind === 'cancelled') throw new UserError(strings[got.kind]);
       if (got.kind === 'opened') return setKey(got.key);
-      if (got.kind === 'waiting') return setNews(words.waiting(got.waitMs / 1000));
-      if (got.accepted === codes.length) throw new UserError(words.unknown);
+      if (got.kind === 'waiting') return setNews(strings.waiting(got.waitMs / 1000));
+      if (got.accepted === codes.length) throw new UserError(strings.unknown);
       setCodes([...codes, typed]);
       setTyped('');
-      setNews(words.more(got.needed - got.accepted));
+      setNews(strings.more(got.needed - got.accepted));
     });
   if (key !== undefined) {
     const store = (passcode: string) => account.vault.store(passcode, key, { about: [session.name] });
@@ -47,10 +47,10 @@ export function AskContacts() {
     );
   }
   return (
-    <Page title={words.ask} lead={words.askLead} icon="person">
+    <Page title={strings.ask} lead={strings.askLead} icon="person">
       <Form onSubmit={submit}>
         <div role="status">{news && <Notice tone="info">{news}</Notice>}</div>
-        <Field label={words.code} value={typed} onType={setTyped} disabled={task.busy} />
+        <Field label={strings.code} value={typed} onType={setTyped} disabled={task.busy} />
         <Failure error={task.error} />
         {task.busy ? (
           <Busy text={texts.open.working} />

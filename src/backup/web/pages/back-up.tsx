@@ -37,17 +37,17 @@ export function BackUp() {
   const [saved, setSaved] = useState<Saved>();
   const [toStore, setToStore] = useState(false);
   const transfer = useTransfer();
-  const words = texts.backUp;
+  const strings = texts.backUp;
 
   if (header === undefined || recordKey === undefined || ownerKey === undefined) {
     const open = async ({ key }: Ownership) => {
-      if ((await account.vault.checkKey(key.reveal())) === 'replaced') throw new UserError(words.earlier);
+      if ((await account.vault.checkKey(key.reveal())) === 'replaced') throw new UserError(strings.earlier);
       const found = await rememberBackup(account.vault, key);
-      if (found === undefined) throw new UserError(words.stale);
+      if (found === undefined) throw new UserError(strings.stale);
       setKeys({ header: found, recordKey: recordKeyOf(key), ownerKey: ownerOf(key).publicKey });
     };
     return (
-      <Page title={words.title} lead={wasReplaced ? words.replaced : words.unlock} icon="lock">
+      <Page title={strings.title} lead={wasReplaced ? strings.replaced : strings.unlock} icon="lock">
         <OpenVault action={texts.next} onOpened={open} />
       </Page>
     );
@@ -55,15 +55,15 @@ export function BackUp() {
   if (saved !== undefined) {
     const { place, bytes, isDownload } = saved;
     const [title, lead] = isDownload
-      ? [words.downloading, words.downloadingLead(place)]
-      : [words.done, words.doneLead(place, bytes)];
+      ? [strings.downloading, strings.downloadingLead(place)]
+      : [strings.done, strings.doneLead(place, bytes)];
     return (
       <Page title={title} lead={lead} icon="check" tone="good">
         <Actions>
           <Button kind="primary" onClick={() => go('overview')}>
             {texts.done}
           </Button>
-          <Button onClick={() => setSaved(undefined)}>{words.again}</Button>
+          <Button onClick={() => setSaved(undefined)}>{strings.again}</Button>
         </Actions>
       </Page>
     );
@@ -77,7 +77,7 @@ export function BackUp() {
     await reload();
     setReplaced(true);
     setKeys({ header: undefined, recordKey: undefined, ownerKey: undefined });
-    throw new UserError(words.notSaved);
+    throw new UserError(strings.notSaved);
   };
   const start = (store?: Store) =>
     transfer.run(bytesIn(files), async (onRead, signal) => {
@@ -86,34 +86,34 @@ export function BackUp() {
       setChosen(undefined);
       rememberLastBackup(account, { atMs: now(), files: countFiles(files), bytes: bytesIn(files) });
     });
-  const summary = files.length === 0 ? words.nothing : words.chosen(countFiles(files), bytesIn(files));
+  const summary = files.length === 0 ? strings.nothing : strings.chosen(countFiles(files), bytesIn(files));
   return (
-    <Page title={words.title} lead={chosen && summary} icon="up">
+    <Page title={strings.title} lead={chosen && summary} icon="up">
       <Failure error={transfer.error} />
       {transfer.busy ? (
-        <TransferCard transfer={transfer} title={words.working} />
+        <TransferCard transfer={transfer} title={strings.working} />
       ) : files.length === 0 ? (
         <DropZone onChosen={choose}>
           <Actions>
-            <FilePicker label={words.folder} folder primary onChosen={choose} />
-            <FilePicker label={words.files} multiple onChosen={choose} />
+            <FilePicker label={strings.folder} folder primary onChosen={choose} />
+            <FilePicker label={strings.files} multiple onChosen={choose} />
           </Actions>
-          <p class="muted small pointer">{words.drop}</p>
+          <p class="muted small pointer">{strings.drop}</p>
         </DropZone>
       ) : toStore ? (
-        <StoreForm action={words.start} onChosen={start} onCancel={() => setToStore(false)} />
+        <StoreForm action={strings.start} onChosen={start} onCancel={() => setToStore(false)} />
       ) : (
         <DropZone onChosen={choose}>
           <Actions>
             <Button kind="primary" onClick={() => start()}>
-              {words.start}
+              {strings.start}
             </Button>
             <Button onClick={() => setToStore(true)}>{texts.store.save}</Button>
             <Button kind="quiet" onClick={() => setChosen(undefined)}>
-              {words.other}
+              {strings.other}
             </Button>
           </Actions>
-          {chosen?.lacksEmptyFolders && <p class="muted small">{words.withoutEmpty}</p>}
+          {chosen?.lacksEmptyFolders && <p class="muted small">{strings.withoutEmpty}</p>}
         </DropZone>
       )}
     </Page>

@@ -45,7 +45,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
   const [question, setQuestion] = useState<{ found: Ownership; items: readonly AccountItem[] }>();
   const [isDone, setDone] = useState(false);
   const task = useTask();
-  const words = texts.change[action];
+  const strings = texts.change[action];
   const finish = async () => (endsAtOnce ? onDone() : reload().then(() => setDone(true)));
   /** What needs nothing more than the person's word. */
   const atOnce: Partial<Record<Action, (owner: Ownership) => Promise<void>>> = {
@@ -79,8 +79,8 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
       decided ? void task.run(() => decided(found).then(finish)) : setOwner(found);
     return (
       <Page
-        title={passkey ? `${words.title}: ${passkey.name}` : words.title}
-        lead={words.lead}
+        title={passkey ? `${strings.title}: ${passkey.name}` : strings.title}
+        lead={strings.lead}
         icon={action === 'delete' ? 'alert' : 'lock'}
         tone={action === 'delete' ? 'bad' : undefined}
       >
@@ -91,7 +91,7 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
         {task.busy ? (
           <Busy text={texts.protect.working} />
         ) : (
-          <OpenVault action={words.action} destroys={action === 'delete'} onOpened={opened} />
+          <OpenVault action={strings.action} destroys={action === 'delete'} onOpened={opened} />
         )}
       </Page>
     );

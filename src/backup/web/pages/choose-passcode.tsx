@@ -32,7 +32,7 @@ export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
   const strength = useStrength(typed, name);
   const { isNumeric, toggle } = useKeypad();
   const task = useTask();
-  const words = texts.protect.passcode;
+  const strings = texts.protect.passcode;
   const submit = () =>
     task.run(async () => {
       setAsked(true);
@@ -40,13 +40,14 @@ export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
       if (typed === again && (await estimateStrength(typed, name)).problem === undefined)
         await onChosen(typed);
     });
-  const rating = strength?.problem === undefined && strength ? words.rating(strength.guesses) : words.hint;
+  const rating =
+    strength?.problem === undefined && strength ? strings.rating(strength.guesses) : strings.hint;
   return (
-    <Page title={words.title} lead={lead ?? words.lead} icon="keypad" step={step}>
+    <Page title={strings.title} lead={lead ?? strings.lead} icon="keypad" step={step}>
       <Form onSubmit={submit}>
         <div class="stack tight">
           <SecretField
-            label={words.label}
+            label={strings.label}
             hint={rating}
             error={asked || again !== '' ? strength?.problem : undefined}
             value={typed}
@@ -58,15 +59,15 @@ export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
           </SecretField>
           <progress
             class="meter"
-            aria-label={words.strength}
+            aria-label={strings.strength}
             data-tone={strength?.problem === undefined ? 'good' : 'warn'}
             max={FULL}
             value={Math.min(FULL, Math.log10(strength?.guesses ?? 1))}
           />
         </div>
         <SecretField
-          label={words.repeat}
-          error={asked && typed !== again ? words.differs : undefined}
+          label={strings.repeat}
+          error={asked && typed !== again ? strings.differs : undefined}
           value={again}
           onType={setAgain}
           isNumeric={isNumeric}

@@ -13,7 +13,7 @@ import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
 import { unsavedContact } from '../notes.ts';
 import { texts } from '../texts.ts';
 
-const words = texts.contacts;
+const strings = texts.contacts;
 
 interface Invitation {
   readonly code: string;
@@ -71,39 +71,44 @@ export function Contacts({
       });
     if (!names.includes(newName)) return onAgreed();
     const threshold = texts.threshold(needed, then, names.length);
-    return setQuestion({ title: words.replace(newName), threshold, action: texts.account.replace, onAgreed });
+    return setQuestion({
+      title: strings.replace(newName),
+      threshold,
+      action: texts.account.replace,
+      onAgreed,
+    });
   };
-  const remove = (one: string) => {
+  const remove = (contact: string) => {
     const then = Math.min(needed, names.length - 1);
     const onAgreed = () =>
       change(async () => {
         // Another device may have changed the list, and with it what the person has agreed to.
         const fresh = await vault.contacts(key);
         setList(fresh);
-        if (JSON.stringify(fresh) !== JSON.stringify(list)) throw new UserError(words.changed);
-        await vault.removeContact(key, one, { needed: then });
+        if (JSON.stringify(fresh) !== JSON.stringify(list)) throw new UserError(strings.changed);
+        await vault.removeContact(key, contact, { needed: then });
       });
     const threshold = texts.threshold(needed, then, names.length - 1);
-    setQuestion({ title: words.remove(one), threshold, action: texts.account.removeOne, onAgreed });
+    setQuestion({ title: strings.remove(contact), threshold, action: texts.account.removeOne, onAgreed });
   };
   if (question !== undefined) return <Confirm {...question} onClose={() => setQuestion(undefined)} />;
   if (invitation !== undefined) return <Invite {...invitation} name={newName} />;
   return (
     <Page
-      title={words.title}
-      lead={names.length > 0 ? words.rule(needed, names.length, waitSeconds) : words.lead}
+      title={strings.title}
+      lead={names.length > 0 ? strings.rule(needed, names.length, waitSeconds) : strings.lead}
     >
       {!task.busy && <UnsavedInvitation />}
-      {list?.ofEarlierKey && <Notice tone="warn">{words.earlier}</Notice>}
+      {list?.ofEarlierKey && <Notice tone="warn">{strings.earlier}</Notice>}
       {names.length > 0 && (
         <div class="card list">
-          {names.map((one) => (
-            <Item key={one} icon="person" name={one}>
+          {names.map((other) => (
+            <Item key={other} icon="person" name={other}>
               <button
                 type="button"
                 disabled={task.busy}
-                aria-label={`${one}: ${texts.account.removeOne}`}
-                onClick={() => remove(one)}
+                aria-label={`${other}: ${texts.account.removeOne}`}
+                onClick={() => remove(other)}
               >
                 {texts.account.removeOne}
               </button>
@@ -116,7 +121,7 @@ export function Contacts({
         <Busy text={texts.protect.working} />
       ) : (
         <Form onSubmit={add}>
-          <Field label={words.name} value={name} onType={setName} />
+          <Field label={strings.name} value={name} onType={setName} />
           {names.length > 0 && (
             <label class="choice">
               <input
@@ -124,11 +129,11 @@ export function Contacts({
                 checked={isSecondNeeded}
                 onChange={() => setSecondNeeded(!isSecondNeeded)}
               />
-              {words.together(needed + 1)}
+              {strings.together(needed + 1)}
             </label>
           )}
           <Actions>
-            <Button kind="primary">{words.add}</Button>
+            <Button kind="primary">{strings.add}</Button>
             <Button onClick={onDone}>{texts.done}</Button>
           </Actions>
         </Form>
@@ -140,12 +145,12 @@ export function Contacts({
 function Invite({ name, code, onGiven }: Invitation & { readonly name: string }) {
   const { session } = useApp();
   return (
-    <Page title={words.give(name)} lead={words.giveLead} icon="paper">
+    <Page title={strings.give(name)} lead={strings.giveLead} icon="paper">
       <ContactCard card={newContactCard(code, session.name, now())} />
       <Actions>
-        <Notice tone="info">{words.notYet}</Notice>
+        <Notice tone="info">{strings.notYet}</Notice>
         <Button kind="primary" onClick={onGiven}>
-          {words.given}
+          {strings.given}
         </Button>
       </Actions>
     </Page>
@@ -164,7 +169,7 @@ function Confirm({
     onAgreed();
   };
   return (
-    <Page title={title} lead={`${words.codeEnds} ${threshold}`} icon="person" tone="warn">
+    <Page title={title} lead={`${strings.codeEnds} ${threshold}`} icon="person" tone="warn">
       <Actions>
         <Button kind="danger" onClick={agree}>
           {action}

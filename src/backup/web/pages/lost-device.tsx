@@ -11,7 +11,7 @@ import {
 } from '../../device/rotation/pending-keys.ts';
 import {
   earlierKeysOf,
-  isHistoryFull,
+  isKeyHistoryFull,
   keyOfDigits,
   unopenedIn,
   unrevokedKey,
@@ -30,7 +30,7 @@ import { NewCode } from './recovery-code.tsx';
 import { RotationConsent } from './rotation-consent.tsx';
 import { SavedKey } from './saved-key.tsx';
 
-const words = texts.lost;
+const strings = texts.lost;
 
 interface Call extends RotationCall {
   readonly onlyFinishes?: true;
@@ -63,9 +63,9 @@ export function LostDevice() {
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (!wasUnfinished && !error.evidence['mayBeInForce']) unfinishedRotation.clear(session);
-      if (unopenedIn(error).length > 0 || isHistoryFull(error))
+      if (unopenedIn(error).length > 0 || isKeyHistoryFull(error))
         return setStage({ name: 'consent', call, refusal: error });
-      throw error.code === 'wrong-passcode' ? new UserError(words.otherPasscode) : error;
+      throw error.code === 'wrong-passcode' ? new UserError(strings.otherPasscode) : error;
     }
   };
   const begin = (old: BackupKey, oldPasscode?: string) =>
@@ -92,8 +92,8 @@ export function LostDevice() {
     case 'unlock':
       return (
         <Page
-          title={words.unlock}
-          lead={isFromRotation(account.registration) ? words.newest : undefined}
+          title={strings.unlock}
+          lead={isFromRotation(account.registration) ? strings.newest : undefined}
           icon="lock"
         >
           <OpenVault action={texts.next} onOpened={opened} />
@@ -101,7 +101,7 @@ export function LostDevice() {
       );
     case 'passcode':
       return (
-        <ChoosePasscode lead={words.choose} onChosen={(passcode) => rotate({ ...stage.call, passcode })} />
+        <ChoosePasscode lead={strings.choose} onChosen={(passcode) => rotate({ ...stage.call, passcode })} />
       );
     case 'consent': {
       const { call, refusal } = stage;
@@ -129,16 +129,16 @@ export function LostDevice() {
 function Intro({ onReady }: { readonly onReady: () => Promise<void> }) {
   const task = useTask();
   return (
-    <Page title={words.title} lead={words.lead} icon="shield">
+    <Page title={strings.title} lead={strings.lead} icon="shield">
       <section class="card list">
-        {words.points.map(([icon, name, state]) => (
+        {strings.points.map(([icon, name, state]) => (
           <Item key={name} icon={icon} name={name} state={state} />
         ))}
       </section>
       <Failure error={task.error} />
       <Actions>
         <Button kind="primary" onClick={() => task.run(onReady)}>
-          {words.ready}
+          {strings.ready}
         </Button>
       </Actions>
     </Page>
@@ -154,24 +154,24 @@ interface ResultProps {
 function Result({ result: { ended, unfinished, resumed }, onCode, onAgain }: ResultProps) {
   const { go } = useApp();
   const isSafe = unfinished.length === 0;
-  const title = resumed ? words.resumed : words.done;
+  const title = resumed ? strings.resumed : strings.done;
   return (
     <Page
-      title={isSafe ? title : words.notDone}
-      lead={words.doneLead}
+      title={isSafe ? title : strings.notDone}
+      lead={strings.doneLead}
       icon={isSafe ? 'check' : 'alert'}
       tone={isSafe ? 'good' : 'warn'}
     >
-      {!isSafe && <Notice tone="warn">{words.unreached}</Notice>}
+      {!isSafe && <Notice tone="warn">{strings.unreached}</Notice>}
       {resumed && (
         <Notice tone="info">
-          <p>{words.resumedLead}</p>
-          <Button onClick={onAgain}>{words.again}</Button>
+          <p>{strings.resumedLead}</p>
+          <Button onClick={onAgain}>{strings.again}</Button>
         </Notice>
       )}
       {ended.length > 0 && (
         <section class="card">
-          <h2>{words.ended}</h2>
+          <h2>{strings.ended}</h2>
           <ul>
             {ended.map(texts.item).map((item) => (
               <li key={item}>{item}</li>
@@ -179,7 +179,7 @@ function Result({ result: { ended, unfinished, resumed }, onCode, onAgain }: Res
           </ul>
         </section>
       )}
-      <p class="muted small">{words.remains}</p>
+      <p class="muted small">{strings.remains}</p>
       <Actions>
         <Button kind="primary" onClick={onCode}>
           {texts.overview.makeCode}

@@ -14,7 +14,7 @@ const SETTLING_MS = 5000;
 export function Overview() {
   const { account, go, reload } = useApp();
   const { guessesLeft, locked, recoveryCode } = account.status;
-  const words = texts.overview;
+  const strings = texts.overview;
   const isUnsettled = guessesLeft === 0 && !locked;
   useRepeatedly(reload, isUnsettled);
   const ways = [
@@ -29,34 +29,34 @@ export function Overview() {
   const backUp = (
     <Button key="back-up" kind={isNewDevice ? undefined : 'primary'} onClick={() => go('back-up')}>
       <Icon name="up" />
-      {words.backUp}
+      {strings.backUp}
     </Button>
   );
   const restore = (
     <Button key="restore" kind={isNewDevice ? 'primary' : undefined} onClick={() => go('restore')}>
       <Icon name="down" />
-      {words.restore}
+      {strings.restore}
     </Button>
   );
   return (
-    <Page title={locked ? words.locked : isUnsettled ? words.usedUp : words.title}>
+    <Page title={locked ? strings.locked : isUnsettled ? strings.usedUp : strings.title}>
       <section class="card list">
         <Item
           icon={last ? 'check' : 'clock'}
           tone={last && 'good'}
-          name={words.last}
-          state={last ? words.lastWas(last.atMs, now(), last.files, last.bytes) : words.never}
+          name={strings.last}
+          state={last ? strings.lastWas(last.atMs, now(), last.files, last.bytes) : strings.never}
         />
         {ways.length > 0 ? (
-          <Item icon="shield" tone="good" name={words.canOpen} state={words.ways(ways)} />
+          <Item icon="shield" tone="good" name={strings.canOpen} state={strings.ways(ways)} />
         ) : (
-          <Item icon="alert" tone="bad" name={words.cannotOpen} state={words.lockedOut} />
+          <Item icon="alert" tone="bad" name={strings.cannotOpen} state={strings.lockedOut} />
         )}
       </section>
       <Notices />
       <div class="actions pair">{isNewDevice ? [restore, backUp] : [backUp, restore]}</div>
       <a class="card list" href="#account">
-        <Item icon="key" name={texts.account.title} state={words.settings}>
+        <Item icon="key" name={texts.account.title} state={strings.settings}>
           <Icon name="more" />
         </Item>
       </a>

@@ -30,7 +30,7 @@ export function NewCode({ backupKey, step, maySkip = false, onDone }: NewCodePro
   const [replaces] = useState(status.recoveryCode);
   const [stage, setStage] = useState<'deposit' | 'show' | 'check'>(replaces ? 'show' : 'deposit');
   const task = useTask();
-  const words = texts.protect;
+  const strings = texts.protect;
   const deposit = () =>
     task.run(async () => {
       setCodeUnchecked(backupKey, true);
@@ -49,20 +49,20 @@ export function NewCode({ backupKey, step, maySkip = false, onDone }: NewCodePro
   const skip = () => finish(() => removeRecoveryCode(vault, backupKey));
   return (
     <Page
-      title={stage === 'check' ? words.check.title : words.code.title}
-      lead={stage === 'check' ? undefined : words.code.lead}
+      title={stage === 'check' ? strings.check.title : strings.code.title}
+      lead={stage === 'check' ? undefined : strings.code.lead}
       icon="paper"
       step={step}
     >
       <Failure error={task.error} />
-      {task.busy && <Busy text={words.working} />}
+      {task.busy && <Busy text={strings.working} />}
       <div class="stack" hidden={task.busy}>
         {stage === 'deposit' && task.error !== undefined && (
           <Button kind="primary" onClick={deposit}>
             {texts.failed.again}
           </Button>
         )}
-        {stage === 'show' && replaces && <Notice tone="info">{words.code.replaces}</Notice>}
+        {stage === 'show' && replaces && <Notice tone="info">{strings.code.replaces}</Notice>}
         {stage === 'show' && (
           <ShowCode code={code} onWritten={() => setStage('check')} onSkip={maySkip ? skip : undefined} />
         )}
@@ -82,25 +82,25 @@ function ShowCode({ code, onWritten, onSkip }: ShowCodeProps) {
   const { name } = useApp().session;
   const [copied, setCopied] = useState(false);
   const [skips, setSkips] = useState(false);
-  const words = texts.protect.code;
+  const strings = texts.protect.code;
   const copy = () => navigator.clipboard.writeText(code).then(() => setCopied(true));
   return (
     <>
       <section class="card">
-        <ol class="words code" aria-label={words.label}>
+        <ol class="words code" aria-label={strings.label}>
           {code.split('-').map((group) => (
             <li key={group}>{group}</li>
           ))}
         </ol>
-        <p class="printed">{words.paper(name, location.origin + location.pathname)}</p>
+        <p class="printed">{strings.paper(name, location.origin + location.pathname)}</p>
         <div class="actions pair">
-          <Button onClick={() => print()}>{words.print}</Button>
-          <Button onClick={copy}>{copied ? words.copied : words.copy}</Button>
+          <Button onClick={() => print()}>{strings.print}</Button>
+          <Button onClick={copy}>{copied ? strings.copied : strings.copy}</Button>
         </div>
       </section>
       <Actions>
         <Button kind="primary" onClick={onWritten}>
-          {words.written}
+          {strings.written}
         </Button>
         {onSkip && !skips && (
           <Button kind="quiet" onClick={() => setSkips(true)}>
@@ -110,8 +110,8 @@ function ShowCode({ code, onWritten, onSkip }: ShowCodeProps) {
       </Actions>
       {onSkip && skips && (
         <Notice tone="warn">
-          <p>{words.skipped}</p>
-          <Button onClick={onSkip}>{words.skipAnyway}</Button>
+          <p>{strings.skipped}</p>
+          <Button onClick={onSkip}>{strings.skipAnyway}</Button>
         </Notice>
       )}
     </>
@@ -130,18 +130,18 @@ function CheckCode({ code, onRight, onAgain }: CheckCodeProps) {
   const [at] = useState(() => 1 + ((systemRandom(1)[0] ?? 0) % (groups.length - 1)));
   const [typed, setTyped] = useState('');
   const [wrong, setWrong] = useState(false);
-  const words = texts.protect.check;
+  const strings = texts.protect.check;
   return (
     <Form onSubmit={() => (canonicalCode(typed) === groups[at] ? onRight() : setWrong(true))}>
       <Field
-        label={words.label(at + 1)}
-        error={wrong ? words.wrong : undefined}
+        label={strings.label(at + 1)}
+        error={wrong ? strings.wrong : undefined}
         value={typed}
         onType={setTyped}
       />
       <Actions>
         <Button kind="primary">{texts.next}</Button>
-        <Button onClick={onAgain}>{words.again}</Button>
+        <Button onClick={onAgain}>{strings.again}</Button>
       </Actions>
     </Form>
   );

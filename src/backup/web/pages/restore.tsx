@@ -28,7 +28,7 @@ import { archiveBytes, type Restored, restoreBackup } from '../files/restore-bac
 import { rememberBackup } from '../remembered.ts';
 import { texts } from '../texts.ts';
 
-const words = texts.restore;
+const strings = texts.restore;
 
 export function Restore() {
   const { account } = useApp();
@@ -44,7 +44,7 @@ export function Restore() {
       setVersions(opener ? undefined : found);
       if (opener === undefined) return;
       const selected = await selectWith(account, found, opener);
-      if (selected === undefined) throw new UserError(words.damaged);
+      if (selected === undefined) throw new UserError(strings.damaged);
       setBackup({ ...selected, bytes: await archiveBytes(selected) });
     });
   if (backup !== undefined) return <RestoreFiles backup={backup} onOther={() => setBackup(undefined)} />;
@@ -55,7 +55,7 @@ export function Restore() {
       await select(async () => versions, opened);
     };
     return (
-      <Page title={words.unlock} icon="lock">
+      <Page title={strings.unlock} icon="lock">
         <OpenVault action={texts.next} onOpened={open} />
       </Page>
     );
@@ -63,16 +63,19 @@ export function Restore() {
   const choose = (chosen: readonly ChosenFile[]) =>
     void (chosen.length > 0 && select(() => versionsIn(chosen)));
   return (
-    <Page title={words.title} lead={words.lead} icon="down">
+    <Page title={strings.title} lead={strings.lead} icon="down">
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.loading} />
       ) : fromStore ? (
-        <StoredBackups onChosen={(one) => select(async () => [one])} onCancel={() => setFromStore(false)} />
+        <StoredBackups
+          onChosen={(backup) => select(async () => [backup])}
+          onCancel={() => setFromStore(false)}
+        />
       ) : (
         <Actions>
-          <FilePicker label={words.choose} primary onChosen={choose} />
-          <FilePicker label={words.chooseFolder} folder onChosen={choose} />
+          <FilePicker label={strings.choose} primary onChosen={choose} />
+          <FilePicker label={strings.chooseFolder} folder onChosen={choose} />
           <Button onClick={() => setFromStore(true)}>{texts.store.from}</Button>
         </Actions>
       )}
@@ -105,11 +108,11 @@ function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
   const gaps = record === undefined ? 0 : record.leftOut.count + record.changed.count;
   if (restored !== undefined) {
     const { unpacked } = restored;
-    const lead = unpacked ? words.doneLead(unpacked.files, unpacked.place) : words.archive;
+    const lead = unpacked ? strings.doneLead(unpacked.files, unpacked.place) : strings.archive;
     return (
-      <Page title={words.done} lead={lead} icon="check" tone="good">
-        {record === undefined && <Notice tone="warn">{words.unvouched}</Notice>}
-        {unpacked && unpacked.links > 0 && <Notice tone="warn">{words.links(unpacked.links)}</Notice>}
+      <Page title={strings.done} lead={lead} icon="check" tone="good">
+        {record === undefined && <Notice tone="warn">{strings.unvouched}</Notice>}
+        {unpacked && unpacked.links > 0 && <Notice tone="warn">{strings.links(unpacked.links)}</Notice>}
         <Button kind="primary" onClick={() => go('overview')}>
           {texts.done}
         </Button>
@@ -121,34 +124,34 @@ function RestoreFiles({ backup, onOther }: RestoreFilesProps) {
       setRestored(await restoreBackup(backup, read, signal)),
     );
   return (
-    <Page title={words.ready} icon="down">
+    <Page title={strings.ready} icon="down">
       {record === undefined ? (
         <Notice tone="warn">
-          <p>{words.unvouched}</p>
-          {version.header === undefined && <p>{words.useFolder}</p>}
+          <p>{strings.unvouched}</p>
+          {version.header === undefined && <p>{strings.useFolder}</p>}
         </Notice>
       ) : (
         <section class="card list">
           <Item
             icon="shield"
             tone={backup.hasEarlierKey ? 'warn' : 'good'}
-            name={backup.hasEarlierKey ? words.earlier : words.vouched}
-            state={words.about(version.startedMs, record)}
+            name={backup.hasEarlierKey ? strings.earlier : strings.vouched}
+            state={strings.about(version.startedMs, record)}
           />
         </section>
       )}
-      {backup.hasEarlierKey && <Notice tone="warn">{words.earlierLead}</Notice>}
-      {skipped.length > 0 && <Notice tone="warn">{words.skipped(skipped.length)}</Notice>}
-      {gaps > 0 && <Notice tone="warn">{words.incomplete(gaps)}</Notice>}
+      {backup.hasEarlierKey && <Notice tone="warn">{strings.earlierLead}</Notice>}
+      {skipped.length > 0 && <Notice tone="warn">{strings.skipped(skipped.length)}</Notice>}
+      {gaps > 0 && <Notice tone="warn">{strings.incomplete(gaps)}</Notice>}
       <Failure error={transfer.error} />
       {transfer.busy ? (
-        <TransferCard transfer={transfer} title={words.working} />
+        <TransferCard transfer={transfer} title={strings.working} />
       ) : (
         <Actions>
           <Button kind={record ? 'primary' : 'danger'} onClick={start}>
-            {record ? words.start : words.anyway}
+            {record ? strings.start : strings.anyway}
           </Button>
-          <Button onClick={onOther}>{words.other}</Button>
+          <Button onClick={onOther}>{strings.other}</Button>
         </Actions>
       )}
     </Page>

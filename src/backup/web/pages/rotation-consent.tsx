@@ -1,14 +1,14 @@
 /** Before a rotation loses anything, asks for a way to a still earlier key, or for consent. */
 import { useState } from 'preact/hooks';
 import type { RotateOptions, Vault } from '#client';
-import { isHistoryFull, unopenedIn } from '../../device/rotation/state.ts';
+import { isKeyHistoryFull, unopenedIn } from '../../device/rotation/state.ts';
 import { useApp } from '../components/context.ts';
 import { SecretField } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Page } from '../components/page.tsx';
 import { Failure, UserError, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 
-const words = texts.lost.consent;
+const strings = texts.lost.consent;
 
 interface ConsentProps {
   /** What `Vault.rotate` threw. */
@@ -23,7 +23,7 @@ export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
   const [earlierKeys, setEarlierKeys] = useState<readonly string[]>([]);
   const task = useTask();
   const kinds = unopenedIn(refusal);
-  const isFull = isHistoryFull(refusal);
+  const isFull = isKeyHistoryFull(refusal);
   const keep = (recover: () => ReturnType<Vault['recoverWithCode' | 'recoverWithPasskey']>) =>
     task.run(async () => {
       const got = await recover();
@@ -39,8 +39,8 @@ export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
   const hasCode = kinds.includes('recovery-code');
   return (
     <Page
-      title={words.title}
-      lead={isFull ? words.full : words.lead(kinds.map((kind) => texts.method({ kind })))}
+      title={strings.title}
+      lead={isFull ? strings.full : strings.lead(kinds.map((kind) => texts.method({ kind })))}
       icon="alert"
       tone="warn"
     >
@@ -53,7 +53,7 @@ export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
           <Busy text={texts.protect.working} />
         ) : (
           <Actions>
-            {hasCode && <Button kind="primary">{words.keep}</Button>}
+            {hasCode && <Button kind="primary">{strings.keep}</Button>}
             {kinds.includes('passkey') && relyingParty && (
               <Button onClick={() => keep(() => vault.recoverWithPasskey({ relyingParty }))}>
                 {texts.passkey.use}
@@ -63,7 +63,7 @@ export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
               kind="danger"
               onClick={() => task.run(() => onAnswer({ ...options, earlierKeys, ...consent }))}
             >
-              {words.lose}
+              {strings.lose}
             </Button>
           </Actions>
         )}

@@ -7,7 +7,7 @@ import { Actions, Busy, Button, Form, Page } from '../components/page.tsx';
 import { Failure, UserError, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 
-const words = texts.lost.saved;
+const strings = texts.lost.saved;
 
 interface SavedKeyProps {
   readonly saved: readonly PendingKey[];
@@ -22,11 +22,11 @@ export function SavedKey({ saved, onOpened, onSkip }: SavedKeyProps) {
   const submit = () =>
     task.run(async () => {
       const key = await openSavedKey(saved, typed);
-      if (key === undefined) throw new UserError(words.wrong);
+      if (key === undefined) throw new UserError(strings.wrong);
       await onOpened(key, typed);
     });
   return (
-    <Page title={words.title} lead={words.lead} icon="lock">
+    <Page title={strings.title} lead={strings.lead} icon="lock">
       <Form onSubmit={submit}>
         <SecretField
           label={texts.open.passcode}
@@ -44,7 +44,7 @@ export function SavedKey({ saved, onOpened, onSkip }: SavedKeyProps) {
           <Actions>
             <Button kind="primary">{texts.next}</Button>
             <Button kind="quiet" onClick={onSkip}>
-              {words.other}
+              {strings.other}
             </Button>
           </Actions>
         )}

@@ -15,7 +15,7 @@ export function StartOver() {
   const { account, session, reload, go } = useApp();
   const [chooses, setChooses] = useState(false);
   const task = useTask();
-  const words = texts.anew;
+  const strings = texts.anew;
   const announce = async (passcode?: string) => {
     await announceStartOver(session, account, passcode);
     await reload();
@@ -23,15 +23,15 @@ export function StartOver() {
   };
   if (chooses) return <ChoosePasscode onChosen={announce} />;
   return (
-    <Page title={words.title} lead={words.lead} icon="alert" tone="warn">
-      <Notice tone="bad">{words.lost}</Notice>
+    <Page title={strings.title} lead={strings.lead} icon="alert" tone="warn">
+      <Notice tone="bad">{strings.lost}</Notice>
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />
       ) : (
         <Actions>
           <Button kind="danger" onClick={() => (account.retiring ? task.run(announce) : setChooses(true))}>
-            {account.retiring ? words.empty : texts.overview.choose}
+            {account.retiring ? strings.empty : texts.overview.choose}
           </Button>
           <Button onClick={() => go('overview')}>{texts.cancel}</Button>
         </Actions>

@@ -13,16 +13,16 @@ interface SupersededProps {
 
 export function Superseded({ items, onEnd, onKeep }: SupersededProps) {
   const task = useTask();
-  const words = texts.superseded;
+  const strings = texts.superseded;
   return (
-    <Page title={words.title} lead={words.lead(items.map(texts.item))} icon="alert">
+    <Page title={strings.title} lead={strings.lead(items.map(texts.item))} icon="alert">
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />
       ) : (
         <Actions>
-          <Button onClick={() => task.run(onEnd)}>{words.end}</Button>
-          <Button onClick={onKeep}>{words.keep}</Button>
+          <Button onClick={() => task.run(onEnd)}>{strings.end}</Button>
+          <Button onClick={onKeep}>{strings.keep}</Button>
         </Actions>
       )}
     </Page>

@@ -17,12 +17,12 @@ import { Change } from './change.tsx';
 
 export function Terminal() {
   const [handoff] = useState(() => parseHandoff(location.hash.slice(1)));
-  const words = texts.terminal;
-  if (handoff === undefined) return <Page title={words.title} lead={words.unknown} />;
+  const strings = texts.terminal;
+  if (handoff === undefined) return <Page title={strings.title} lead={strings.unknown} />;
   if (handoff.does === 'passkey')
     return <Change action="passkey" endsAtOnce onDone={() => void answer(handoff, '')} />;
   return (
-    <Page title={words.title} lead={words.lead} icon="lock">
+    <Page title={strings.title} lead={strings.lead} icon="lock">
       <section class="card">
         <ol class="words">
           {handoffWords(handoff).map((word, i) => (
@@ -30,7 +30,7 @@ export function Terminal() {
           ))}
         </ol>
       </section>
-      <OpenVault action={words.action} onOpened={({ key }) => answer(handoff, encodeKey(key))} />
+      <OpenVault action={strings.action} onOpened={({ key }) => answer(handoff, encodeKey(key))} />
     </Page>
   );
 }

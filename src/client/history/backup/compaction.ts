@@ -13,7 +13,7 @@ export function sparsePacks(chunks: ChunkTable, packs: Listing): ReadonlySet<str
     // A new pack would have padding too.
     .map(([pack, used]) => ({ pack, used, size: (packs.get(pack) ?? 0) - PACK_PADDING_STEP }))
     .filter(({ used, size }) => 2 * used < size)
-    .sort((one, other) => one.used / one.size - other.used / other.size);
+    .sort((pack, other) => pack.used / pack.size - other.used / other.size);
 
   const chosen = new Set<string>();
   let budget = Math.max(BUDGET.bytes, total * BUDGET.part);

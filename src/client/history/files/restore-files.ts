@@ -72,7 +72,7 @@ class FolderRestore {
     // The halves of another snapshot may take the room that this one needs.
     this.#clear(() => true);
     const hasParts = this.#files.list(staging).length > 0;
-    for (const item of this.#snapshot.items.filter((one) => this.#isChosen(one)))
+    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item)))
       await this.#plan(item, hasParts).catch((error) => this.#noteRefusal(item, error));
     for (const parent of parents) this.#folders.add(parent);
     const restored = await this.#download();

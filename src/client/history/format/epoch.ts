@@ -90,7 +90,7 @@ export class Keyring {
   }
 
   newestFirst(ids: Iterable<string>): string[] {
-    return [...new Set(ids)].sort((one, other) => (this.isBefore(one, other) ? 1 : -1));
+    return [...new Set(ids)].sort((epoch, other) => (this.isBefore(epoch, other) ? 1 : -1));
   }
 
   #age(id: string): number {

@@ -123,7 +123,8 @@ export function encodeManifest(
   write(u32.write(withinLimit('items', items.size)));
   write(...chunks.encode(), utf8(chunks.packs.join('')));
   for (const item of items.values()) {
-    const [name, version] = [utf8(item.name), utf8(item.version ?? '')];
+    const name = utf8(item.name);
+    const version = utf8(item.version ?? '');
     write(u16.write(name.length), name, u8.write(version.length), version);
     write(u8.write(Number(item.inPlace)), u64.write(BigInt(item.bytes)));
   }

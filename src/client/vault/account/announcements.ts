@@ -31,7 +31,7 @@ export interface CancelOptions extends CallOptions {
 }
 
 const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[] =>
-  results.filter((one) => one.outcome !== 'skipped');
+  results.filter((result) => result.outcome !== 'skipped');
 
 /** For a fleet that a rotation did not reach. */
 type EarlierOwners = () => Promise<readonly Owner[]>;
@@ -109,10 +109,10 @@ async function cancelIn(
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
   const methods = await at.client.activeWays();
-  const objectorsOf = (one: Owner) =>
+  const objectorsOf = (objector: Owner) =>
     methods
-      .filter(({ registration }) => equalBytes(registration.core.ownerKey, one.publicKey))
-      .map(({ registration }) => ({ registration, owner: one }));
+      .filter(({ registration }) => equalBytes(registration.core.ownerKey, objector.publicKey))
+      .map(({ registration }) => ({ registration, owner: objector }));
   const [own] = objectorsOf(owner);
   if (own === undefined && at === account) refuseKey();
   const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];

@@ -54,7 +54,8 @@ interface Held {
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
   const held = await heldIn(account, {});
   const registrations = held.flatMap(({ registration }) => registration ?? []);
-  if (registrations.length > 0 && !registrations.some((one) => keeps(one, key))) refuseKey();
+  if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
+    refuseKey();
   for (const { secondsLeft } of await deleteHeld(held, { owners: [ownerOf(key)] }))
     if (secondsLeft !== undefined) requireDeposited({ kind: 'waiting', secondsLeft });
 }
@@ -68,7 +69,7 @@ async function heldIn(account: Account, { freed, keepPasscode }: DeleteOptions):
   const held: Held[] = [];
   for (const at of keepPasscode ? [account] : inAllFleets(account)) {
     for (const way of SINGLE_WAYS) await settle(at, way).catch(unlessLost);
-    for (const way of ALL_WAYS.filter((one) => one !== PASSCODE || !keepPasscode)) {
+    for (const way of ALL_WAYS.filter((candidate) => candidate !== PASSCODE || !keepPasscode)) {
       const holds = await at.client.holds(way);
       // Nodes give an account to another key only if no votes are open.
       if (holds === 'nothing' || (holds === 'votes' && !freed && !keepPasscode)) continue;
@@ -87,18 +88,18 @@ async function deleteHeld(
   { owners = [], freed }: DeleteOptions,
 ): Promise<readonly Deletion[]> {
   const deletions: Deletion[] = [];
-  for (const at of new Set(held.map((one) => one.at))) {
-    const here = held.filter((one) => one.at === at);
+  for (const at of new Set(held.map((slot) => slot.at))) {
+    const here = held.filter((slot) => slot.at === at);
     const namedBy = ({ publicKey }: Owner): readonly Held[] =>
       here.filter(({ registration }) => registration && equalBytes(registration.core.ownerKey, publicKey));
-    const owner = owners.find((one) => namedBy(one).length > 0) ?? owners[0];
+    const owner = owners.find((owner) => namedBy(owner).length > 0) ?? owners[0];
     const statements = freed?.statementsFor(at.fleet.id);
     const by = { ...(owner && { owner }), ...(statements && { freed: statements }) };
     // A key approves only while a registration names it.
     const last = owner === undefined || statements ? [] : namedBy(owner);
     if (last.length > 0 && (await at.client.holds(KEY_HISTORY)) !== 'nothing')
       await remove(at, KEY_HISTORY, by);
-    for (const { way } of [...here.filter((one) => !last.includes(one)), ...last])
+    for (const { way } of [...here.filter((slot) => !last.includes(slot)), ...last])
       deletions.push({ way, fleet: at.fleet.id, ...(await remove(at, way, by).catch(timeLeft)) });
   }
   return deletions;
@@ -118,7 +119,7 @@ function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
 /** Also removes the original that a move has left. */
 export async function removeMethod(account: Account, method: ActiveWay, owner: Owner): Promise<void> {
   const removeIn = async (at: Account): Promise<boolean> => {
-    const found = (await methodsIn(at)).find((one) => isSameMethod(one, method));
+    const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
     if (found !== undefined) await remove(at, found.way, { owner });
     return found !== undefined;
   };

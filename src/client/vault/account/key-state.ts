@@ -39,7 +39,7 @@ export async function lastRotation(account: Account): Promise<RotationState> {
     await account.client.registration(KEY_HISTORY).catch(unlessLost),
     ...(await readMethods(account)).map(({ registration }) => registration),
   ];
-  const isDone = others.every((one) => one && equalBytes(one.core.ownerKey, passcode.core.ownerKey));
+  const isDone = others.every((other) => other && equalBytes(other.core.ownerKey, passcode.core.ownerKey));
   return isDone ? 'rotated' : 'interrupted';
 }
 

@@ -46,11 +46,11 @@ export async function methodsIn({ client, fleet }: Account): Promise<readonly Re
 }
 
 /** Tells whether two methods open with the same input: a move has copied one of them. */
-export const isSameMethod = (one: ActiveWay, other: ActiveWay): boolean =>
-  equalBytes(one.registration.core.unlockKey, other.registration.core.unlockKey);
+export const isSameMethod = (first: ActiveWay, other: ActiveWay): boolean =>
+  equalBytes(first.registration.core.unlockKey, other.registration.core.unlockKey);
 
 const withoutCopies = (methods: readonly RecoveryMethod[]): readonly RecoveryMethod[] =>
-  methods.filter((method) => methods.find((one) => isSameMethod(one, method)) === method);
+  methods.filter((method) => methods.find((candidate) => isSameMethod(candidate, method)) === method);
 
 export async function readMethods(account: Account): Promise<readonly RecoveryMethod[]> {
   const elsewhere = account.elsewhere('retiring').map((at) => methodsIn(at).catch(skipFleet(at)));

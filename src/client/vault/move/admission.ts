@@ -32,11 +32,12 @@ export async function claimOlderFleets(
   if (!isMadeWith(current, key)) return;
   for (const at of new Set(slots.map((slot) => slot.at))) {
     const there = slots.filter((slot) => slot.at === at && slot.way !== KEY_HISTORY);
-    const isOwner = (one: BackupKey): boolean => there.some(({ registration }) => keeps(registration, one));
+    const isOwner = (candidate: BackupKey): boolean =>
+      there.some(({ registration }) => keeps(registration, candidate));
     const approver = keys.find(isOwner);
     if (approver === undefined || isOwner(key)) continue;
     const passcode = slotOf(there, PASSCODE);
-    const open = there.filter((one) => one !== passcode && hasOpenVote(one));
+    const open = there.filter((slot) => slot !== passcode && hasOpenVote(slot));
     if (unopenedAmong([passcode, ...open], keys).length > 0 && !mayLoseUnopened) continue;
     for (const slot of open) requireDeposited(await overwriteVotes(slot, keys, approver));
     requireDeposited(await writePlaceholder(passcode, current, approver));

@@ -120,7 +120,7 @@ export async function copyAccount(
     if (writing === undefined) return;
     requireDeposited(await writing);
     const written = await readSlot(home, slot.way);
-    target = target.map((one) => (one === slot ? written : one));
+    target = target.map((other) => (other === slot ? written : other));
   };
 
   // The tombstones of a deleted account say nothing about this one.
@@ -143,7 +143,8 @@ export async function copyAccount(
   const history = slotOf(target, KEY_HISTORY);
   await write(history, addEarlierKeys(history, key, keys, policy));
 
-  const [from, to] = [slotOf(source, SECRETS), slotOf(target, SECRETS)];
+  const from = slotOf(source, SECRETS);
+  const to = slotOf(target, SECRETS);
   const secrets = secretsIn(from, keys);
   if (unopenedAmong([to, from], keys).length > 0) stay.push(from);
   const isWritable = !isOccupied(to) || secretsIn(to, keys) !== undefined;

@@ -21,7 +21,8 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
       return merged === undefined;
     }
     // What a client of 0.4 has left of a deleted account.
-    if (slot.way === KEY_HISTORY && !occupied.some((one) => one !== slot && one.at === slot.at)) return false;
+    if (slot.way === KEY_HISTORY && !occupied.some((other) => other !== slot && other.at === slot.at))
+      return false;
     return !keys.some((key) => keeps(slot.registration, key));
   });
 }

@@ -69,7 +69,7 @@ export async function refuseExposed(
   // Each test takes one Argon2id. Copies have the same unlock key, and most registrations allow only one spelling.
   const tested = new Set<string>();
   for (const registration of registrations) {
-    const key = keys.find((one) => isMadeWith(registration, one));
+    const key = keys.find((key) => isMadeWith(registration, key));
     if (key === undefined) continue;
     for (const spelling of likelySpellings(passcode)) {
       const input = await inputFor(registration, spelling);
@@ -88,7 +88,10 @@ function likelySpellings(passcode: string): readonly string[] {
   const groupings = /^\d+$/.test(plain) ? PIN_GROUPS.map((group) => plain.match(group) ?? []) : [];
   return [
     ...spellingsOf(passcode),
-    ...spellingsOf(passcode).flatMap((one) => [one.replace(/-/g, '–'), one.replace(/ - /g, ' – ')]),
+    ...spellingsOf(passcode).flatMap((spelling) => [
+      spelling.replace(/-/g, '–'),
+      spelling.replace(/ - /g, ' – '),
+    ]),
     ...groupings.flatMap((groups) => [groups.join(' '), groups.join('-')]),
   ];
 }

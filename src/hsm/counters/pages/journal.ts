@@ -103,12 +103,14 @@ export function longestRun<L extends Link>(links: readonly L[], entriesMax: numb
 
 /** Merges a run into one digest. @param run adjacent links, at least one */
 export function digestOf(run: readonly Link[]): Fields<'digest'> {
-  const [head, tail] = [run[0] as Link, run.at(-1) as Link];
+  const head = run[0] as Link;
+  const tail = run.at(-1) as Link;
   const all = Buffer.concat(run.map(({ entries }) => entries));
   const seen = new Set<string>();
   // Go from the newest entry to the oldest, and move the first one of each slot towards the end. A digest has
   // thousands of entries, and commits wait meanwhile, so no entry gets a buffer of its own.
-  let [from, to] = [all.length, all.length];
+  let from = all.length;
+  let to = all.length;
   for (const { first, entries } of run.toReversed()) {
     const ahead = Number(first - head.first);
     for (const start = from - entries.length; from > start; ) {

@@ -19,9 +19,12 @@ const TABLES = `
   CREATE TABLE base (one INTEGER PRIMARY KEY CHECK (one = 1), sealed BLOB NOT NULL) STRICT;
 `;
 /** SQLite's result codes (sqlite.org/rescode.html). */
-const [SQLITE_BUSY, SQLITE_IOERR, SQLITE_CORRUPT, SQLITE_FULL, SQLITE_CANTOPEN, SQLITE_NOTADB] = [
-  5, 10, 11, 13, 14, 26,
-];
+const SQLITE_BUSY = 5;
+const SQLITE_IOERR = 10;
+const SQLITE_CORRUPT = 11;
+const SQLITE_FULL = 13;
+const SQLITE_CANTOPEN = 14;
+const SQLITE_NOTADB = 26;
 const FILE = 'counters.sqlite';
 /** Registrations are refused if the disk has less space, so that accounts that exist can still be counted. */
 const RESERVE_BYTES = 256 * 2 ** 20;

@@ -77,7 +77,9 @@ export function offsetOf(entries: Uint8Array, key: Uint8Array): number | undefin
 /** Merges sorted entries. If both have a key, the newer one counts. */
 export function merge(older: Uint8Array, newer: Uint8Array): Uint8Array {
   const merged = new Uint8Array(older.length + newer.length);
-  let [a, b, length] = [0, 0, 0];
+  let a = 0;
+  let b = 0;
+  let length = 0;
   while (a < older.length || b < newer.length) {
     const order = a === older.length ? 1 : b === newer.length ? -1 : compareKeys(older, a, newer, b);
     const [from, at] = order < 0 ? [older, a] : [newer, b];

@@ -187,7 +187,8 @@ function choose(
 function read(disk: Disk, storage: TokenStorage, storeId: Uint8Array): OnDisk | undefined {
   const journal = disk.journal();
   const last = journal.pop();
-  const [base, latest] = [unseal(storage, disk.base()), unseal(storage, last?.before ?? disk.base())];
+  const base = unseal(storage, disk.base());
+  const latest = unseal(storage, last?.before ?? disk.base());
   if (base === undefined || latest === undefined || !equalBytes(latest.storeId, storeId)) return undefined;
   const tree = new Tree(disk.node, base.body.rootHash);
   for (const { entries } of journal) {

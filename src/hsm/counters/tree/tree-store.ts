@@ -28,7 +28,8 @@ import type { Tree } from './tree.ts';
  * How many nodes and writes may wait for the disk. The more wait, the fewer are written twice. They take up
  * to 80 MiB of memory, and a second at the next start.
  */
-const [DIRTY_MAX, ROWS_MAX] = [32_768, 1024];
+const DIRTY_MAX = 32_768;
+const ROWS_MAX = 1024;
 /** How many Merkle roots may wait to be destroyed while commits follow each other. */
 const GARBAGE_MAX = 16;
 

@@ -71,7 +71,8 @@ export class Tree {
    * @throws `token-unsuitable` if a node on the path to it does not match its hash
    */
   read(key: Uint8Array): Counters | undefined {
-    let [path, hash] = [ROOT_PATH, this.#rootHash];
+    let path = ROOT_PATH;
+    let hash = this.#rootHash;
     for (let depth = 0; !isEmptyHash(hash); depth += 1) {
       const node = this.#node(path, hash);
       if (!isInner(node)) {
@@ -90,7 +91,8 @@ export class Tree {
    * @throws as `read`
    */
   *leaves(nibbles: readonly number[] = []): Generator<Uint8Array> {
-    let [path, hash] = [ROOT_PATH, this.#rootHash];
+    let path = ROOT_PATH;
+    let hash = this.#rootHash;
     for (const nibble of nibbles)
       [path, hash] = [childPath(path, nibble), childHash(this.#node(path, hash), nibble)];
     if (isEmptyHash(hash)) return;

@@ -96,7 +96,7 @@ export function requireMechanisms(has: ReadonlySet<number>, profile: Profile): v
   const missing = NEEDED.filter(([, mechanism]) => !has.has(mechanism)).map(([name]) => name);
   const expected = profile.wrapping === undefined ? KWP : [profile.wrapping];
   if (wrappingOf(has, profile).length === 0)
-    missing.push(`AES-KWP (${expected.map((one) => `0x${one.toString(16)}`).join(' or ')})`);
+    missing.push(`AES-KWP (${expected.map((mechanism) => `0x${mechanism.toString(16)}`).join(' or ')})`);
   if (missing.length > 0)
     fail('token-unsuitable', `the token lacks ${missing.join(', ')}`, { profile: profile.name });
 }

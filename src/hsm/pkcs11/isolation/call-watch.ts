@@ -8,7 +8,8 @@ const KEY = 'holdfast:calls';
 /** More than a token can have sessions. */
 const THREADS_MAX = 128;
 /** A thread's row: an i32 that is odd during a call and changes with each, and the function's name. */
-const [COUNT_BYTES, NAME_BYTES] = [4, 28];
+const COUNT_BYTES = 4;
+const NAME_BYTES = 28;
 const ROW_BYTES = COUNT_BYTES + NAME_BYTES;
 
 interface Row {

@@ -66,7 +66,7 @@ export function readouts(has: ReadonlySet<number>, kwp: number): Readout[] {
     ...(['rsa-sha256', 'rsa-sha1'] as const).map((by) => ({ by, mechanism: P11.CKM_RSA_PKCS_OAEP })),
   ].filter(({ mechanism }) => has.has(mechanism));
   return [P11.CKK_GENERIC_SECRET, P11.CKK_AES].flatMap((keyType) =>
-    [PLAIN_READ, ...wrapping].map((one) => ({ ...one, keyType })),
+    [PLAIN_READ, ...wrapping].map((attempt) => ({ ...attempt, keyType })),
   );
 }
 

@@ -47,7 +47,8 @@ export class SnapshotCipher {
       privateKeyEncoding: { format: 'der', type: 'pkcs8' },
       publicKeyEncoding: { format: 'der', type: 'spki' },
     });
-    const [ephemeral, kek] = [createECDH(CURVE), randomBytes(32)];
+    const ephemeral = createECDH(CURVE);
+    const kek = randomBytes(32);
     const from = compress(ephemeral.generateKeys());
     const recipients = spares.map(({ signer: node, incarnation, spareSealingKey: to }) => {
       const binding = createECDH(CURVE);
@@ -69,7 +70,7 @@ export class SnapshotCipher {
     evaluate: Evaluate,
   ): Promise<SnapshotCipher> {
     const own =
-      recipients.find((one) => one.node === node) ??
+      recipients.find((recipient) => recipient.node === node) ??
       fail('share-refused', 'the snapshot is not encrypted for a spare of this site');
     const call: ShareCall = {
       // With a copy, only the wrapped bytes matter.

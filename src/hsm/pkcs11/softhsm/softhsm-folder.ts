@@ -104,7 +104,9 @@ export class SoftHsmFolder {
 }
 
 /** SoftHSM's tags for the types of attributes (ObjectFile.cpp). */
-const [BOOLEAN, ULONG, MECHANISMS] = [1n, 2n, 5n];
+const BOOLEAN = 1n;
+const ULONG = 2n;
+const MECHANISMS = 5n;
 
 /**
  * Whether a file of SoftHSM has a value of at least this length, and ends after an attribute. Numbers have 8
@@ -113,9 +115,11 @@ const [BOOLEAN, ULONG, MECHANISMS] = [1n, 2n, 5n];
  *   file = generation | attributes, each: CKA_* | tag | (1 byte, or a number, or a count and that many items)
  */
 function isComplete(file: Buffer, valueBytes: number): boolean {
-  let [at, hasValue] = [8, false];
+  let at = 8;
+  let hasValue = false;
   while (at + 17 <= file.length) {
-    const [type, tag] = [Number(file.readBigUInt64BE(at)), file.readBigUInt64BE(at + 8)];
+    const type = Number(file.readBigUInt64BE(at));
+    const tag = file.readBigUInt64BE(at + 8);
     const isCounted = tag !== BOOLEAN && tag !== ULONG && at + 24 <= file.length;
     const count = isCounted ? Number(file.readBigUInt64BE(at + 16)) : 0;
     if ((type === P11.CKA_VALUE || type === P11.CKA_ID) && count >= valueBytes) hasValue = true;

@@ -89,7 +89,9 @@ class TestNode {
   }
 
   async 'calls a second'(): Promise<CheckResult> {
-    const [beganMs, callsBefore, triedBefore] = [performance.now(), this.#token.calls, this.#counters.tried];
+    const beganMs = performance.now();
+    const callsBefore = this.#token.calls;
+    const triedBefore = this.#counters.tried;
     do await this.guess();
     while (performance.now() - beganMs < WINDOW_MS);
     const rate = (count: number): number => Math.round((count * 10_000) / (performance.now() - beganMs)) / 10;

@@ -60,7 +60,8 @@ export function checkStorage(
  */
 export function largestObject(session: Session, limit: number): number {
   if (acceptsObjectOf(session, limit)) return limit;
-  let [taken, refused] = [0, limit];
+  let taken = 0;
+  let refused = limit;
   while (refused - taken > 1) {
     const middle = Math.floor((taken + refused) / 2);
     if (acceptsObjectOf(session, middle)) taken = middle;

@@ -273,7 +273,8 @@ const refuseWithoutProof = ({ kind }: Change): never =>
   fail('not-allowed', `this ${kind} must wait in the log: ask for a nonce, and bring the proof`);
 
 function gateFor({ sealed, nonce, nowMs }: Context, change: Change): Gate {
-  const [{ terms }, policy] = [boundOf(sealed), policyOf(sealed)];
+  const { terms } = boundOf(sealed);
+  const policy = policyOf(sealed);
   const { value, untilMs } = nonce ?? refuseWithoutProof(change);
   refuseUnless(nowMs <= untilMs, 'staleNonce');
   return { terms, policy, position: sealed.position, nonce: value };

@@ -29,7 +29,8 @@ export interface Lineage extends Succession {
 /** @param file the node's succession file, if it has one @throws as `parseSuccession`; `not-allowed` */
 export function lineageOf(state: CustodyState, file: string | undefined): Lineage {
   const bound = boundOf(state);
-  const [fleet, identityKey] = [fleetOf(bound.terms), fromBase64url(bound.identityKey)];
+  const fleet = fleetOf(bound.terms);
+  const identityKey = fromBase64url(bound.identityKey);
   const succession =
     file === undefined
       ? verifySuccession(fleet, keyId(identityKey), [], verifyP256)

@@ -51,5 +51,8 @@ export function afterWithdrawal(
  * an old succession file and a takeover by that spare, and the token in force would destroy its keys.
  */
 export function requireNoneWithdrawn({ withdrawn = [] }: CustodyState, { incarnations }: Lineage): void {
-  refuseUnless(!incarnations.some((one) => withdrawn.includes(nameOf(one))), 'withdrawnSpare');
+  refuseUnless(
+    !incarnations.some((incarnation) => withdrawn.includes(nameOf(incarnation))),
+    'withdrawnSpare',
+  );
 }

@@ -89,8 +89,11 @@ export function describeDifference(before: DescribedFirmware, now: DescribedFirm
     (part) => `${before.firmware[part]}` !== `${now.firmware[part]}`,
   );
   const onlyIn = ({ events }: DescribedFirmware, other: DescribedFirmware): string[] =>
-    events.filter((one) => !other.events.some(({ digest }) => digest === one.digest)).map(({ what }) => what);
-  const [added, removed] = [onlyIn(now, before), onlyIn(before, now)];
+    events
+      .filter((event) => !other.events.some(({ digest }) => digest === event.digest))
+      .map(({ what }) => what);
+  const added = onlyIn(now, before);
+  const removed = onlyIn(before, now);
   const changes = new Set([
     ...added.map((what) => `${removed.includes(what) ? 'changed' : 'new'}: ${what}`),
     ...removed.filter((what) => !added.includes(what)).map((what) => `gone: ${what}`),

@@ -77,7 +77,8 @@ export function variableOf({ event }: LoggedEvent): { name: string; value: Buffe
   return tryVerify(() => {
     const read = new UefiReader(event);
     read.bytes(GUID_BYTES); // VariableName
-    const [unicodeNameLength, variableDataLength] = [read.uint64(), read.uint64()];
+    const unicodeNameLength = read.uint64();
+    const variableDataLength = read.uint64();
     return {
       name: read.bytes(2 * unicodeNameLength).toString('utf16le'),
       value: read.bytes(variableDataLength),

@@ -84,7 +84,7 @@ export class TokenCopy {
       ...keys.filter(({ file, content }) => !isIntact(file, content)),
     ];
     for (const { file, content } of due) writeAtomically(file, content);
-    for (const { file } of files.filter((one) => existsSync(one.file))) this.#giveToCore(file);
+    for (const { file } of files.filter((file) => existsSync(file.file))) this.#giveToCore(file);
     return due.length;
   }
 

@@ -35,7 +35,7 @@ const question = v.strictObject({
   time: v.int(),
 });
 
-export interface SupportParts {
+export interface SupportDependencies {
   readonly tenants: readonly TenantConfig[];
   readonly namespace: string;
   readonly look: (tenant: string, account: Id) => Promise<readonly WayReport[]>;
@@ -51,12 +51,12 @@ export function supportLookup({
   outbox,
   clock,
   logEvent,
-}: SupportParts): (received: SignedHttpMessage) => Promise<{ status: number; text: string }> {
+}: SupportDependencies): (received: SignedHttpMessage) => Promise<{ status: number; text: string }> {
   async function answer(received: SignedHttpMessage): Promise<string> {
     const { tenant: name, issuer, subject, reason, time } = v.parse(question, JSON.parse(received.body));
-    const tenant = tenants.find((one) => one.name === name);
+    const tenant = tenants.find((tenant) => tenant.name === name);
     const by = await signerOf(received, tenant?.supportKeys.map(fromBase64url) ?? []);
-    if (tenant === undefined || !tenant.accountServices.some((one) => one.issuer === issuer))
+    if (tenant === undefined || !tenant.accountServices.some((service) => service.issuer === issuer))
       return fail('not-found', 'the tenant has no such account service', { issuer });
     if (Math.abs(clock() - time) > FRESH_MS)
       fail('request-expired', 'the request is too old, or a clock is wrong');

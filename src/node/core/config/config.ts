@@ -327,10 +327,10 @@ export function readConfig(file: string): Config {
     tenants: rest.tenants.map((tenant) => ({
       ...tenant,
       ...(tenant.eventsCaFile && { eventsCaFile: at(tenant.eventsCaFile) }),
-      accountServices: tenant.accountServices.map((one) => ({
-        ...one,
-        ...(one.jwksFile && { jwksFile: at(one.jwksFile) }),
-        ...(one.caFile && { caFile: at(one.caFile) }),
+      accountServices: tenant.accountServices.map((service) => ({
+        ...service,
+        ...(service.jwksFile && { jwksFile: at(service.jwksFile) }),
+        ...(service.caFile && { caFile: at(service.caFile) }),
       })),
     })),
     ...(published && { transparency: { ...published, rootFile: at(published.rootFile) } }),

@@ -18,7 +18,7 @@ import {
 } from '#protocol/resync';
 import type { Message, Signed } from '#protocol/statements';
 import { messageOf } from '../log.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { systemTimer } from '../timers.ts';
 import { reservedSlots } from './token-limits.ts';
@@ -43,7 +43,7 @@ interface Job {
 }
 
 export class CounterLists {
-  readonly #parts: MemberParts & { readonly syncToken?: () => void };
+  readonly #dependencies: MemberDependencies & { readonly syncToken?: () => void };
   readonly #driver: Driver;
   readonly #pauseMs: number;
   readonly #nowMs: () => number;
@@ -51,16 +51,20 @@ export class CounterLists {
   readonly #jobs = new Map<Id, Job>();
 
   /** @param pauseMs the least time between two lists for one member */
-  constructor(parts: MemberParts & { readonly syncToken?: () => void }, driver: Driver, pauseMs: number) {
-    this.#parts = parts;
+  constructor(
+    dependencies: MemberDependencies & { readonly syncToken?: () => void },
+    driver: Driver,
+    pauseMs: number,
+  ) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#pauseMs = pauseMs;
-    this.#nowMs = parts.monotonicMs ?? (() => performance.now());
+    this.#nowMs = dependencies.monotonicMs ?? (() => performance.now());
   }
 
   /** @throws `not-found` for a page beyond the list; the errors of `acceptRequest` */
   async page(request: Signed, page: number): Promise<CountersReply> {
-    const { token, timer = systemTimer } = this.#parts;
+    const { token, timer = systemTimer } = this.#dependencies;
     const hello = await this.#driver.run([], (member) => acceptRequest(member, request));
     if (this.#driver.membership !== 'full' || !this.#driver.merged || token.counters.quarantined)
       return { obstacle: 'not-voting' };
@@ -84,7 +88,7 @@ export class CounterLists {
   }
 
   #jobFor(hello: Message<'node/hello'>): Job {
-    const { timer = systemTimer, logEvent } = this.#parts;
+    const { timer = systemTimer, logEvent } = this.#dependencies;
     const old = this.#jobs.get(hello.signer);
     const beganMs = this.#nowMs();
     const isReady = typeof old?.result === 'object' && equalBytes(old.nonce, hello.nonce);
@@ -108,7 +112,7 @@ export class CounterLists {
 
   async #make(hello: Message<'node/hello'>, job: Job): Promise<UnsignedPage[] | Obstacle> {
     const { signer, started } = hello;
-    const { fleet, token, syncToken, logEvent } = this.#parts;
+    const { fleet, token, syncToken, logEvent } = this.#dependencies;
     const { limits, locks, missing } = this.#driver;
     const { readmitted } = token.counters;
     await limits.raise({ floor: 0, fences: new Map([[signer, epochOf(started)]]) });
@@ -144,7 +148,7 @@ export class CounterLists {
     const left = [...others].sort();
     let after: Id | undefined;
     do {
-      const { records, next } = await this.#parts.store.recordsAfter(after, SLOTS_PER_STEP);
+      const { records, next } = await this.#dependencies.store.recordsAfter(after, SLOTS_PER_STEP);
       const beyond = next === undefined ? -1 : left.findIndex((slot) => slot > next);
       const between = left.splice(0, beyond < 0 ? left.length : beyond);
       yield new Map([
@@ -159,9 +163,10 @@ export class CounterLists {
     // Loading a slot raises its count after a readmission, so the list needs no further raising.
     const load = (slot: Id) => this.#driver.run([slot], () => perform('load', { slot }));
     const states = readmitted === 0 ? [] : await Promise.all(slots.map(load));
-    const all = await this.#parts.token.counters.list(census, slots);
+    const all = await this.#dependencies.token.counters.list(census, slots);
     return slots.flatMap((slot, i) => {
-      const [counters, record] = [all[i], states[i]?.record];
+      const counters = all[i];
+      const record = states[i]?.record;
       assert(counters !== undefined, 'the token lists every slot');
       const { voted, active, tried } = counters;
       return voted === 0

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Id } from '#protocol/base';
 import { type Change, isBehindToken, type Proof } from '#protocol/member';
 import { type Counters, registrationOf } from '#protocol/votes';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import { reservedSlots } from './token-limits.ts';
 
 /** Slots in one call of the token. Commits wait meanwhile, so a count pauses after each. */
@@ -18,18 +18,18 @@ export interface Missing {
 
 export const totalOf = ({ slots, unnamed }: Missing): number => slots.length + unnamed;
 
-type Parts = Pick<MemberParts, 'fleet' | 'store' | 'token' | 'slotIndex'>;
+type Dependencies = Pick<MemberDependencies, 'fleet' | 'store' | 'token' | 'slotIndex'>;
 
 export class MissingRecords {
   /** The result of the last count. tasks/lost-records.ts sets it. */
   counted = 0;
   /** Slots that the token counts, and that had no row when this process last looked. */
   readonly withoutRow = new Set<Id>();
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
   readonly #isHealing: () => boolean;
 
-  constructor(parts: Parts, isHealing: () => boolean) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies, isHealing: () => boolean) {
+    this.#dependencies = dependencies;
     this.#isHealing = isHealing;
   }
 
@@ -37,7 +37,7 @@ export class MissingRecords {
   meet(slot: Id, { active }: Counters): void {
     if (active === 0 || this.withoutRow.has(slot) || this.#isHealing()) return;
     this.withoutRow.add(slot);
-    this.#parts.slotIndex?.add([slot]);
+    this.#dependencies.slotIndex?.add([slot]);
   }
 
   /**
@@ -47,7 +47,7 @@ export class MissingRecords {
    * @returns whether it has added any to `withoutRow`
    */
   async search(listed: ReadonlySet<Id>, wanted: number): Promise<boolean> {
-    const { store, token, slotIndex } = this.#parts;
+    const { store, token, slotIndex } = this.#dependencies;
     const found = new Set<Id>();
     if (wanted === 0 || slotIndex === undefined || this.#isHealing()) return false;
     for (const slot of slotIndex.newestFirst()) {
@@ -63,7 +63,7 @@ export class MissingRecords {
     return isBehindToken(
       counters,
       proof,
-      proof.standing && registrationOf(proof.standing, this.#parts.fleet),
+      proof.standing && registrationOf(proof.standing, this.#dependencies.fleet),
     );
   }
 
@@ -92,7 +92,7 @@ export class MissingRecords {
   }
 
   async *#followFeed(census: Id): AsyncGenerator<readonly Change[], Missing> {
-    const { fleet, store, token } = this.#parts;
+    const { fleet, store, token } = this.#dependencies;
     const behind = new Set<Id>();
     await token.counters.beginCensus(census);
     await token.counters.list(census, reservedSlots(fleet));
@@ -109,7 +109,7 @@ export class MissingRecords {
 
   async #compare(census: Id, changes: readonly Omit<Change, 'cursor'>[], behind: Set<Id>): Promise<void> {
     const slots = changes.map(({ slot }) => slot);
-    const listed = await this.#parts.token.counters.list(census, slots);
+    const listed = await this.#dependencies.token.counters.list(census, slots);
     for (const [i, { slot, proof }] of changes.entries()) {
       if (listed[i] && this.isBehind(listed[i], proof)) {
         behind.add(slot);

@@ -3,7 +3,7 @@ import type { Id } from '#protocol/base';
 import { verifyEvidence } from '#protocol/member';
 import { decodeMessage, incarnationOf, type Signed } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { RestoreState } from './restore-state.ts';
 
 interface TokenState {
@@ -14,18 +14,18 @@ interface TokenState {
 export class Absence {
   /** Slots in which a peer has shown a change since the restore, which this member's own record keeps out. */
   readonly overwritten = new Set<Id>();
-  readonly #parts: MemberParts;
+  readonly #dependencies: MemberDependencies;
   readonly #state: TokenState;
   #missed = 0;
 
-  constructor(parts: MemberParts, state: TokenState) {
-    this.#parts = parts;
+  constructor(dependencies: MemberDependencies, state: TokenState) {
+    this.#dependencies = dependencies;
     this.#state = state;
   }
 
   /** Such a token shows no record and answers no client. It ends that by recording the restore's readmission. */
   get isReturning(): boolean {
-    return this.missedEntry > this.#parts.token.counters.readmitted;
+    return this.missedEntry > this.#dependencies.token.counters.readmitted;
   }
 
   /** The number of the entry that began the latest restore without this token; 0 for none. */
@@ -33,7 +33,7 @@ export class Absence {
     const { restore } = this.#state;
     const entry = restore.latest?.entry ?? 0;
     if (entry <= this.#missed || restore.own !== undefined || this.#state.isNewSuccessor) return this.#missed;
-    const readmission = this.#parts.readmission?.();
+    const readmission = this.#dependencies.readmission?.();
     const isSurvivor = readmission?.entry === entry && readmission.self;
     return isSurvivor ? this.#missed : entry;
   }
@@ -49,10 +49,10 @@ export class Absence {
    * @param answered the members that have just answered a hello
    */
   learnFromHellos(memory: readonly Signed[], answered: ReadonlyMap<Id, unknown>): void {
-    const { fleet, token, readmission } = this.#parts;
+    const { fleet, token, readmission } = this.#dependencies;
     if (this.#state.isNewSuccessor || !memory.some((signed) => incarnationOf(signed) > 0)) return;
     const known = Math.max(token.counters.readmitted, readmission?.()?.entry ?? 0);
-    const hellos = verifyEvidence(this.#parts, memory)
+    const hellos = verifyEvidence(this.#dependencies, memory)
       .filter(({ kind, signer }) => kind === 'start' && answered.has(signer))
       .map(({ by }) => ({ ...decodeMessage('node/hello', by.bytes), incarnation: incarnationOf(by) }))
       .filter(({ readmitted }) => readmitted > known);

@@ -2,12 +2,12 @@
 
 import type { Id } from '#protocol/base';
 import { type Refusal, refuse } from '#protocol/member';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 
 /** @param slot the one that a request reads; undefined if it brings a record, or names no slot */
 export async function refuseWhileClosed(
-  { token: { counters } }: MemberParts,
+  { token: { counters } }: MemberDependencies,
   driver: Driver,
   slot?: Id,
 ): Promise<Refusal | undefined> {

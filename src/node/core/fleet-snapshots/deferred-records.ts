@@ -3,20 +3,20 @@
  * readmission would leave it without them. Until then its cursors stay in memory, so a restart finds them again.
  */
 import type { Id } from '#protocol/base';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { ServerPort } from '../ports.ts';
 
-type Parts = Pick<MemberParts, 'fleet' | 'self' | 'isAbsent' | 'store' | 'token'>;
+type Dependencies = Pick<MemberDependencies, 'fleet' | 'self' | 'isAbsent' | 'store' | 'token'>;
 
 export class DeferredRecords {
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
   /** By slot. */
   readonly #generations = new Map<Id, number>();
   /** By peer. */
   readonly #cursors = new Map<Id, number>();
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies) {
+    this.#dependencies = dependencies;
   }
 
   get isEmpty(): boolean {
@@ -33,13 +33,13 @@ export class DeferredRecords {
 
   cursor(peer: Id): Promise<number> {
     const unsaved = this.#cursors.get(peer);
-    return unsaved === undefined ? this.#parts.store.cursor(peer) : Promise.resolve(unsaved);
+    return unsaved === undefined ? this.#dependencies.store.cursor(peer) : Promise.resolve(unsaved);
   }
 
   keepCursor(peer: Id, cursor: number): Promise<void> {
     if (this.isEmpty) {
       this.#cursors.delete(peer);
-      return this.#parts.store.keepCursor(peer, cursor);
+      return this.#dependencies.store.keepCursor(peer, cursor);
     }
     this.#cursors.set(peer, cursor);
     return Promise.resolve();
@@ -47,7 +47,7 @@ export class DeferredRecords {
 
   /** Gives a record up only when all peers have answered, because just one may have it. Ends early if none does. */
   async fetch(server: Pick<ServerPort, 'pull'>, stop: AbortSignal): Promise<void> {
-    const { fleet, self, isAbsent, token } = this.#parts;
+    const { fleet, self, isAbsent, token } = this.#dependencies;
     const peers = fleet.nodes.filter(({ id }) => id !== self && !isAbsent?.(id)).length;
     for (const [slot, generation] of this.#generations) {
       if (stop.aborted) return;

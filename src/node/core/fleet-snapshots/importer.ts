@@ -17,7 +17,7 @@ import { importLostSlot, importProof, type Proof, type ProvenRegistration } from
 import { hash } from '#protocol/statements';
 import { registrationOf } from '#protocol/votes';
 import { reservedSlots } from '../counters/token-limits.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { completedProof, newParts, slotsOf } from '../member/proof-diff.ts';
 import type { SnapshotRequest } from './api.ts';
@@ -31,7 +31,7 @@ const INVALID_PROOF: readonly Code[] = [
   'wrong-fleet',
 ];
 
-interface ImporterParts extends MemberParts {
+interface ImporterDependencies extends MemberDependencies {
   readonly syncToken?: () => void;
 }
 
@@ -45,19 +45,19 @@ interface Cursor {
 }
 
 export class SnapshotImporter {
-  readonly #parts: ImporterParts;
+  readonly #dependencies: ImporterDependencies;
   readonly #driver: Driver;
   readonly #inTurn = oneAtATime();
   #job: { readonly snapshot: Id; readonly takenMs: number; readonly cursors: readonly Cursor[] } | undefined;
 
-  constructor(parts: ImporterParts, driver: Driver) {
-    this.#parts = parts;
+  constructor(dependencies: ImporterDependencies, driver: Driver) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
   begin(given: readonly SnapshotPart[]): Promise<void> {
     return this.#inTurn(async () => {
-      const { fleet, self, token, verify } = this.#parts;
+      const { fleet, self, token, verify } = this.#dependencies;
       const { digest, parts, takenMs } = verifySnapshot(fleet, given, verify);
       await this.#requireApproved(digest);
       const open = async (part: VerifiedPart): Promise<Cursor> => {
@@ -73,7 +73,7 @@ export class SnapshotImporter {
   add({ first, index, page }: SnapshotRequest<'restorePage'>): Promise<void> {
     return this.#inTurn(async () => {
       const cursor =
-        this.#job?.cursors.find((one) => one.part.first === first && one.index === index) ??
+        this.#job?.cursors.find((cursor) => cursor.part.first === first && cursor.index === index) ??
         fail(
           'superseded',
           'another import has begun at this node, or it has restarted: run the command again',
@@ -100,18 +100,20 @@ export class SnapshotImporter {
           lost,
         });
       // Otherwise a power cut could keep the mark, and lose counts.
-      this.#parts.syncToken?.();
+      this.#dependencies.syncToken?.();
       await this.#driver.restore.markImported(restored, job.takenMs);
       this.#job = undefined;
-      this.#parts.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
+      this.#dependencies.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
     });
   }
 
   /** These have no proof, so they count only once the parts have ended in their signed digests. */
   async #importLostSlots(cursors: readonly Cursor[]): Promise<ReadonlySet<Id>> {
-    const reports = cursors.flatMap(({ part: { signer }, lost }) => lost.map((one) => ({ ...one, signer })));
+    const reports = cursors.flatMap(({ part: { signer }, lost }) =>
+      lost.map((record) => ({ ...record, signer })),
+    );
     const bySlot = Map.groupBy(reports, ({ slot }) => slot);
-    for (const slot of reservedSlots(this.#parts.fleet)) bySlot.delete(slot);
+    for (const slot of reservedSlots(this.#dependencies.fleet)) bySlot.delete(slot);
     for (const [slot, all] of bySlot) {
       const byNode = new Map(all.map((report) => [report.signer, report]));
       await this.#driver.run([slot], (member) => importLostSlot(member, slot, [...byNode.values()]));
@@ -131,7 +133,7 @@ export class SnapshotImporter {
 
   /** Skips an invalid proof, or one lying node could spoil the whole snapshot. */
   async #learn(proof: Proof, peer: Id): Promise<void> {
-    const { fleet, logEvent } = this.#parts;
+    const { fleet, logEvent } = this.#dependencies;
     const slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, fleet).slot;
     try {
       const known = proof.standing && (await this.#driver.load(slotOf(proof.standing)));

@@ -21,7 +21,7 @@ import {
   votersOf,
 } from '#protocol/votes';
 import { incarnationAt, presentTokens } from '../fleet/tokens-in-force.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { openShare } from '../member/own-shares.ts';
 
@@ -29,11 +29,11 @@ type Arrival = Pick<Proof, 'copies' | 'lock'> & { readonly standing: ProvenRegis
 type Sender = 'client' | 'peer';
 
 export class LateRecords {
-  readonly #parts: MemberParts;
+  readonly #dependencies: MemberDependencies;
   readonly #driver: Driver;
 
-  constructor(parts: MemberParts, driver: Driver) {
-    this.#parts = parts;
+  constructor(dependencies: MemberDependencies, driver: Driver) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
@@ -43,24 +43,24 @@ export class LateRecords {
     if (from === 'peer') {
       // A resynchronisation ends only when the token has all that the others have, in any order.
       if (isNewSuccessor) return !isMergingLists;
-      if (restore.latest === undefined || this.#parts.token.counters.quarantined) return false;
+      if (restore.latest === undefined || this.#dependencies.token.counters.quarantined) return false;
     }
     if (restore.latest !== undefined && sideOfRestore(restore.latest, standing) !== 'after') return true;
     return votersOf(standing).some(
-      ({ node, incarnation }) => incarnation < incarnationAt(this.#parts, restore.latest, node),
+      ({ node, incarnation }) => incarnation < incarnationAt(this.#dependencies, restore.latest, node),
     );
   }
 
   /** @returns undefined if the usual rules apply */
   async check(arrival: Arrival, from: Sender): Promise<Refusal | undefined> {
-    const { fleet, token } = this.#parts;
+    const { fleet, token } = this.#dependencies;
     const { restore, isNewSuccessor } = this.#driver;
     const { standing } = arrival;
     const { slot, generation, core } = registrationOf(standing, fleet);
     const { active } = await token.counters.read(slot);
     if (generation <= active) return undefined;
     if (restore.latest !== undefined && !isNewSuccessor) {
-      verifyProvenRegistration(this.#parts, standing);
+      verifyProvenRegistration(this.#dependencies, standing);
       if (await this.#hasChanged(restore.latest, standing))
         return refuse('stale-generation', 'the account has changed since the restore');
       if (this.#driver.isHealing && (await this.#lacksRecordOf(core.place))) {
@@ -68,7 +68,7 @@ export class LateRecords {
         return refuse('unknown-generation', 'the store cannot tell whether the account has changed');
       }
     }
-    if (core.tombstone || isLocked(this.#parts, arrival)) return undefined;
+    if (core.tombstone || isLocked(this.#dependencies, arrival)) return undefined;
     // It displaces nothing, and says who owns the account.
     if (from === 'peer' && active === 0 && !isNewSuccessor && !restore.isPending) return undefined;
     if (await this.#canBeOpened(arrival, from)) return undefined;
@@ -81,16 +81,16 @@ export class LateRecords {
 
   /** For a returning token: notes a peer's registration that its own, from before the restore, keeps out. */
   async noteChange(standing: ProvenRegistration): Promise<void> {
-    const { slot, generation, digest } = verifyProvenRegistration(this.#parts, standing);
+    const { slot, generation, digest } = verifyProvenRegistration(this.#dependencies, standing);
     const stored = (await this.#driver.load(slot))?.standing;
     if (stored === undefined || !isByLaterTokens(standing, stored)) return;
-    const own = registrationOf(stored, this.#parts.fleet);
+    const own = registrationOf(stored, this.#dependencies.fleet);
     if (own.generation >= generation && own.digest !== digest) this.#driver.absence.overwritten.add(slot);
   }
 
   /** While a store heals, a peer's late record may come before the change that shuts it out. */
   async #lacksRecordOf(place: SlotAddress): Promise<boolean> {
-    const { fleet, token } = this.#parts;
+    const { fleet, token } = this.#dependencies;
     const isLacking = async (slot: Id): Promise<boolean> => {
       const { active } = await token.counters.read(slot);
       const standing = (await this.#driver.load(slot))?.standing;
@@ -101,7 +101,7 @@ export class LateRecords {
 
   /** (Attack: the owner rotates the key here. The thief writes higher generations in the old fleet, and sends them.) */
   async #hasChanged(restored: Restored, late: ProvenRegistration): Promise<boolean> {
-    const { place } = registrationOf(late, this.#parts.fleet).core;
+    const { place } = registrationOf(late, this.#dependencies.fleet).core;
     const records = await Promise.all(
       accountSlots(place).map((address) => this.#driver.load(slotId(address))),
     );
@@ -114,13 +114,13 @@ export class LateRecords {
 
   /** (Attack: with a login alone, send the record without its copies. Then neither passcode would work.) */
   async #canBeOpened({ standing, copies: received }: Arrival, from: Sender): Promise<boolean> {
-    const { fleet, self } = this.#parts;
-    const registration = verifyProvenRegistration(this.#parts, standing);
+    const { fleet, self } = this.#dependencies;
+    const registration = verifyProvenRegistration(this.#dependencies, standing);
     // Only what an activation verifies and keeps. A thief could add altered copies that it drops unread.
-    const copies = mergeCopies(this.#parts, registration, undefined, received);
+    const copies = mergeCopies(this.#dependencies, registration, undefined, received);
     const holders = shareHolders(
-      this.#parts,
-      presentTokens(this.#parts, this.#driver.restore.latest),
+      this.#dependencies,
+      presentTokens(this.#dependencies, this.#driver.restore.latest),
       standing,
       copies,
     );
@@ -128,6 +128,6 @@ export class LateRecords {
     // A new successor does not know yet which other tokens are dead, so it relies on none of them.
     if (!holders.includes(self)) return !this.#driver.isNewSuccessor;
     if (from === 'peer') return true;
-    return await openShare(this.#parts, { registration, copies });
+    return await openShare(this.#dependencies, { registration, copies });
   }
 }

@@ -8,10 +8,10 @@ import { type Member, type Moment, passedMs, SAVE_PROGRESS_MS, type WaitProgress
 import { incarnationOf } from '#protocol/statements';
 import { afterActivation, NEW_COUNTERS } from '#protocol/votes';
 import { RESTORE_SLOTS, restoredTokenSlot } from '../counters/token-limits.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 
 export class RestoreState {
-  readonly #parts: MemberParts;
+  readonly #dependencies: MemberDependencies;
   readonly #now: () => Moment;
   /** What the token remembers of its last import: all but the snapshot's digest. */
   #imported: Restored | undefined;
@@ -20,14 +20,14 @@ export class RestoreState {
   /** The time since this token first voted after the restore. */
   #clock: (WaitProgress & { readonly entry: number }) | undefined;
 
-  constructor(parts: MemberParts, now: () => Moment) {
-    this.#parts = parts;
+  constructor(dependencies: MemberDependencies, now: () => Moment) {
+    this.#dependencies = dependencies;
     this.#now = now;
   }
 
   /** Only a successor can have imported anything. */
   get isLoaded(): boolean {
-    return this.#hasRead || incarnationOf(this.#parts) === 0;
+    return this.#hasRead || incarnationOf(this.#dependencies) === 0;
   }
 
   /**
@@ -35,7 +35,7 @@ export class RestoreState {
    * the restore, so that a revived key need not wait.)
    */
   get latest(): Restored | undefined {
-    const stated = this.#parts.restored?.();
+    const stated = this.#dependencies.restored?.();
     return (stated?.entry ?? 0) < this.#importedEntry ? this.#imported : stated;
   }
 
@@ -46,8 +46,8 @@ export class RestoreState {
   /** The restore, if it names this very token. */
   get own(): Restored | undefined {
     const restored = this.latest;
-    const named = restored?.tokens.find(({ node }) => node === this.#parts.self);
-    return named?.incarnation === incarnationOf(this.#parts) ? restored : undefined;
+    const named = restored?.tokens.find(({ node }) => node === this.#dependencies.self);
+    return named?.incarnation === incarnationOf(this.#dependencies) ? restored : undefined;
   }
 
   /** Whether the import is still to come. It errs towards yes until `load`. */
@@ -57,7 +57,9 @@ export class RestoreState {
 
   /** Whether this token has imported a snapshot, and followed its readmission. */
   get isComplete(): boolean {
-    return this.#imported !== undefined && this.#parts.token.counters.readmitted >= this.#imported.entry;
+    return (
+      this.#imported !== undefined && this.#dependencies.token.counters.readmitted >= this.#imported.entry
+    );
   }
 
   /** The time of the latest restore's snapshot; 0 unless this token imported it. Release 0.5 did not keep it. */
@@ -66,7 +68,8 @@ export class RestoreState {
   }
 
   get forMember(): Member['restore'] {
-    const [own, clock] = [this.own, this.#clock];
+    const own = this.own;
+    const clock = this.#clock;
     return (
       own && { tokens: own.tokens, passedMs: clock?.entry === own.entry ? passedMs(clock, this.#now()) : 0 }
     );
@@ -77,7 +80,7 @@ export class RestoreState {
     const {
       fleet,
       token: { counters },
-    } = this.#parts;
+    } = this.#dependencies;
     const { active: entry, tried: takenSeconds } = await counters.read(RESTORE_SLOTS.imported);
     const tokens: Restored['tokens'][number][] = [];
     for (const { id: node } of entry > 0 ? fleet.nodes : []) {
@@ -92,7 +95,7 @@ export class RestoreState {
   }
 
   async markImported({ entry, tokens }: Restored, takenMs: number): Promise<void> {
-    const { counters } = this.#parts.token;
+    const { counters } = this.#dependencies.token;
     for (const { node, incarnation } of tokens) {
       const slot = restoredTokenSlot(node);
       if ((await counters.read(slot)).active < incarnation)
@@ -113,7 +116,7 @@ export class RestoreState {
     const {
       token: { counters },
       rulesOf,
-    } = this.#parts;
+    } = this.#dependencies;
     await this.load();
     const entry = this.own?.entry;
     if (entry === undefined) return true;

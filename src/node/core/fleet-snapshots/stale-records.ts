@@ -7,24 +7,24 @@ import { accountSlots, perform } from '#protocol/member';
 import { slotId } from '#protocol/registration';
 import type { MergedSlot } from '#protocol/resync';
 import { isByLaterTokens, NEW_COUNTERS, sideOfRestore, weakQuorum } from '#protocol/votes';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 
-type Parts = MemberParts & { readonly server: Pick<ServerPort, 'pull'> };
+type Dependencies = MemberDependencies & { readonly server: Pick<ServerPort, 'pull'> };
 
 const PAGE = 64;
 const TRIES_PER_SLOT = 3;
 
 export class StaleRecords {
-  readonly #parts: Parts;
+  readonly #dependencies: Dependencies;
   readonly #driver: Driver;
   readonly #listed = new Set<Id>();
   /** Slots in which this token is ahead of the lists, with what those say of them. */
   readonly #ahead = new Map<Id, MergedSlot | undefined>();
 
-  constructor(parts: Parts, driver: Driver) {
-    this.#parts = parts;
+  constructor(dependencies: Dependencies, driver: Driver) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
@@ -59,7 +59,7 @@ export class StaleRecords {
     let after: Id | undefined;
     do {
       stop.throwIfAborted();
-      const { records, next } = await this.#parts.store.recordsAfter(after, PAGE);
+      const { records, next } = await this.#dependencies.store.recordsAfter(after, PAGE);
       for (const { slot } of records) if (!this.#listed.has(slot)) this.#ahead.set(slot, undefined);
       after = next;
     } while (after !== undefined);
@@ -79,7 +79,7 @@ export class StaleRecords {
   }
 
   async #drop(slot: Id): Promise<void> {
-    const { token, store, logEvent } = this.#parts;
+    const { token, store, logEvent } = this.#dependencies;
     await this.#driver.locks.hold([slot], async () => {
       const record = await store.load(slot);
       // The token comes first. After a crash it catches up with the row, and the next run drops both.
@@ -92,7 +92,7 @@ export class StaleRecords {
   }
 
   async #pull(slot: Id): Promise<void> {
-    const { fleet, server } = this.#parts;
+    const { fleet, server } = this.#dependencies;
     for (let tries = 0; tries < TRIES_PER_SLOT; tries += 1)
       if ((await server.pull(slot)) >= weakQuorum(fleet)) return;
     fail('no-quorum', 'too few nodes show their records: the resynchronisation begins again');

@@ -12,7 +12,7 @@ import { type Proof, perform, signStatement } from '#protocol/member';
 import { drillShareOf } from '#protocol/spares';
 import { hash, type Signed } from '#protocol/statements';
 import { mergeSpares, registrationOf } from '#protocol/votes';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 import { proofOf } from '../store/row.ts';
@@ -21,7 +21,7 @@ import type { SnapshotReply } from './api.ts';
 const CENSUS = hash(utf8('snapshot'));
 const FETCHED_PER_PAGE = 32;
 
-type WriterParts = MemberParts & { readonly server: Pick<ServerPort, 'pull'> };
+type WriterDependencies = MemberDependencies & { readonly server: Pick<ServerPort, 'pull'> };
 
 interface Item {
   readonly slot: Id;
@@ -35,20 +35,20 @@ interface Job {
 }
 
 export class SnapshotWriter {
-  readonly #parts: WriterParts;
+  readonly #dependencies: WriterDependencies;
   readonly #driver: Driver;
   readonly #inTurn = oneAtATime();
   #job: Job | undefined;
 
-  constructor(parts: WriterParts, driver: Driver) {
-    this.#parts = parts;
+  constructor(dependencies: WriterDependencies, driver: Driver) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
   }
 
   /** Ends any earlier job. @param statements `node/spare`, from anybody */
   begin(statements: readonly Signed[] = []): Promise<SealedSnapshotKey> {
     return this.#inTurn(async () => {
-      const { fleet, verify } = this.#parts;
+      const { fleet, verify } = this.#dependencies;
       this.#requireVoting();
       const spares = [...mergeSpares(fleet, verify, statements).values()];
       if (spares.length < fleet.quorum)
@@ -77,7 +77,7 @@ export class SnapshotWriter {
   }
 
   async *#write(cipher: SnapshotCipher, key: SealedSnapshotKey): AsyncGenerator<string, Signed> {
-    const { fleet, clock } = this.#parts;
+    const { fleet, clock } = this.#dependencies;
     const time = BigInt(Math.floor(clock() / 1000));
     const first = firstPartDigest(key);
     const written = { last: first, pages: 0, records: 0 };
@@ -126,7 +126,7 @@ export class SnapshotWriter {
 
   /** @returns a peer's record, or else the token's counters */
   async #fetch(slot: Id): Promise<Item> {
-    await this.#parts.server.pull(slot);
+    await this.#dependencies.server.pull(slot);
     const { counters, record } = await this.#driver.run([slot], () => perform('load', { slot }));
     const proof = record ? proofOf(record) : {};
     if (!this.#driver.missing.isBehind(counters, proof)) return { slot, proof };
@@ -136,7 +136,7 @@ export class SnapshotWriter {
 
   /** How many of the recipients have all that they need of this slot. */
   #sparesFor(proof: Proof, { recipients }: SealedSnapshotKey): number {
-    const { fleet } = this.#parts;
+    const { fleet } = this.#dependencies;
     const { standing, lock } = proof;
     if (standing === undefined || lock || registrationOf(standing, fleet).core.tombstone)
       return recipients.length;

@@ -87,7 +87,7 @@ export function pinMembers(
     .filter((file) => existsSync(file))
     .flatMap((file) => tryVerify(() => parseSuccession(readText(file), [fleet], verify)) ?? []);
   for (const succession of successions) pinSuccession(fleet, succession);
-  pinTokens(fleet, newest.fleets.find((one) => one.fleet.id === fleet.id) ?? {});
+  pinTokens(fleet, newest.fleets.find((candidate) => candidate.fleet.id === fleet.id) ?? {});
   return successions;
 }
 
@@ -95,7 +95,7 @@ function readOwn(file: string, text: string, entry: FleetEntry, identityKey: Uin
   try {
     const fleets = entry.fleets.map(({ fleet }) => fleet);
     const succession = parseSuccession(text, fleets, verify);
-    if (succession.withdrawn.some((one) => keyId(one.identityKey) === keyId(identityKey)))
+    if (succession.withdrawn.some((withdrawn) => keyId(withdrawn.identityKey) === keyId(identityKey)))
       fail('configuration', 'this token is a spare that was withdrawn');
     const own =
       incarnationWith(succession, identityKey) ??

@@ -28,7 +28,7 @@ import {
   requireUnchangedAbsentees,
 } from './entry-check.ts';
 
-export interface PublicationParts {
+export interface PublicationDependencies {
   readonly own: OwnDescription;
   readonly fleet: Id;
   /** The entry from the configuration. It applies while there is no bundle. */
@@ -43,7 +43,7 @@ export interface PublicationParts {
 }
 
 export class Publication {
-  readonly #parts: PublicationParts;
+  readonly #dependencies: PublicationDependencies;
   #served: CheckedBundle | undefined;
   /**
    * Offers are checked one after the other, so that each is compared with the bundle that is served when it
@@ -52,19 +52,19 @@ export class Publication {
   readonly #inTurn = oneAtATime();
   #onTaken = (): void => undefined;
 
-  private constructor(parts: PublicationParts) {
-    this.#parts = parts;
+  private constructor(dependencies: PublicationDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Loads the stored bundle if it still verifies. */
-  static async open(parts: PublicationParts): Promise<Publication> {
-    const publication = new Publication(parts);
-    const { store, policy, onInvalid } = parts;
+  static async open(dependencies: PublicationDependencies): Promise<Publication> {
+    const publication = new Publication(dependencies);
+    const { store, policy, onInvalid } = dependencies;
     const kept = policy === undefined ? undefined : await store.bundle();
     if (policy === undefined || kept === undefined) return publication;
     try {
       // The bundle was fresh when the node took it. Clients judge its age themselves.
-      publication.#served = checkBundle(kept, policy, 'kept', parts.fleet, parts.clock());
+      publication.#served = checkBundle(kept, policy, 'kept', dependencies.fleet, dependencies.clock());
     } catch (error) {
       onInvalid(messageOf(error));
     }
@@ -91,7 +91,7 @@ export class Publication {
   }
 
   async #check(text: string, policy: PublicationPolicy): Promise<boolean> {
-    const { store, fleet, clock } = this.#parts;
+    const { store, fleet, clock } = this.#dependencies;
     if (text === this.#served?.bundle.text) return false;
     const offered = checkBundle(text, policy, 'offered', fleet, clock());
     if (this.#served !== undefined && !isNewer(offered.rank, this.#served.rank)) {
@@ -108,7 +108,7 @@ export class Publication {
 
   async signEntry({ entry: text, roots: chain }: Candidate): Promise<Signed> {
     const policy = this.#requirePolicy();
-    const { own, fleet, pinned, token, clock } = this.#parts;
+    const { own, fleet, pinned, token, clock } = this.#dependencies;
     const candidate = parseSignedEntry(text);
     const entry = requireKnown(candidate.entry);
     const roots = openRoots({ pinned: policy.root, chain });
@@ -143,7 +143,7 @@ export class Publication {
   }
 
   async live(nonce: Uint8Array): Promise<Signed> {
-    const { own, fleet, pinned, token } = this.#parts;
+    const { own, fleet, pinned, token } = this.#dependencies;
     const { sequence } = token.counters;
     const entry = (this.#served?.entry ?? pinned).digest;
     const bytes = encodeMessage('node/live', {
@@ -163,7 +163,7 @@ export class Publication {
    */
   #requirePolicy(): PublicationPolicy {
     const policy =
-      this.#parts.policy ??
+      this.#dependencies.policy ??
       fail('not-found', "this fleet's entry is pinned: nothing is published over the air here");
     return { ...policy, root: this.#served?.roots ?? policy.root };
   }

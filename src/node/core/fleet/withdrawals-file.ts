@@ -42,10 +42,10 @@ export function withdrawalsFile(path: string, onRepair: (why: string) => void): 
   let latest = 0;
   return {
     read() {
-      const copies = paths.map((one) => ({ path: one, found: readCopy(one) }));
+      const copies = paths.map((path) => ({ path, found: readCopy(path) }));
       if (copies.every(({ found }) => found === 'absent')) return undefined;
       const whole = copies.flatMap(({ found }) => (typeof found === 'string' ? [] : [found]));
-      const [newest] = whole.sort((one, other) => other.number - one.number);
+      const [newest] = whole.sort((copy, other) => other.number - copy.number);
       if (newest === undefined)
         return fail(
           'system',

@@ -144,7 +144,7 @@ function boundKey(verified: Verified, clientKey: Uint8Array): Id {
 /** The values of `iss` that mean this issuer. */
 export function spellingsOf(issuer: string): string[] {
   return [issuer, issuer.replace('https://', '')].filter(
-    (one) => one === issuer || canonicalIssuer(one) === issuer,
+    (spelling) => spelling === issuer || canonicalIssuer(spelling) === issuer,
   );
 }
 
@@ -170,7 +170,7 @@ function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
   const name = named();
   return (
     issuers.find(({ issuer }) => issuer === name) ??
-    issuers.find(({ issuer }) => spellingsOf(issuer).some((one) => one === name)) ??
+    issuers.find(({ issuer }) => spellingsOf(issuer).some((spelling) => spelling === name)) ??
     fail('pass-refused', 'the access token names no account service of this vault (iss)')
   );
 }
@@ -178,8 +178,8 @@ function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
 function requireClaims(payload: JWTPayload, { requiredClaims = {} }: Issuer): void {
   for (const [claim, wanted] of Object.entries(requiredClaims)) {
     // `amr` is a list of names (RFC 8176). Supabase lists objects.
-    const values = [payload[claim]].flat().map((one) => propertiesOf(one)['method'] ?? one);
-    if (wanted !== undefined && !wanted.some((one) => values.includes(one)))
+    const values = [payload[claim]].flat().map((value) => propertiesOf(value)['method'] ?? value);
+    if (wanted !== undefined && !wanted.some((value) => values.includes(value)))
       fail('pass-refused', `this vault needs a stronger login (${claim}: ${wanted.join(' or ')})`, { claim });
   }
 }
@@ -207,7 +207,7 @@ async function verify(pass: string, service: Issuer, namespace: string, now: num
     return fail('pass-refused', `expected a subject of 1 to ${SUBJECT_BYTES_MAX} bytes of well-formed text`);
   }
   const client = payload['azp'] ?? payload['client_id'] ?? payload['cid'];
-  if (clients.length > 0 && !clients.some((one) => one === client)) {
+  if (clients.length > 0 && !clients.some((candidate) => candidate === client)) {
     return fail('pass-refused', 'the access token was issued for another application (azp, client_id, cid)');
   }
   requireClaims(payload, service);
@@ -221,7 +221,7 @@ async function verify(pass: string, service: Issuer, namespace: string, now: num
     tenant,
     account: accountId(namespace, issuer, sub),
     binding,
-    existingAccountOnly: !audiences.some((one) => [payload.aud].flat().includes(one)),
+    existingAccountOnly: !audiences.some((audience) => [payload.aud].flat().includes(audience)),
     expiresMs,
     forgetMs: now + CACHE_MS,
   };

@@ -28,7 +28,7 @@ export interface AccountServices {
   stop(): Promise<void>;
 }
 
-export interface PassesParts {
+export interface AccountServicesDependencies {
   readonly tenants: readonly TenantConfig[];
   /** The folder that stores the keys of account services. */
   readonly dataDir: string;
@@ -47,7 +47,7 @@ export async function accountServices({
   namespace,
   clock,
   logEvent,
-}: PassesParts): Promise<AccountServices> {
+}: AccountServicesDependencies): Promise<AccountServices> {
   const sealer = await Sealer.by(tag);
   const issuers = tenants.flatMap(({ name, accountServices: services }) =>
     services.map((service) => ({

@@ -23,7 +23,7 @@ const ANSWER_MS = 3_000;
  * Minimum time between two fetches for unknown keys. (Attack: passes that name invented keys keep the account
  * service busy.)
  */
-const LOOK_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 
 const fetched = v.object({
   uat: v.number(),
@@ -100,7 +100,7 @@ export function issuerKeys(
   const cache = cacheIn(kept.read()) as ExportedJWKSCache | Record<string, never>;
   const remote = createRemoteJWKSet(new URL('url' in from ? from.url : metadataUrl(from.issuer)), {
     timeoutDuration: ANSWER_MS,
-    cooldownDuration: LOOK_MS,
+    cooldownDuration: POLL_INTERVAL_MS,
     cacheMaxAge: Number.POSITIVE_INFINITY,
     [jwksCache]: cache,
     ...('issuer' in from

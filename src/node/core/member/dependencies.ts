@@ -13,7 +13,7 @@ import type { Store } from '../store/store.ts';
 import type { Timer } from '../timers.ts';
 import type { Machines } from './machines.ts';
 
-export interface MemberParts {
+export interface MemberDependencies {
   readonly fleet: Fleet;
   /** `Member.elsewhere`, from the fleet entry in force now. By default there is no other fleet. */
   readonly elsewhere?: () => readonly Fleet[];

@@ -8,7 +8,7 @@ import { fastIsProven } from '#platform/openssl';
 import type { Id } from '#protocol/base';
 import {
   appendEvent,
-  countedHistory,
+  countedEvents,
   DeviceRateLimit,
   type Effect,
   type EffectKind,
@@ -37,7 +37,7 @@ import { verifyAssertion } from '../login/passkey-assertion.ts';
 import { PasskeyNonces } from '../login/passkey-nonces.ts';
 import type { Notice } from '../store/outbox.ts';
 import { momentsOf } from '../time.ts';
-import type { MemberParts } from './dependencies.ts';
+import type { MemberDependencies } from './dependencies.ts';
 import { type DueAction, nextDueAction } from './due-slots.ts';
 import { guessMark } from './guess-mark.ts';
 import { LastCounted } from './last-counted.ts';
@@ -80,7 +80,7 @@ export class Driver {
   announcedReadmission = 0;
   /** How often each kind of event happened here since this process started, over all accounts. */
   readonly happened = new Map<EventKind, number>();
-  readonly #parts: MemberParts;
+  readonly #dependencies: MemberDependencies;
   readonly #registration: ReturnType<typeof storedRegistrations>;
   readonly #onDue: (dueMs: number) => void;
   readonly #counted: LastCounted;
@@ -92,23 +92,23 @@ export class Driver {
   readonly #rescheduled = new Set<Id>();
 
   /** @param onDue called when a saved slot must be looked at, with the time */
-  constructor(parts: MemberParts, onDue: (dueMs: number) => void) {
-    this.#parts = parts;
-    this.limits = new TokenLimits(parts.fleet, parts.token.counters);
+  constructor(dependencies: MemberDependencies, onDue: (dueMs: number) => void) {
+    this.#dependencies = dependencies;
+    this.limits = new TokenLimits(dependencies.fleet, dependencies.token.counters);
     this.#onDue = onDue;
-    this.#now = parts.moment ?? momentsOf(parts.clock);
+    this.#now = dependencies.moment ?? momentsOf(dependencies.clock);
     this.#began = this.#now();
-    this.restore = new RestoreState(parts, this.#now);
-    this.deferred = new DeferredRecords(parts);
-    this.absence = new Absence(parts, this);
-    this.missing = new MissingRecords(parts, () => this.isHealing);
-    this.#registration = storedRegistrations(parts);
+    this.restore = new RestoreState(dependencies, this.#now);
+    this.deferred = new DeferredRecords(dependencies);
+    this.absence = new Absence(dependencies, this);
+    this.missing = new MissingRecords(dependencies, () => this.isHealing);
+    this.#registration = storedRegistrations(dependencies);
     this.#counted = new LastCounted(
-      Math.max(parts.lockDelayMs, ...parts.rulesOf().guessDelaysMs),
-      parts.monotonicMs,
+      Math.max(dependencies.lockDelayMs, ...dependencies.rulesOf().guessDelaysMs),
+      dependencies.monotonicMs,
     );
-    this.#rateLimit = new DeviceRateLimit(parts.monotonicMs ?? (() => performance.now()));
-    this.#nonces = new PasskeyNonces(parts.monotonicMs);
+    this.#rateLimit = new DeviceRateLimit(dependencies.monotonicMs ?? (() => performance.now()));
+    this.#nonces = new PasskeyNonces(dependencies.monotonicMs);
   }
 
   /** Whether this member votes. tasks/rejoin.ts sets it. */
@@ -124,7 +124,7 @@ export class Driver {
 
   /** Whether this spare has finished neither a resynchronisation nor a restore. Load `limits` and `restore` first. */
   get isNewSuccessor(): boolean {
-    const { self, chain, token } = this.#parts;
+    const { self, chain, token } = this.#dependencies;
     if (chain === undefined || !token.counters.quarantined) return false;
     // Only the last step of its own resynchronisation gives a token a fence against itself.
     return !this.limits.current?.fences.has(self) && !this.restore.isComplete;
@@ -136,7 +136,7 @@ export class Driver {
    * @param tenant whose rules hold
    */
   run<T>(slots: readonly Id[], start: (member: Member) => Machine<T>, tenant?: string): Promise<T> {
-    const { fleet, elsewhere = () => [], self, chain, verify, rulesOf, lockDelayMs } = this.#parts;
+    const { fleet, elsewhere = () => [], self, chain, verify, rulesOf, lockDelayMs } = this.#dependencies;
     return this.locks.hold(slots, async () => {
       // The limits concern only slots, so a hello need not wait for them.
       while (slots.length > 0 && !this.limits.isLoaded) await this.limits.load();
@@ -153,7 +153,7 @@ export class Driver {
         began: this.#began,
         restore: this.restore.forMember,
         readmission: {
-          recorded: this.#parts.token.counters.readmitted,
+          recorded: this.#dependencies.token.counters.readmitted,
           announced: this.announcedReadmission,
         },
         ...rules,
@@ -180,13 +180,13 @@ export class Driver {
    * machine gets them when it loads the slot.
    */
   async #prefetch(slots: readonly Id[]): Promise<void> {
-    const { store, token } = this.#parts;
+    const { store, token } = this.#dependencies;
     await Promise.allSettled(slots.flatMap((slot) => [store.load(slot), token.counters.read(slot)]));
   }
 
   /** Loads the record of a slot without the parts whose proof does not verify. */
   async load(slot: Id): Promise<SlotRecord | undefined> {
-    const record = await this.#parts.store.load(slot);
+    const record = await this.#dependencies.store.load(slot);
     if (record?.standing === undefined || this.#registration(slot, record.standing) !== undefined)
       return record;
     const { standing: _, ...rest } = record;
@@ -195,7 +195,10 @@ export class Driver {
 
   /** Returns what support may know of a slot. */
   async show(slot: Id): Promise<WayReport | undefined> {
-    const [counters, record] = await Promise.all([this.#parts.token.counters.read(slot), this.load(slot)]);
+    const [counters, record] = await Promise.all([
+      this.#dependencies.token.counters.read(slot),
+      this.load(slot),
+    ]);
     if (record === undefined) this.missing.meet(slot, counters);
     return (
       record &&
@@ -204,13 +207,13 @@ export class Driver {
   }
 
   async #perform(effect: Effect, seen: CountersRead): Promise<ResultOf<EffectKind>> {
-    const { token, store } = this.#parts;
+    const { token, store } = this.#dependencies;
     switch (effect.kind) {
       case 'load':
         return this.#view(effect.slot, seen);
       case 'commit': {
         if (seen.get(effect.slot)?.active === 0 && effect.counters.active > 0)
-          this.#parts.slotIndex?.add([effect.slot]);
+          this.#dependencies.slotIndex?.add([effect.slot]);
         const sequence = await token.counters.commit(effect.slot, effect.counters).catch((error: unknown) => {
           this.#counted.doubt(effect.slot, seen.get(effect.slot));
           throw error;
@@ -235,18 +238,18 @@ export class Driver {
       case 'verify':
         return verifyAssertion(effect.credential, effect.assertion, effect.challenge);
       case 'open':
-        return openShare(this.#parts, effect);
+        return openShare(this.#dependencies, effect);
       case 'evaluate': {
         const { registration, element } = effect;
-        const copies = this.#parts.chain && (await store.load(registration.slot))?.copies;
-        return evaluateShare(this.#parts, { registration, copies }, element);
+        const copies = this.#dependencies.chain && (await store.load(registration.slot))?.copies;
+        return evaluateShare(this.#dependencies, { registration, copies }, element);
       }
       case 'sign':
         return token.sign(effect.bytes);
       case 'history': {
         const record = await store.load(effect.slot);
         if (record?.place.way.kind !== 'passcode') return record?.history ?? [];
-        return countedHistory(record, await token.counters.read(effect.slot), token.counters.readmitted > 0);
+        return countedEvents(record, await token.counters.read(effect.slot), token.counters.readmitted > 0);
       }
       case 'lastSequence':
         return store.seen(effect.node);
@@ -259,7 +262,7 @@ export class Driver {
   }
 
   async #view(slot: Id, seen: CountersRead): Promise<SlotState> {
-    const { counters: tokenCounters } = this.#parts.token;
+    const { counters: tokenCounters } = this.#dependencies.token;
     const [found, stored] = await Promise.all([tokenCounters.read(slot), this.load(slot)]);
     const { counters, record } =
       stored === undefined ? { counters: found, record: stored } : await this.#refreshed(slot, found, stored);
@@ -298,13 +301,13 @@ export class Driver {
     inToken: Counters,
     stored: SlotRecord,
   ): Promise<{ counters: Counters; record: SlotRecord }> {
-    const { token } = this.#parts;
+    const { token } = this.#dependencies;
     const found = withVote(inToken, stored);
     const noted = withProgress(stored, this.#now());
     const current = noted.standing && this.#registration(slot, noted.standing);
-    const recalled = current ? restoreCounters(this.#parts, found, noted, current) : found;
+    const recalled = current ? restoreCounters(this.#dependencies, found, noted, current) : found;
     // A resynchronisation takes the raised counts from the others.
-    const resyncs = this.#parts.resync || this.absence.isReturning;
+    const resyncs = this.#dependencies.resync || this.absence.isReturning;
     const readmitted = resyncs && token.counters.quarantined ? 0 : token.counters.readmitted;
     const raised = current && raiseForReadmission(readmitted, recalled, noted, current);
     const { counters, record } = raised ?? { counters: recalled, record: noted };
@@ -316,17 +319,23 @@ export class Driver {
 
   async #save({ slot, record, event }: Effect & { kind: 'save' }, seen: CountersRead): Promise<void> {
     if (event !== undefined) this.happened.set(event.kind, (this.happened.get(event.kind) ?? 0) + 1);
-    const before = (await this.#parts.store.load(slot))?.history ?? [];
+    const before = (await this.#dependencies.store.load(slot))?.history ?? [];
     const history =
       event === undefined
         ? before
-        : appendEvent(before, event, this.#parts.clock(), record.announcements ?? [], record.place.way.kind);
+        : appendEvent(
+            before,
+            event,
+            this.#dependencies.clock(),
+            record.announcements ?? [],
+            record.place.way.kind,
+          );
     const isDeleted = record.standing && this.#registration(slot, record.standing)?.core.tombstone;
     const forgetting = event !== undefined && isDeleted && { grace: startWaiting(this.#now()) };
     const { tenant } = record.place;
-    const needsNotice = event !== undefined && this.#parts.getsNotices?.(tenant) === true;
+    const needsNotice = event !== undefined && this.#dependencies.getsNotices?.(tenant) === true;
     const notice = needsNotice
-      ? { tenant, text: noticeOf(slot, record, event, this.#parts.clock()) }
+      ? { tenant, text: noticeOf(slot, record, event, this.#dependencies.clock()) }
       : undefined;
     await this.#store(
       slot,
@@ -338,7 +347,7 @@ export class Driver {
 
   async #store(slot: Id, record: SlotRecord, counters: Counters | undefined, notice?: Notice): Promise<void> {
     const dueMs = this.#dueAction(slot, record, counters)?.atMs;
-    await this.#parts.store.save(slot, record, dueMs, notice);
+    await this.#dependencies.store.save(slot, record, dueMs, notice);
     if (dueMs !== undefined) this.#onDue(dueMs);
   }
 
@@ -364,12 +373,15 @@ export class Driver {
 
   /** Returns what the slot needs from the background tasks now. */
   async dueAction(slot: Id): Promise<DueAction | undefined> {
-    const [counters, record] = await Promise.all([this.#parts.token.counters.read(slot), this.load(slot)]);
+    const [counters, record] = await Promise.all([
+      this.#dependencies.token.counters.read(slot),
+      this.load(slot),
+    ]);
     return record && this.#dueAction(slot, record, counters);
   }
 
   #dueAction(slot: Id, record: SlotRecord, counters: Counters | undefined): DueAction | undefined {
-    const { lockDelayMs, rulesOf } = this.#parts;
+    const { lockDelayMs, rulesOf } = this.#dependencies;
     const { coolingOff } = rulesOf(record.place?.tenant);
     const current = record.standing && this.#registration(slot, record.standing);
     return nextDueAction(record, current, counters, {

@@ -93,10 +93,12 @@ function notes(
   { announcements = [], lock, grace, erased, freeing }: SlotRecord,
   { now, waitMaxMs }: DueRules,
 ): readonly DueAction[] {
-  const waiting = announcements.map(({ waited }) => waited).filter((one) => passedMs(one, now) < waitMaxMs);
+  const waiting = announcements
+    .map(({ waited }) => waited)
+    .filter((progress) => passedMs(progress, now) < waitMaxMs);
   const lapsing = freeing && passedMs(freeing.waited, now) < 2 * waitMaxMs ? [freeing.waited] : [];
-  return [...waiting, ...lapsing, ...(grace && lock && !erased ? [grace] : [])].map((one) => ({
+  return [...waiting, ...lapsing, ...(grace && lock && !erased ? [grace] : [])].map((progress) => ({
     what: 'note',
-    atMs: nextNoteMs(one, now),
+    atMs: nextNoteMs(progress, now),
   }));
 }

@@ -31,7 +31,7 @@ import { refuseWhileClosed } from '../fleet-snapshots/closed.ts';
 import { LateRecords } from '../fleet-snapshots/late-records.ts';
 import { proofOf } from '../store/row.ts';
 import { proofCovers, summaryCovers, summaryOf } from '../store/summary.ts';
-import type { MemberParts } from './dependencies.ts';
+import type { MemberDependencies } from './dependencies.ts';
 import type { Driver } from './driver.ts';
 import { MACHINES, type Machines } from './machines.ts';
 import type { Holding, InventoryPage, MemberPort } from './ports.ts';
@@ -63,7 +63,7 @@ export class MemberService implements MemberPort {
   readonly counters: MemberPort['counters'];
   /** `CorePort.requests`. */
   requests = 0;
-  readonly #parts: MemberParts;
+  readonly #dependencies: MemberDependencies;
   readonly #driver: Driver;
   readonly #machines: Machines;
   readonly #late: LateRecords;
@@ -75,24 +75,24 @@ export class MemberService implements MemberPort {
    * @param onHello called with the hello of a member that started
    */
   constructor(
-    parts: MemberParts,
+    dependencies: MemberDependencies,
     driver: Driver,
     pull: (slot: Id) => Promise<number>,
     onHello: (hello: Message<'node/hello'>) => void,
     lists: CounterLists,
   ) {
     this.counters = (hello, page) => lists.page(hello, page);
-    this.#parts = parts;
+    this.#dependencies = dependencies;
     this.#driver = driver;
-    this.#machines = parts.machines ?? MACHINES;
-    this.#late = new LateRecords(parts, driver);
+    this.#machines = dependencies.machines ?? MACHINES;
+    this.#late = new LateRecords(dependencies, driver);
     this.#pull = pull;
     this.#onHello = onHello;
   }
 
   async ask(request: StatementRequest): Promise<Reply> {
     this.requests += 1;
-    const tokenWaitMs = Math.round(this.#parts.token.waitMs ?? 0);
+    const tokenWaitMs = Math.round(this.#dependencies.token.waitMs ?? 0);
     if (BEGINNING.has(request.op) && tokenWaitMs > TOKEN_WAIT_MAX_MS)
       return refuse('overloaded', 'too many calls wait for the token', { secondsLeft: 2, tokenWaitMs });
     const { restore } = this.#driver;
@@ -105,7 +105,7 @@ export class MemberService implements MemberPort {
   }
 
   get #mayBeClosed(): boolean {
-    const { chain, token } = this.#parts;
+    const { chain, token } = this.#dependencies;
     if (this.#driver.absence.isReturning) return true;
     return chain !== undefined && (token.counters.quarantined || !this.#driver.deferred.isEmpty);
   }
@@ -113,7 +113,7 @@ export class MemberService implements MemberPort {
   async #refuseWhileClosed(request: StatementRequest): Promise<Refusal | undefined> {
     if (request.op === 'hello') return undefined;
     const [slot] = request.op === 'activate' ? [] : this.#slotsOf(request);
-    return await refuseWhileClosed(this.#parts, this.#driver, slot);
+    return await refuseWhileClosed(this.#dependencies, this.#driver, slot);
   }
 
   async #answer(request: StatementRequest): Promise<Reply> {
@@ -138,7 +138,7 @@ export class MemberService implements MemberPort {
   }
 
   #reply(request: StatementRequest, peersSynced: number): Promise<Reply> {
-    const { sequence } = this.#parts.token.counters;
+    const { sequence } = this.#dependencies.token.counters;
     const self = { sequence, membership: this.#driver.membership, peersSynced, merged: this.#driver.merged };
     const tenant = 'caller' in request ? request.caller.place.tenant : undefined;
     return this.#driver.run(
@@ -149,7 +149,8 @@ export class MemberService implements MemberPort {
   }
 
   async cancel(address: SlotAddress, cancelled: Cancelled): Promise<true | Refusal> {
-    const closed = this.#mayBeClosed && (await refuseWhileClosed(this.#parts, this.#driver, slotId(address)));
+    const closed =
+      this.#mayBeClosed && (await refuseWhileClosed(this.#dependencies, this.#driver, slotId(address)));
     if (closed) return closed;
     const slots = [slotId(address), slotId(cancelled.by)];
     const outcome = await this.#driver.run(slots, (member) =>
@@ -160,7 +161,7 @@ export class MemberService implements MemberPort {
 
   async events(request: SignedRequest): Promise<EventsReply> {
     const slot = slotId(request.caller.place);
-    const closed = this.#mayBeClosed && (await refuseWhileClosed(this.#parts, this.#driver, slot));
+    const closed = this.#mayBeClosed && (await refuseWhileClosed(this.#dependencies, this.#driver, slot));
     if (closed) fail(closed.refused, closed.message, closed.evidence);
     return this.#driver.run([], (member) => reportEvents(member, request));
   }
@@ -189,7 +190,7 @@ export class MemberService implements MemberPort {
     if (standing !== undefined && this.#driver.absence.isReturning) await this.#late.noteChange(standing);
     const isLate = standing !== undefined && this.#late.isLate(standing, 'peer');
     if (isLate && (await this.#late.check({ ...unknown, standing }, 'peer'))) return false;
-    if (this.#driver.isHealing) await verifyAhead(this.#parts, unknown);
+    if (this.#driver.isHealing) await verifyAhead(this.#dependencies, unknown);
     await this.#driver.run(slotsOf(unknown, this.#slotOf), (member) => this.#machines.learn(member, unknown));
     return newParts(await known(), unknown) === undefined;
   }
@@ -205,14 +206,14 @@ export class MemberService implements MemberPort {
     // would block a peer that heals. This member needs that peer's list of counters to resynchronise.
     if (this.#driver.absence.isReturning) return { changes: [], next: after, head: after };
     const size = brief && this.#driver.isHealing ? Math.min(limit, HEALING_PAGE) : limit;
-    const page = await this.#parts.store.changesAfter(after, size, brief);
+    const page = await this.#dependencies.store.changesAfter(after, size, brief);
     if (!brief) return page;
     return {
       ...page,
-      changes: page.changes.map((one) => ({
-        ...one,
+      changes: page.changes.map((change) => ({
+        ...change,
         proof: {},
-        summary: one.summary ?? summaryOf(one.proof),
+        summary: change.summary ?? summaryOf(change.proof),
       })),
     };
   }
@@ -222,7 +223,7 @@ export class MemberService implements MemberPort {
    * lacking, and `learn` finds the fault.
    */
   async lacking(summaries: ReadonlyMap<Id, Summary>): Promise<readonly Id[]> {
-    const { store } = this.#parts;
+    const { store } = this.#dependencies;
     const lacks = async ([slot, summary]: [Id, Summary]) => {
       const saved = store.savedSummary?.(slot);
       if (saved && summaryCovers(saved, summary)) return [];
@@ -232,8 +233,8 @@ export class MemberService implements MemberPort {
   }
 
   async inventory(after: Id | undefined, limit: number): Promise<InventoryPage> {
-    const { records, ...rest } = await this.#parts.store.recordsAfter(after, limit);
-    const { fleet, self, token } = this.#parts;
+    const { records, ...rest } = await this.#dependencies.store.recordsAfter(after, limit);
+    const { fleet, self, token } = this.#dependencies;
     const read = async ({ slot, record }: (typeof records)[number]) =>
       holdingOf(slot, record, await token.counters.read(slot), fleet, self) ?? [];
     const holdings: Holding[] = [];
@@ -242,7 +243,8 @@ export class MemberService implements MemberPort {
     return { holdings, ...rest };
   }
 
-  readonly #slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, this.#parts.fleet).slot;
+  readonly #slotOf = (standing: ProvenRegistration): Id =>
+    registrationOf(standing, this.#dependencies.fleet).slot;
 
   #slotsOf(request: StatementRequest): readonly Id[] {
     switch (request.op) {
@@ -268,10 +270,10 @@ export class MemberService implements MemberPort {
    * it accepts no more confirmations afterwards. This matters only if the guesses are used up here.
    */
   async #beforeLock(slot: Id): Promise<number> {
-    const counters = await this.#parts.token.counters.read(slot);
+    const counters = await this.#dependencies.token.counters.read(slot);
     const record = await this.#driver.load(slot);
     if (record?.standing === undefined) return 0;
-    const { guesses } = registrationOf(record.standing, this.#parts.fleet).core.policy;
+    const { guesses } = registrationOf(record.standing, this.#dependencies.fleet).core.policy;
     return isExhausted(counters, guesses) ? this.#pull(slot) : 0;
   }
 }

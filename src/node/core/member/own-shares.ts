@@ -12,7 +12,7 @@ import type { Spare } from '#protocol/spares';
 import { decodeMessage, incarnationOf, type Signed } from '#protocol/statements';
 import { copiesIn } from '#protocol/votes';
 
-/** As in `MemberParts`. */
+/** As in `MemberDependencies`. */
 interface ShareHolder {
   readonly fleet: Fleet;
   readonly self: Id;
@@ -27,17 +27,18 @@ interface HeldShare {
 }
 
 /** The ways in which the share may open here; none if it is gone. */
-function callsFor(parts: ShareHolder, { registration, copies }: HeldShare): readonly OpenCall[] {
-  const { fleet, self } = parts;
+function callsFor(dependencies: ShareHolder, { registration, copies }: HeldShare): readonly OpenCall[] {
+  const { fleet, self } = dependencies;
   const position = shareIndex(fleet, self) - 1;
-  const [sealed, publicShare] = [registration.shares[position], registration.core.publicShares[position]];
+  const sealed = registration.shares[position];
+  const publicShare = registration.core.publicShares[position];
   if (sealed === undefined || publicShare === undefined || 'hash' in sealed) return [];
   // Clients learn the sealing key of a successor from the statement that names its spare.
   const node = fleet.nodes[position] as FleetNode;
-  const { sealingKey } = parts.spare?.() ?? node;
+  const { sealingKey } = dependencies.spare?.() ?? node;
   const context = shareContext(fleet, { ...node, sealingKey }, sealed.ephemeralKey, coreOf(registration));
   const direct = { sealed, context, publicShare };
-  const incarnation = incarnationOf(parts);
+  const incarnation = incarnationOf(dependencies);
   if (incarnation === 0) return [direct];
   const mine = copiesIn(copies).filter((copy) => copy.node === self && copy.recipient === incarnation);
   // Use this registration's digest, and not the one that the copy states. The digest enters the key that unwraps
@@ -52,21 +53,21 @@ function callsFor(parts: ShareHolder, { registration, copies }: HeldShare): read
  */
 const COPIES_TRIED = 2;
 
-export async function openShare(parts: ShareHolder, held: HeldShare): Promise<boolean> {
-  for (const { sealed, context, publicShare, copy } of callsFor(parts, held))
-    if (await parts.token.open(sealed, context, publicShare, copy)) return true;
+export async function openShare(dependencies: ShareHolder, held: HeldShare): Promise<boolean> {
+  for (const { sealed, context, publicShare, copy } of callsFor(dependencies, held))
+    if (await dependencies.token.open(sealed, context, publicShare, copy)) return true;
   return false;
 }
 
 /** @throws as `Token.evaluate` */
 export async function evaluateShare(
-  parts: ShareHolder,
+  dependencies: ShareHolder,
   held: HeldShare,
   element: Uint8Array,
 ): Promise<Uint8Array> {
-  for (const { sealed, context, copy } of callsFor(parts, held)) {
+  for (const { sealed, context, copy } of callsFor(dependencies, held)) {
     try {
-      return await parts.token.evaluate(sealed, context, element, copy);
+      return await dependencies.token.evaluate(sealed, context, element, copy);
     } catch (error) {
       // `malformed` can mean that the depositor put an invalid point into this copy. The next way may still work.
       const mayTryNext = copy !== undefined && error instanceof HoldfastError;
@@ -78,12 +79,12 @@ export async function evaluateShare(
 
 /** @returns the wrapped key of the copy; undefined if the share does not open here */
 export async function copyOwnShare(
-  parts: ShareHolder,
+  dependencies: ShareHolder,
   held: HeldShare,
   next: CopyBinding,
 ): Promise<Uint8Array | undefined> {
-  for (const call of callsFor(parts, held)) {
-    const wrapped = await parts.token.copy?.(call, next);
+  for (const call of callsFor(dependencies, held)) {
+    const wrapped = await dependencies.token.copy?.(call, next);
     if (wrapped !== undefined) return wrapped;
   }
   return undefined;
@@ -94,18 +95,18 @@ export async function copyOwnShare(
  * that, because any depositor can send a share that opens nowhere.
  */
 export function wasHeldBefore(
-  parts: ShareHolder,
+  dependencies: ShareHolder,
   { standing, lock, copies }: Proof,
   { core }: Registration,
 ): boolean {
-  const incarnation = incarnationOf(parts);
+  const incarnation = incarnationOf(dependencies);
   const hasVoted = standing?.votes.some(
     (vote) =>
-      decodeMessage('node/register-vote', vote.bytes).signer === parts.self &&
+      decodeMessage('node/register-vote', vote.bytes).signer === dependencies.self &&
       incarnationOf(vote) < incarnation,
   );
   const hasCopied = copiesIn(copies).some(
-    ({ byMember, node, recipient }) => byMember && node === parts.self && recipient <= incarnation,
+    ({ byMember, node, recipient }) => byMember && node === dependencies.self && recipient <= incarnation,
   );
   return (hasVoted || hasCopied) && !core.tombstone && lock === undefined;
 }

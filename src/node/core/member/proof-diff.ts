@@ -78,7 +78,8 @@ function covers(known: Numbered | undefined, received: Numbered | undefined): bo
  * Acknowledgements are new if the known confirmation has none. A member that stated a lock alone needs them.
  */
 function coversConfirmation(known: Confirmed | undefined, received: Confirmed): boolean {
-  const [had, has] = [confirmedOf(known), confirmedOf(received)];
+  const had = confirmedOf(known);
+  const has = confirmedOf(received);
   if (!covers(had, has)) return false;
   return (
     received.acks === undefined ||
@@ -91,7 +92,7 @@ function coversConfirmation(known: Confirmed | undefined, received: Confirmed): 
 function newCancels(known: readonly Cancelled[], received: readonly Cancelled[]): Pick<Proof, 'cancels'> {
   const digestOf = ({ cancel }: Cancelled): Id => decodeMessage('unlock/cancel', cancel.bytes).digest;
   const digests = new Set(known.map(digestOf));
-  const cancels = received.filter((one) => !digests.has(digestOf(one)));
+  const cancels = received.filter((cancellation) => !digests.has(digestOf(cancellation)));
   return cancels.length === 0 ? {} : { cancels };
 }
 

@@ -3,7 +3,7 @@ import { HoldfastError, type Id } from '#protocol/base';
 import type { ProvenRegistration } from '#protocol/member';
 import type { Registration } from '#protocol/registration';
 import { verifyProvenRegistration } from '#protocol/votes';
-import type { MemberParts } from './dependencies.ts';
+import type { MemberDependencies } from './dependencies.ts';
 
 /**
  * The function returns the registration if a quorum voted for it, its depositor activated it, and it belongs to this
@@ -11,20 +11,20 @@ import type { MemberParts } from './dependencies.ts';
  * guesses with it, and then restores the row.)
  */
 export function storedRegistrations(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
 ): (slot: Id, standing: ProvenRegistration) => Registration | undefined {
   // The store returns the same object for an unchanged row, and one operation reads it several times.
   const proven = new WeakMap<ProvenRegistration, Registration>();
   return (slot, standing) => {
     try {
-      const registration = proven.get(standing) ?? verifyProvenRegistration(parts, standing);
+      const registration = proven.get(standing) ?? verifyProvenRegistration(dependencies, standing);
       if (registration.slot !== slot)
         throw new HoldfastError('malformed', 'the stored registration is of another slot');
       proven.set(standing, registration);
       return registration;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
-      parts.logEvent('store-not-believed', { slot, code: error.code, why: error.message });
+      dependencies.logEvent('store-not-believed', { slot, code: error.code, why: error.message });
       return undefined;
     }
   };

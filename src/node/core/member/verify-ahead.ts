@@ -7,11 +7,11 @@ import { nodeOf } from '#protocol/fleet';
 import type { Proof } from '#protocol/member';
 import { decodeMessage, type Signed } from '#protocol/statements';
 import { copiesIn, registrationOf } from '#protocol/votes';
-import type { MemberParts } from './dependencies.ts';
+import type { MemberDependencies } from './dependencies.ts';
 
 /** @throws `malformed`, and the errors of `registrationOf` */
 export async function verifyAhead(
-  { fleet, verify: { ahead } }: Pick<MemberParts, 'fleet' | 'verify'>,
+  { fleet, verify: { ahead } }: Pick<MemberDependencies, 'fleet' | 'verify'>,
   { standing, copies = [] }: Proof,
 ): Promise<void> {
   if (ahead === undefined || standing === undefined) return;

@@ -233,8 +233,8 @@ const write: v.Schema<Write> = v.variant('kind', [
   v.strictObject({ kind: v.literal('notice'), queue: sealed, ...position, notice: orNull(sealed) }),
 ]);
 const limit = v.int(1, SMALL_ROWS_MAX);
-const helloAnswer = v.oneOf([signedStatement, helloReply], (one) =>
-  'memory' in one ? helloReply : signedStatement,
+const helloAnswer = v.oneOf([signedStatement, helloReply], (reply) =>
+  'memory' in reply ? helloReply : signedStatement,
 );
 
 /** What the core asks of the server: sealed rows (store/tables.ts), and calls to peers (ports.ts). */

@@ -106,7 +106,8 @@ export function serve(stream: Duplex, { link, open, waits = () => undefined, log
 function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'waits' | 'open' | 'start'> {
   const member = () => current().core.member;
   // A page has up to a thousand records, so the core holds only one page of each kind at a time.
-  const [feedTurn, inventoryTurn] = [oneAtATime(), oneAtATime()];
+  const feedTurn = oneAtATime();
+  const inventoryTurn = oneAtATime();
   return {
     ...snapshotHandlers(() => current().core),
     restored: () => current().core.restored(),

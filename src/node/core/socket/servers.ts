@@ -48,7 +48,8 @@ export function spawnServers(
   keepsPin: () => boolean,
 ): Servers {
   let session: Session | undefined;
-  let [isFirst, isEnding] = [true, false];
+  let isFirst = true;
+  let isEnding = false;
   const runOne = async () => {
     const child = spawn(process.execPath, command(isFirst), {
       stdio: ['ignore', 'inherit', 'inherit', 'pipe'],

@@ -23,7 +23,7 @@ import { syncTokens } from '../counters/token-sync.ts';
 import type { PublicationPolicy } from '../fleet/bundle-check.ts';
 import { findOwnFleet, ownPartIn } from '../fleet/entry-check.ts';
 import { enterEpoch, OwnSuccession, pinMembers } from '../fleet/incarnation.ts';
-import { Publication, type PublicationParts } from '../fleet/publication.ts';
+import { Publication, type PublicationDependencies } from '../fleet/publication.ts';
 import { KnownWithdrawals } from '../fleet/withdrawals.ts';
 import { withdrawalsFile } from '../fleet/withdrawals-file.ts';
 import { type Log, type LogEvent, messageOf } from '../log.ts';
@@ -52,7 +52,7 @@ export interface Setup {
   readonly clock: Clock;
   readonly log: Log;
   readonly logEvent: LogEvent;
-  readonly parts: Closers;
+  readonly closers: Closers;
   /** Whether a token in quarantine resynchronises. */
   readonly resync: boolean;
 }
@@ -63,7 +63,7 @@ export interface Setup {
  * @throws `configuration` naming the key; errors of the token
  */
 export async function takeToken(setup: Setup, heal: boolean) {
-  const { config, entry, pin, autoUnlock, clock, log, logEvent, parts } = setup;
+  const { config, entry, pin, autoUnlock, clock, log, logEvent, closers } = setup;
   const { module, label, serial, profile, initString } = config.token;
   const { countersDir, tokenSessions: workers, tenants } = config;
   const dataDir = config.core?.dataDir ?? config.dataDir;
@@ -85,19 +85,19 @@ export async function takeToken(setup: Setup, heal: boolean) {
   };
   const open = () =>
     openToken({ module, label, serial, profile, initString, pin, workers, outside, ...watch });
-  const token = parts.add(
+  const token = closers.add(
     await unlessRefused(join(dataDir, 'refused-pins'), { label, pin }, () =>
       autoUnlock ? autoUnlock.logIn(pin, open) : open(),
     ),
-    (it) => it.close(),
+    (opened) => opened.close(),
   );
   const slotIndex = await SlotIndex.open(join(dataDir, 'slot-index'), token.tag, (error) =>
     logEvent('task-failed', { task: 'slot index', why: messageOf(error) }),
   );
   const { namespace } = entry;
-  const services = parts.add(
+  const services = closers.add(
     await accountServices({ tenants, dataDir, tag: token.tag, namespace, clock, logEvent }),
-    (it) => it.stop(),
+    (running) => running.stop(),
   );
   const succession = new OwnSuccession(config, entry, token.identityKey);
   const { self, successor } = succession;
@@ -114,14 +114,14 @@ export async function takeToken(setup: Setup, heal: boolean) {
   const anchored =
     agent === undefined || tokenClass === 'device'
       ? undefined
-      : parts.add(
+      : closers.add(
           await anchorCounters(
             token.counters,
             agent,
             () => syncTokens(process.env),
             () => performance.now(),
           ),
-          (it) => it.stop(),
+          (opened) => opened.stop(),
         );
   const counters = anchored ?? (agent ? await limitDevice(token.counters, agent) : token.counters);
   return { token, tokenClass, counters, slotIndex, agent, anchored, services, own, succession, entryFleet };
@@ -280,7 +280,7 @@ function makeCore(
     readmission: () =>
       config.transparency === undefined ? pinnedReadmission : readmissionIn(publication.entry, self),
     isAbsent: (node) => isAbsentIn(approvedEntry(), node),
-    restored: () => approvedEntry()?.fleets.find((one) => one.fleet.id === fleet.id)?.restored,
+    restored: () => approvedEntry()?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.restored,
     syncToken: () => {
       try {
         syncTokens(process.env);
@@ -295,7 +295,7 @@ function makeCore(
  * Keeps the bundle where the server cannot write, too. (Attack: the server hides the bundle that replaced
  * stolen keys, or that names another fleet.)
  */
-function withOwnCopy(store: StoreWithOutbox, file: string): PublicationParts['store'] {
+function withOwnCopy(store: StoreWithOutbox, file: string): PublicationDependencies['store'] {
   return {
     bundle: async () => (existsSync(file) ? readFileSync(file, 'utf8') : store.bundle()),
     keepBundle: async (text) => {

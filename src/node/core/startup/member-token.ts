@@ -1,14 +1,14 @@
 /** What a member gets of its node's token. */
 import type { Token, TokenCounters } from '#hsm/token';
 import type { fastVerify } from '#platform/openssl';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 
 /** The type leaves no part optional, because a member would quietly do without it. */
 export function memberToken(
   token: Token,
   counters: TokenCounters,
   verify: ReturnType<typeof fastVerify>,
-): Required<MemberParts['token']> {
+): Required<MemberDependencies['token']> {
   const { open, tag, evaluate, copy, sealingKey } = token;
   return {
     counters,

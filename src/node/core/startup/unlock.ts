@@ -10,7 +10,7 @@ import type { CoreWait } from '../socket/protocol.ts';
 import type { Setup } from './assemble.ts';
 import { checkCode, checkCoreFiles, checkToken, namedFleet } from './preflight.ts';
 
-const LOOK_MS = 2_000;
+const POLL_INTERVAL_MS = 2_000;
 
 type Known = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log' | 'autoUnlock'>;
 
@@ -26,7 +26,7 @@ export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Un
   const { config, entry, measurement, log, autoUnlock } = known;
   const { pin: source, label } = config.token;
   const obtain = (signal: AbortSignal) =>
-    obtainPin(config.token, { trace: log, stop: signal, storesPin: config.pinStore?.protection });
+    obtainPin(config.token, { logger: log, stop: signal, storesPin: config.pinStore?.protection });
   // A PIN in a file costs nothing, and the start itself makes the same checks.
   if (source !== undefined) {
     namedFleet(config, entry);
@@ -68,11 +68,13 @@ async function waitForToken({ config, entry, log }: Known, stop: AbortSignal, re
       if (stop.aborted) return;
       if (!(error instanceof HoldfastError && ['token-unavailable', 'disk-full'].includes(error.code)))
         throw error;
-      const why = [error.message, ...Object.entries(error.evidence).map((one) => one.join(': '))].join(', ');
+      const why = [error.message, ...Object.entries(error.evidence).map((pair) => pair.join(': '))].join(
+        ', ',
+      );
       if (why !== reported) log.warn({ why }, 'waiting for the token');
       reported = why;
       report(why);
     }
-    await pause(LOOK_MS, undefined, { signal: stop }).catch(() => undefined);
+    await pause(POLL_INTERVAL_MS, undefined, { signal: stop }).catch(() => undefined);
   }
 }

@@ -121,7 +121,8 @@ export class Outbox {
   #ring(tenant: string): Ring {
     const known = this.#rings.get(tenant);
     if (known !== undefined) return known;
-    const [queue, context] = [this.#sealer.seal('queue', utf8(tenant)), `notice ${hash(utf8(tenant))}`];
+    const queue = this.#sealer.seal('queue', utf8(tenant));
+    const context = `notice ${hash(utf8(tenant))}`;
     const ring = { queue, context, latest: 0, written: 0, gone: 0, lost: 0 };
     this.#rings.set(tenant, ring);
     return ring;

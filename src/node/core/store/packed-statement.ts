@@ -16,7 +16,8 @@ export function packStatement({ bytes, signature, chain }: Signed): Uint8Array {
 }
 
 export function unpackStatement(packed: Uint8Array): Signed {
-  const [signature, rest] = [packed.subarray(0, SIGNATURE_BYTES), packed.subarray(SIGNATURE_BYTES)];
+  const signature = packed.subarray(0, SIGNATURE_BYTES);
+  const rest = packed.subarray(SIGNATURE_BYTES);
   if (rest[0] !== 0) return { bytes: rest, signature };
   const end = 2 + (rest[1] ?? 0) * LINK_BYTES;
   return { bytes: rest.subarray(end), signature, chain: rest.subarray(2, end) };

@@ -105,7 +105,8 @@ class Records implements StoreWithOutbox {
   }
 
   async read(): Promise<void> {
-    const [mark, known] = [this.#sealer.seal('store', new Uint8Array()), await this.#tables.mark()];
+    const mark = this.#sealer.seal('store', new Uint8Array());
+    const known = await this.#tables.mark();
     if (known === undefined) await this.#tables.write([{ kind: 'mark', mark }]);
     else if (!equalBytes(known, mark))
       fail(
@@ -136,7 +137,7 @@ class Records implements StoreWithOutbox {
     for (const { node, ...seen } of newer)
       stored.set(node, { ...seen, cursor: stored.get(node)?.cursor ?? 0 });
     this.#members = stored;
-    if (newer.length > 0) await this.#tables.write(newer.map((one) => this.#rowOf(one)));
+    if (newer.length > 0) await this.#tables.write(newer.map((record) => this.#rowOf(record)));
   }
 
   get answers(): boolean {
@@ -254,7 +255,8 @@ class Records implements StoreWithOutbox {
     for await (const names of this.#names()) {
       const rows = await this.#tables.slots(names);
       for (const [i, name] of names.entries()) {
-        const [slot, own] = [this.#slotOf(name), rows[i]?.own];
+        const slot = this.#slotOf(name);
+        const own = rows[i]?.own;
         const address = slot && own && this.#readable(slot, () => addressIn(this.#open('own', slot, own)));
         if (address?.way.kind === 'passcode')
           accounts.set(address.tenant, (accounts.get(address.tenant) ?? 0) + 1);
@@ -272,7 +274,7 @@ class Records implements StoreWithOutbox {
   async saw(evidence: readonly Seen[]): Promise<void> {
     const newer = evidence.filter(({ node, sequence }) => sequence > this.#known(node).sequence);
     if (newer.length === 0) return;
-    await this.#tables.write(newer.map((one) => this.#rowOf(one)));
+    await this.#tables.write(newer.map((record) => this.#rowOf(record)));
     // Only when the data is durable, because callers act on it.
     for (const { node, sequence, by } of newer) {
       const known = this.#known(node);

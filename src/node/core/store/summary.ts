@@ -22,8 +22,8 @@ export function confirmedOf(confirmed: Confirmed | undefined): Numbered | undefi
 /** @throws `malformed` */
 export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary {
   const active = others.standing && decodeMessage('unlock/activate', others.standing.activation.bytes);
-  const numberOf = (one: Numbered | undefined) =>
-    one && one.generation === active?.generation ? one.attempt : 0;
+  const numberOf = (numbered: Numbered | undefined) =>
+    numbered && numbered.generation === active?.generation ? numbered.attempt : 0;
   return {
     attempt: numberOf(attemptOf(attempt)),
     confirmed: numberOf(confirmedOf(confirmation)),

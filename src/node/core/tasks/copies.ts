@@ -10,7 +10,7 @@ import type { Spare } from '#protocol/spares';
 import { isWithdrawn } from '#protocol/statements';
 import { copiesIn, registrationOf, weakQuorum } from '#protocol/votes';
 import { presentTokens } from '../fleet/tokens-in-force.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { copyOwnShare, wasHeldBefore } from '../member/own-shares.ts';
 import type { Pacer } from './pacer.ts';
@@ -28,9 +28,9 @@ interface CopiesOptions {
   readonly progress: RepairProgress;
 }
 
-export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOptions): Turn {
+export function copiesTask(dependencies: MemberDependencies, driver: Driver, options: CopiesOptions): Turn {
   const { intervalMs, pacer, progress } = options;
-  const { store, logEvent } = parts;
+  const { store, logEvent } = dependencies;
   let recent: number | undefined;
   let backlog: { readonly cursor: number; readonly end: number } | undefined;
   let made = 0;
@@ -39,7 +39,7 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
 
   /** The succession file may be from before the withdrawal, and that spare may be stolen. */
   const isGivenUp = ({ incarnation, spareSealingKey }: Spare): boolean =>
-    isWithdrawn(parts.fleet, parts.self, incarnation + 1, spareSealingKey);
+    isWithdrawn(dependencies.fleet, dependencies.self, incarnation + 1, spareSealingKey);
 
   /** If it throws, the cursor stays, and the page is read again. */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
@@ -47,10 +47,13 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
     await pacer.each(changes, async ({ slot, proof }) => {
       stop.throwIfAborted();
       if (isGivenUp(spare)) return false;
-      const outcome = needsCopy(proof, spare) ? await copy(parts, driver, spare, slot) : 'nothing';
+      const outcome = needsCopy(proof, spare) ? await copy(dependencies, driver, spare, slot) : 'nothing';
       if (outcome === 'made') made += 1;
       if (outcome === 'lost')
-        driver.lostShares.set(slot, isLostByFleet(parts, driver, proof) ? 'lost-by-fleet' : 'lost-here');
+        driver.lostShares.set(
+          slot,
+          isLostByFleet(dependencies, driver, proof) ? 'lost-by-fleet' : 'lost-here',
+        );
       else driver.lostShares.delete(slot);
       return outcome === 'made';
     });
@@ -58,8 +61,8 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
   };
 
   return async (stop) => {
-    if (parts.spare === undefined) return undefined;
-    const spare = parts.spare();
+    if (dependencies.spare === undefined) return undefined;
+    const spare = dependencies.spare();
     // A copy takes the token four times as long as a record, and the fleet needs this member's vote first.
     if (spare === undefined || driver.isHealing) return intervalMs;
     if (isGivenUp(spare)) return intervalMs;
@@ -84,10 +87,14 @@ export function copiesTask(parts: MemberParts, driver: Driver, options: CopiesOp
 }
 
 /** Whether n-q+1 other sites lack their shares too. Then no other node could serve that account better. */
-function isLostByFleet(parts: MemberParts, { restore }: Driver, { standing, copies }: Proof): boolean {
-  const { fleet, self } = parts;
-  const others = presentTokens(parts, restore.latest).filter(({ node }) => node !== self);
-  const holders = standing ? shareHolders(parts, others, standing, copies) : [];
+function isLostByFleet(
+  dependencies: MemberDependencies,
+  { restore }: Driver,
+  { standing, copies }: Proof,
+): boolean {
+  const { fleet, self } = dependencies;
+  const others = presentTokens(dependencies, restore.latest).filter(({ node }) => node !== self);
+  const holders = standing ? shareHolders(dependencies, others, standing, copies) : [];
   return fleet.nodes.length - 1 - holders.length >= weakQuorum(fleet);
 }
 
@@ -103,20 +110,20 @@ function needsCopy({ standing, copies }: Proof, { signer, spareSealingKey }: Spa
 
 /** @returns `lost` if the share does not open here, although it did in an earlier token of this member */
 async function copy(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   spare: Spare,
   slot: Id,
 ): Promise<'made' | 'lost' | 'nothing'> {
   const record = await driver.load(slot);
   if (record?.standing === undefined || !needsCopy(record, spare)) return 'nothing';
-  const registration = registrationOf(record.standing, parts.fleet);
+  const registration = registrationOf(record.standing, dependencies.fleet);
   const { generation, digest } = registration;
   const keys = { from: spare.sealingKey, to: spare.spareSealingKey };
   const held = { registration, copies: record.copies };
-  const wrapped = await copyOwnShare(parts, held, { ...keys, node: parts.self, digest });
+  const wrapped = await copyOwnShare(dependencies, held, { ...keys, node: dependencies.self, digest });
   const { incarnation } = spare;
-  if (wrapped === undefined) return wasHeldBefore(parts, record, registration) ? 'lost' : 'nothing';
+  if (wrapped === undefined) return wasHeldBefore(dependencies, record, registration) ? 'lost' : 'nothing';
   const isKept = await driver.run([slot], (member) =>
     keepOwnCopy(member, { slot, generation, digest, incarnation, ...keys, wrapped }, spare.withdrawals),
   );

@@ -6,7 +6,7 @@
 import type { Id } from '#protocol/base';
 import { type SlotAddress, slotId } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { ServerPort } from '../ports.ts';
@@ -28,18 +28,18 @@ const BATCH = 16;
 
 /** @returns a turn for `startLoop` */
 export function dueTask(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   server: Locking,
   options: DueOptions,
 ): (stop: AbortSignal) => Promise<number> {
-  const { store, clock } = parts;
+  const { store, clock } = dependencies;
   return async (stop) => {
     const slots = await store.due(clock(), BATCH);
     for (const slot of slots) {
       if (stop.aborted) break;
       // Postpone a slot that failed, so that it does not block the others.
-      if (!(await handle(parts, driver, server, slot)))
+      if (!(await handle(dependencies, driver, server, slot)))
         await store.postpone(slot, clock() + options.vary(options.retryMs));
     }
     if (slots.length === BATCH) return 0;
@@ -52,15 +52,20 @@ export function dueTask(
 }
 
 /** @returns whether the slot needs nothing more now: its record was saved, or it is due later */
-async function handle(parts: MemberParts, driver: Driver, server: Locking, slot: Id): Promise<boolean> {
-  const { machines = MACHINES, logEvent } = parts;
+async function handle(
+  dependencies: MemberDependencies,
+  driver: Driver,
+  server: Locking,
+  slot: Id,
+): Promise<boolean> {
+  const { machines = MACHINES, logEvent } = dependencies;
   const record = await driver.load(slot);
   const action = await driver.dueAction(slot);
   if (record === undefined || action === undefined) return false;
   const { place } = record;
   // If the wall clock was set forward, the slot may not really be due.
-  if (action.what !== 'lock' && action.atMs > parts.clock()) {
-    await parts.store.postpone(slot, action.atMs);
+  if (action.what !== 'lock' && action.atMs > dependencies.clock()) {
+    await dependencies.store.postpone(slot, action.atMs);
     return true;
   }
   switch (action.what) {
@@ -74,17 +79,17 @@ async function handle(parts: MemberParts, driver: Driver, server: Locking, slot:
       return erased;
     }
     case 'lock':
-      return lock(parts, driver, server, place);
+      return lock(dependencies, driver, server, place);
   }
 }
 
 async function lock(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   server: Locking,
   address: SlotAddress,
 ): Promise<boolean> {
-  const { logEvent, machines = MACHINES } = parts;
+  const { logEvent, machines = MACHINES } = dependencies;
   const slot = slotId(address);
   const certificate = await server.seekLock(address);
   // The server could bring the lock of another slot, which the driver would not hold.

@@ -10,7 +10,7 @@ import {
 import type { Message } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import type { Readmission } from '../counters/readmission.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { ServerPort } from '../ports.ts';
@@ -36,7 +36,7 @@ export interface HelloOptions {
 type SayHello = (fields: HelloFields, isOwn: (sequence: bigint) => boolean) => Promise<RejoinVerdict>;
 
 export function helloSender(
-  { fleet, self, store, verify, machines = MACHINES }: MemberParts,
+  { fleet, self, store, verify, machines = MACHINES }: MemberDependencies,
   driver: Driver,
   server: Pick<ServerPort, 'greet'>,
   options: HelloOptions,
@@ -66,13 +66,13 @@ export function helloSender(
  * use the same fleet entry to have it vote again.
  */
 export function readmissionAnnouncer(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   server: Pick<ServerPort, 'greet'>,
   options: HelloOptions,
 ): () => Promise<void> {
-  const { counters } = parts.token;
-  const sayHello = helloSender(parts, driver, server, options);
+  const { counters } = dependencies.token;
+  const sayHello = helloSender(dependencies, driver, server, options);
   let fields: HelloFields | undefined;
   return async () => {
     const { readmitted, sequence: found } = counters;

@@ -5,7 +5,7 @@
 import type { Id } from '#protocol/base';
 import type { Change } from '#protocol/member';
 import { type Missing, totalOf } from '../counters/missing-records.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Timing } from '../time.ts';
@@ -14,35 +14,35 @@ import type { Turn } from './tasks.ts';
 /** The pause after a count is this many times as long as the count took. */
 const PAUSE_FACTOR = 20;
 
-type Parts = MemberParts & { readonly server: Pick<ServerPort, 'pull'> };
+type Dependencies = MemberDependencies & { readonly server: Pick<ServerPort, 'pull'> };
 
-export function lostRecordsTask(parts: Parts, driver: Driver, timing: Timing): Turn {
+export function lostRecordsTask(dependencies: Dependencies, driver: Driver, timing: Timing): Turn {
   const { missing } = driver;
   let logged = 0;
   return async (stop) => {
-    const { quarantined, slots } = parts.token.counters;
+    const { quarantined, slots } = dependencies.token.counters;
     // A resynchronisation or an import may bring counters without records.
     if (quarantined) return timing.rejoinIntervalMs;
     if (slots === 0) return undefined;
     const startMs = performance.now();
-    const found = await countAndIndex(parts, driver, stop);
+    const found = await countAndIndex(dependencies, driver, stop);
     missing.counted = totalOf(found);
     if (missing.counted === 0) return undefined;
     if (missing.counted !== logged && !driver.isHealing) {
-      parts.logEvent('records-lost', { slots: missing.counted, unnamed: found.unnamed });
+      dependencies.logEvent('records-lost', { slots: missing.counted, unnamed: found.unnamed });
       logged = missing.counted;
     }
     const pauseMs = Math.max(timing.dueIntervalMs, PAUSE_FACTOR * (performance.now() - startMs));
     // Catch-up does not bring a damaged row again if the cursors have survived.
     for (const slot of driver.isHealing ? [] : found.slots)
-      if (stop.aborted || (await parts.server.pull(slot)) === 0) break;
+      if (stop.aborted || (await dependencies.server.pull(slot)) === 0) break;
     return pauseMs;
   };
 }
 
 /** The slot index lacks records from earlier releases, and all of them on a new host. */
 async function countAndIndex(
-  { self, slotIndex }: Parts,
+  { self, slotIndex }: Dependencies,
   { missing }: Driver,
   stop: AbortSignal,
 ): Promise<Missing> {

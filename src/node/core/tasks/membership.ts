@@ -2,7 +2,7 @@
 import { type Id, type Random, systemRandom } from '#protocol/base';
 import { answersToRejoin } from '#protocol/member';
 import { type Readmission, recordReadmission } from '../counters/readmission.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Timing } from '../time.ts';
@@ -12,7 +12,7 @@ import { firstMembership, type RejoinTaskOptions, rejoinTask } from './rejoin.ts
 import { Resync } from './resync.ts';
 import type { Tasks, Turn } from './tasks.ts';
 
-export interface MembershipParts extends MemberParts {
+export interface MembershipDependencies extends MemberDependencies {
   readonly server: ServerPort;
   readonly tokenClass: 'device' | 'host';
   /** How many others must vouch for this member after a start. By default the smallest safe number. */
@@ -25,7 +25,7 @@ export interface MembershipParts extends MemberParts {
 }
 
 export class MembershipTasks {
-  readonly #parts: MembershipParts;
+  readonly #dependencies: MembershipDependencies;
   readonly #driver: Driver;
   readonly #timing: Timing;
   readonly #options: RejoinTaskOptions;
@@ -35,28 +35,30 @@ export class MembershipTasks {
   #rejoin: Turn | undefined;
   #loops: Readonly<Record<'rejoin' | 'readmission', Loop>> | undefined;
 
-  constructor(parts: MembershipParts, driver: Driver, timing: Timing, measurement: Id) {
-    this.#parts = parts;
+  constructor(dependencies: MembershipDependencies, driver: Driver, timing: Timing, measurement: Id) {
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#timing = timing;
     this.#options = {
       intervalMs: timing.rejoinIntervalMs,
-      random: parts.random ?? systemRandom,
+      random: dependencies.random ?? systemRandom,
       measurement,
-      answers: parts.rejoinAnswers ?? answersToRejoin(parts.fleet),
-      syncToken: () => parts.syncToken?.(),
+      answers: dependencies.rejoinAnswers ?? answersToRejoin(dependencies.fleet),
+      syncToken: () => dependencies.syncToken?.(),
       readmission: () => this.readmission(),
       resync: () => this.resync(),
-      allowUnverified: parts.allowUnverified,
+      allowUnverified: dependencies.allowUnverified,
     };
-    this.#announce = readmissionAnnouncer(parts, driver, parts.server, this.#options);
+    this.#announce = readmissionAnnouncer(dependencies, driver, dependencies.server, this.#options);
   }
 
   start(tasks: Tasks, isHealing: boolean): void {
-    const [parts, driver] = [this.#parts, this.#driver];
+    const dependencies = this.#dependencies;
+    const driver = this.#driver;
     if (this.#loops === undefined) {
-      if (!isHealing) driver.membership = firstMembership(parts.tokenClass, parts.token.counters.quarantined);
-      this.#rejoin = rejoinTask(parts, driver, parts.server, this.#options);
+      if (!isHealing)
+        driver.membership = firstMembership(dependencies.tokenClass, dependencies.token.counters.quarantined);
+      this.#rejoin = rejoinTask(dependencies, driver, dependencies.server, this.#options);
     }
     const { rejoinIntervalMs } = this.#timing;
     this.#loops = {
@@ -72,7 +74,8 @@ export class MembershipTasks {
 
   /** The readmission that comes with a restore waits for the whole import. */
   readmission(): Readmission | undefined {
-    const [readmission, { own, isPending }] = [this.#parts.readmission?.(), this.#driver.restore];
+    const readmission = this.#dependencies.readmission?.();
+    const { own, isPending } = this.#driver.restore;
     return isPending && readmission?.entry === own?.entry ? undefined : readmission;
   }
 
@@ -81,16 +84,18 @@ export class MembershipTasks {
    * must ask for it. A token that has only missed a restore was not rolled back, and needs no permission.
    */
   resync(): Resync | undefined {
-    if (this.#parts.resync || this.#driver.absence.isReturning)
-      this.#resync ??= new Resync(this.#parts, this.#driver, this.#options.random);
+    if (this.#dependencies.resync || this.#driver.absence.isReturning)
+      this.#resync ??= new Resync(this.#dependencies, this.#driver, this.#options.random);
     return this.#resync;
   }
 
   async #rejoinTurn(stop: AbortSignal): Promise<number | undefined> {
-    const [parts, driver] = [this.#parts, this.#driver];
+    const dependencies = this.#dependencies;
+    const driver = this.#driver;
     if (driver.isReplaced) return undefined;
     if (driver.isHealing) return this.#timing.rejoinIntervalMs;
-    if (driver.absence.isReturning) this.#rejoin ??= rejoinTask(parts, driver, parts.server, this.#options);
+    if (driver.absence.isReturning)
+      this.#rejoin ??= rejoinTask(dependencies, driver, dependencies.server, this.#options);
     if (this.#rejoin === undefined) return this.#timing.dueIntervalMs;
     const pauseMs = await this.#rejoin(stop);
     if (pauseMs !== undefined) return pauseMs;
@@ -100,7 +105,7 @@ export class MembershipTasks {
   }
 
   async #readmissionTurn(stop: AbortSignal): Promise<number> {
-    const { token, server, logEvent } = this.#parts;
+    const { token, server, logEvent } = this.#dependencies;
     const { restore, deferred, absence, membership } = this.#driver;
     const { rejoinIntervalMs, dueIntervalMs } = this.#timing;
     if (absence.isReturning) return rejoinIntervalMs;
@@ -115,7 +120,8 @@ export class MembershipTasks {
 
   /** @returns whether nothing is left to announce */
   async #announceReadmission(votes: boolean): Promise<boolean> {
-    const [{ token, tokenClass, allowUnverified }, driver] = [this.#parts, this.#driver];
+    const { token, tokenClass, allowUnverified } = this.#dependencies;
+    const driver = this.#driver;
     const { readmitted } = token.counters;
     // These need no announcement: a token of class `device` is not rolled back with its disk, and in TPM custody
     // the host itself records and limits rollbacks.

@@ -15,7 +15,7 @@ const PAUSE_PER_REQUEST_MS = 25;
 /** However many requests come, the work gets a third of the time. */
 const PAUSE_FACTOR_MAX = 2;
 
-export interface PacerParts {
+export interface PacerDependencies {
   /** How many requests this member has got so far. */
   readonly requests: () => number;
   /** Whether this member cannot vote before the work is done. Then no guess waits for its token. */
@@ -39,7 +39,7 @@ export class Pacer {
     isUrgent = () => false,
     tokenSessions = 1,
     monotonicMs = () => performance.now(),
-  }: PacerParts) {
+  }: PacerDependencies) {
     this.#requests = requests;
     this.#isUrgent = isUrgent;
     this.#nowMs = monotonicMs;

@@ -11,7 +11,7 @@ import type { Id } from '#protocol/base';
 import { type Membership, mergeEvidence } from '#protocol/member';
 import { INCARNATION_SHIFT } from '#protocol/statements';
 import type { Readmission } from '../counters/readmission.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 import { type HelloOptions, helloSender } from './hello.ts';
@@ -35,14 +35,14 @@ export function firstMembership(tokenClass: 'device' | 'host', quarantined: bool
 
 /** @returns a turn for `startLoop` */
 export function rejoinTask(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   server: Pick<ServerPort, 'greet'>,
   options: RejoinTaskOptions,
 ): Turn {
-  const { fleet, token, clock, logEvent } = parts;
+  const { fleet, token, clock, logEvent } = dependencies;
   const { absence } = driver;
-  const sayHello = helloSender(parts, driver, server, options);
+  const sayHello = helloSender(dependencies, driver, server, options);
   const { foundSequence, vouchedSequence } = token.counters;
   const votesAtOnce = driver.membership === 'full';
   // If the token votes from the start, others see its commits before anybody vouches for it.

@@ -1,6 +1,6 @@
 /** How far a step of a repair is, and how long it will take at its recent rate. */
 import * as v from '#protocol/schema';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 
 /** A successor takes all three. Healing is the first alone, and a new spare needs only the last. */
 const REPAIR_STEPS = ['records', 'counters', 'copies'] as const;
@@ -27,23 +27,24 @@ const SAMPLES_MAX = 6;
 
 export class RepairProgress {
   readonly #step: Repair['step'];
-  readonly #logEvent: MemberParts['logEvent'];
+  readonly #logEvent: MemberDependencies['logEvent'];
   readonly #nowMs: () => number;
   #samples: { readonly atMs: number; readonly left: number }[] = [];
   #left = 0;
   #total = 0;
 
-  constructor(step: Repair['step'], parts: Pick<MemberParts, 'logEvent' | 'monotonicMs'>) {
+  constructor(step: Repair['step'], dependencies: Pick<MemberDependencies, 'logEvent' | 'monotonicMs'>) {
     this.#step = step;
-    this.#logEvent = parts.logEvent;
-    this.#nowMs = parts.monotonicMs ?? (() => performance.now());
+    this.#logEvent = dependencies.logEvent;
+    this.#nowMs = dependencies.monotonicMs ?? (() => performance.now());
   }
 
   /** Undefined unless the step is under way. */
   get current(): Repair | undefined {
     const [oldest] = this.#samples;
     if (oldest === undefined) return undefined;
-    const [done, seconds] = [oldest.left - this.#left, (this.#nowMs() - oldest.atMs) / 1000];
+    const done = oldest.left - this.#left;
+    const seconds = (this.#nowMs() - oldest.atMs) / 1000;
     return {
       step: this.#step,
       percent: Math.floor(100 * (1 - this.#left / this.#total)),
@@ -62,7 +63,8 @@ export class RepairProgress {
     // More work than ever: the estimate begins anew.
     if (left > this.#total) this.#samples = [];
     this.#total = Math.max(this.#total, left);
-    const [atMs, latest] = [this.#nowMs(), this.#samples.at(-1)];
+    const atMs = this.#nowMs();
+    const latest = this.#samples.at(-1);
     if (latest !== undefined && atMs - latest.atMs < LOG_EVERY_MS) return;
     if (latest !== undefined) this.#logEvent('repair-progress', { ...this.current });
     this.#samples = [...this.#samples, { atMs, left }].slice(-SAMPLES_MAX);

@@ -19,7 +19,7 @@ import {
 import type { Signed } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import { StaleRecords } from '../fleet-snapshots/stale-records.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { MACHINES } from '../member/machines.ts';
 import type { ServerPort } from '../ports.ts';
@@ -52,7 +52,7 @@ export class Resync {
    * end, so that after a crash it still sees that it missed the restore, and starts over.
    */
   readmitted = 0;
-  readonly #parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
+  readonly #dependencies: MemberDependencies & { readonly server: Pick<ServerPort, 'counters' | 'pull'> };
   readonly #driver: Driver;
   readonly #random: Random;
   #request: Request | undefined;
@@ -60,30 +60,30 @@ export class Resync {
   #named: ReadonlySet<Id> = new Set();
 
   constructor(
-    parts: MemberParts & { readonly server: Pick<ServerPort, 'counters' | 'pull'> },
+    dependencies: MemberDependencies & { readonly server: Pick<ServerPort, 'counters' | 'pull'> },
     driver: Driver,
     random: Random,
   ) {
-    this.progress = new RepairProgress('counters', parts);
-    this.#parts = parts;
+    this.progress = new RepairProgress('counters', dependencies);
+    this.#dependencies = dependencies;
     this.#driver = driver;
     this.#random = random;
   }
 
   /** Whether enough peers give lists, or are about to. */
   get isPossible(): boolean {
-    const { fleet } = this.#parts;
+    const { fleet } = this.#dependencies;
     const hindered = [...this.obstacles.values()].filter((why) => !AT_WORK.includes(why));
     return fleet.nodes.length - 1 - hindered.length >= weakQuorum(fleet);
   }
 
   /** @returns true when the token has all that a full voter needs */
   async turn(fields: HelloFields, stop: AbortSignal): Promise<boolean> {
-    const { fleet, self, token } = this.#parts;
+    const { fleet, self, token } = this.#dependencies;
     const request = await this.#requestFor(fields);
     const others = fleet.nodes.map(({ id }) => id).filter((id) => id !== self);
     const first = (await Promise.all(others.map((peer) => this.#fetch(request, peer)))).flatMap(
-      (it) => it ?? [],
+      (fetched) => fetched ?? [],
     );
     // Until enough others have answered a hello, this start may not be above all earlier ones.
     if (first.length < weakQuorum(fleet) || !this.#driver.merged) return false;
@@ -93,7 +93,7 @@ export class Resync {
       return false;
     const merge = new ListMerge(fleet, first);
     const { isReturning, missedEntry } = this.#driver.absence;
-    const stale = isReturning ? new StaleRecords(this.#parts, this.#driver) : undefined;
+    const stale = isReturning ? new StaleRecords(this.#dependencies, this.#driver) : undefined;
     this.#driver.isMergingLists = true;
     const named = await this.#raiseAll(request, merge, stale, stop).finally(() => {
       this.#driver.isMergingLists = false;
@@ -134,9 +134,9 @@ export class Resync {
 
   /** Fetches the first page of a peer's list, or the one after `before`. */
   async #fetch({ hello, nonce }: Request, peer: Id, before?: Page): Promise<Page | undefined> {
-    const reply = await this.#parts.server.counters(peer, hello, before ? before.head.page + 1 : 0);
+    const reply = await this.#dependencies.server.counters(peer, hello, before ? before.head.page + 1 : 0);
     if ('obstacle' in reply) return this.#note(peer, reply.obstacle);
-    const page = verifyPage(this.#parts, { from: peer, nonce }, reply, before);
+    const page = verifyPage(this.#dependencies, { from: peer, nonce }, reply, before);
     this.#note(peer, page ? undefined : 'invalid');
     return page;
   }
@@ -144,7 +144,7 @@ export class Resync {
   #note(peer: Id, obstacle: Obstacle | undefined): undefined {
     const why = this.#named.has(peer) ? 'unsupported' : obstacle;
     if (why === undefined) return void this.obstacles.delete(peer);
-    if (this.obstacles.get(peer) !== why) this.#parts.logEvent('resync-waits', { peer, why });
+    if (this.obstacles.get(peer) !== why) this.#dependencies.logEvent('resync-waits', { peer, why });
     this.obstacles.set(peer, why);
   }
 
@@ -188,7 +188,7 @@ export class Resync {
 
   /** @returns as `resyncSlot` */
   async #raise(merged: MergedSlot): Promise<Id[]> {
-    const { server, store, token, machines = MACHINES } = this.#parts;
+    const { server, store, token, machines = MACHINES } = this.#dependencies;
     const { slot } = merged.target;
     const [counters, record] = await Promise.all([token.counters.read(slot), store.load(slot)]);
     if (isAtTarget({ counters, record }, merged.target, merged.readmitted)) return [];

@@ -6,7 +6,7 @@ import type { Id } from '#protocol/base';
 import { LACKING_UNKNOWN } from '#protocol/spares';
 import { registrationOf } from '#protocol/votes';
 import { totalOf } from '../counters/missing-records.ts';
-import type { MemberParts } from '../member/dependencies.ts';
+import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { openShare, wasHeldBefore } from '../member/own-shares.ts';
 import type { Turn } from './tasks.ts';
@@ -23,7 +23,7 @@ const PAGE_PAUSE_MS = 20;
 const RETRY_MS = 10 * 60_000;
 
 export function takeoverTask(
-  parts: MemberParts,
+  dependencies: MemberDependencies,
   driver: Driver,
   agent: TakeoverPort,
   intervalMs: number,
@@ -33,22 +33,23 @@ export function takeoverTask(
   return async (stop) => {
     if (driver.membership !== 'full' || driver.isHealing) return intervalMs;
     if (cursor === 0 && isFinal((await agent.lastTakeover()).lacking)) return undefined;
-    if (!(await knowsAllSlots(parts, driver))) {
+    if (!(await knowsAllSlots(dependencies, driver))) {
       await agent.tookOver(`${LACKING_UNKNOWN}`);
       return undefined;
     }
     // A slot that changes, as by a new copy, comes again in the feed.
-    const { changes, next, head } = await parts.store.changesAfter(cursor, PAGE);
+    const { changes, next, head } = await dependencies.store.changesAfter(cursor, PAGE);
     for (const { slot, proof } of changes) {
-      const registration = proof.standing && registrationOf(proof.standing, parts.fleet);
-      const isNeeded = registration !== undefined && wasHeldBefore(parts, proof, registration);
-      if (isNeeded && !(await openShare(parts, { registration, copies: proof.copies }))) lost.add(slot);
+      const registration = proof.standing && registrationOf(proof.standing, dependencies.fleet);
+      const isNeeded = registration !== undefined && wasHeldBefore(dependencies, proof, registration);
+      if (isNeeded && !(await openShare(dependencies, { registration, copies: proof.copies })))
+        lost.add(slot);
       else lost.delete(slot);
     }
     const hasMore = next > cursor && next < head;
     cursor = next;
     if (hasMore) return PAGE_PAUSE_MS;
-    const lacking = lost.size + totalOf(await driver.missing.count(parts.fleet.id, stop));
+    const lacking = lost.size + totalOf(await driver.missing.count(dependencies.fleet.id, stop));
     await agent.tookOver(`${lacking}`);
     return lacking === 0 ? undefined : RETRY_MS;
   };
@@ -58,7 +59,7 @@ export function takeoverTask(
 const isFinal = (lacking: number | undefined): boolean => lacking === 0 || lacking === LACKING_UNKNOWN;
 
 /** A readmission lets a token vote with an empty store, and a snapshot lacks all that came after it. */
-async function knowsAllSlots({ self }: MemberParts, { limits, restore }: Driver): Promise<boolean> {
+async function knowsAllSlots({ self }: MemberDependencies, { limits, restore }: Driver): Promise<boolean> {
   while (!limits.isLoaded) await limits.load();
   await restore.load();
   // Only the last step of its own resynchronisation gives a token a fence against itself.

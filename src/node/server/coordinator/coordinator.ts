@@ -38,7 +38,7 @@ import type {
 } from '../../core/member/ports.ts';
 import { withTimeout } from '../../core/timers.ts';
 import { type MemberAccess, runConversation } from './conversation.ts';
-import type { ServerParts } from './members.ts';
+import type { ServerDependencies } from './members.ts';
 
 export interface CoordinatorLimits {
   /** Limit for one whole conversation. */
@@ -55,7 +55,7 @@ export interface CoordinatorLimits {
 }
 
 export class Coordinator implements CoordinatorPort {
-  readonly #parts: ServerParts;
+  readonly #dependencies: ServerDependencies;
 
   readonly #members: MemberAccess;
   readonly #limits: CoordinatorLimits;
@@ -64,25 +64,25 @@ export class Coordinator implements CoordinatorPort {
   readonly #firstTries = new FirstTries();
 
   constructor(
-    parts: ServerParts,
+    dependencies: ServerDependencies,
 
     members: MemberAccess,
     limits: CoordinatorLimits,
     stop: AbortSignal,
   ) {
-    this.#parts = parts;
+    this.#dependencies = dependencies;
 
     this.#members = members;
     this.#limits = limits;
     this.#stop = stop;
-    this.#memberIds = parts.fleet.nodes.map((node) => node.id);
+    this.#memberIds = dependencies.fleet.nodes.map((node) => node.id);
   }
 
   async status(request: SignedRequest): Promise<StatusOutcome> {
     const slot = slotId(request.caller.place);
-    const { fleet, verify } = this.#parts;
+    const { fleet, verify } = this.#dependencies;
     this.#firstTries.expect(request.caller);
-    let record = await this.#parts.core.member.proofOf(slot);
+    let record = await this.#dependencies.core.member.proofOf(slot);
     const machine = coordinateStatus(
       fleet,
       verify,
@@ -95,13 +95,13 @@ export class Coordinator implements CoordinatorPort {
     // The members may know a later generation that this one missed. The client needs its registration to
     // continue.
     if (replies.said.some(({ signed }) => this.#saysLater(signed, own))) {
-      await this.#members.sync(this.#parts.self, slot, this.#signal());
-      record = await this.#parts.core.member.proofOf(slot);
+      await this.#members.sync(this.#dependencies.self, slot, this.#signal());
+      record = await this.#dependencies.core.member.proofOf(slot);
     }
     const { standing, lock, copies } = record ?? {};
     // Only successors restore. The others' reports still serve if this core is older, or its token is away.
     const hasSuccessor = replies.said.some(({ signed }) => signed.chain !== undefined);
-    const restored = hasSuccessor && (await this.#parts.core.restored().catch(() => undefined));
+    const restored = hasSuccessor && (await this.#dependencies.core.restored().catch(() => undefined));
     return {
       ...replies,
       ...(standing && { standing }),
@@ -126,7 +126,7 @@ export class Coordinator implements CoordinatorPort {
     address: SlotAddress,
     copies?: readonly Signed[],
   ): Promise<Replies> {
-    mustBeOf(address, parseRegistration(standing.registration, this.#parts.fleet).slot);
+    mustBeOf(address, parseRegistration(standing.registration, this.#dependencies.fleet).slot);
     return this.#gather(
       { op: 'activate', standing, ...(copies && { copies }) },
       undefined,
@@ -135,7 +135,7 @@ export class Coordinator implements CoordinatorPort {
   }
 
   async attempt(request: Omit<StatementRequest & { op: 'attempt-vote' }, 'op'>): Promise<AttemptOutcome> {
-    const { fleet, verify, machines = { coordinateAttempt } } = this.#parts;
+    const { fleet, verify, machines = { coordinateAttempt } } = this.#dependencies;
     const { attempt } = decodeMessage('client/request', request.request.bytes);
     const machine = machines.coordinateAttempt(
       fleet,
@@ -150,7 +150,7 @@ export class Coordinator implements CoordinatorPort {
   async confirm(confirmed: Confirmed, address: SlotAddress): Promise<Replies> {
     const { slot } = decodeMessage('unlock/confirm', confirmed.confirm.bytes);
     mustBeOf(address, slot);
-    const { fleet, verify } = this.#parts;
+    const { fleet, verify } = this.#dependencies;
     const machine = coordinateConfirm(fleet, verify, confirmed, this.#timeouts(this.#limits.recordLingerMs));
     return runConversation(this.#members, machine, this.#stop);
   }
@@ -166,7 +166,7 @@ export class Coordinator implements CoordinatorPort {
   }
 
   async events(request: SignedRequest): Promise<EventsOutcome> {
-    const { fleet, verify } = this.#parts;
+    const { fleet, verify } = this.#dependencies;
     const { originals, avoidsReplacements, isByReplacement } = this.#limits;
     const isAvoided = (signed: Signed) =>
       (originals && signed.chain) || (avoidsReplacements && isByReplacement?.(signed));
@@ -204,7 +204,7 @@ export class Coordinator implements CoordinatorPort {
     lingerMs: number,
     originals?: 'preferred',
   ): Promise<Replies> {
-    const { fleet, verify } = this.#parts;
+    const { fleet, verify } = this.#dependencies;
     return runConversation(
       this.#members,
       coordinateQuorum(fleet, verify, request, this.#timeouts(lingerMs, originals), slot),
@@ -215,7 +215,7 @@ export class Coordinator implements CoordinatorPort {
   #timeouts(lingerMs: number, preferred?: 'preferred'): Timeouts {
     const { limitMs, originals = preferred, avoidsReplacements, isByReplacement } = this.#limits;
     return {
-      startMs: this.#parts.clock(),
+      startMs: this.#dependencies.clock(),
       lingerMs,
       limitMs,
       originals,
@@ -251,7 +251,7 @@ export class Coordinator implements CoordinatorPort {
         }
         done.push({ node, outcome: outcome as T });
         if (counts(outcome as T, node)) counted += 1;
-        if (counted === this.#parts.fleet.quorum)
+        if (counted === this.#dependencies.fleet.quorum)
           this.#members.timer(this.#limits.recordLingerMs, enough.resolve);
       } catch (error) {
         if (error instanceof HoldfastError)
@@ -268,7 +268,7 @@ export class Coordinator implements CoordinatorPort {
    * member must not keep the client from hearing the others.
    */
   #saysLater(signed: Signed, own: number): boolean {
-    const { fleet, verify } = this.#parts;
+    const { fleet, verify } = this.#dependencies;
     try {
       const { generation } = decodeMessage('node/status', signed.bytes);
       return (

@@ -12,7 +12,7 @@ import type { CorePort } from '../../core/ports.ts';
 import { systemTimer, type Timer } from '../../core/timers.ts';
 import type { MemberAccess } from './conversation.ts';
 
-export interface ServerParts {
+export interface ServerDependencies {
   readonly fleet: Fleet;
   readonly self: Id;
   readonly core: CorePort;
@@ -36,27 +36,29 @@ export class FleetMembers implements MemberAccess {
   readonly clock: Clock;
   readonly timer: Timer;
   readonly others: readonly Id[];
-  readonly #parts: ServerParts;
+  readonly #dependencies: ServerDependencies;
   readonly #peers: PeersPort;
 
   readonly #heardMs = new Map<Id, number>();
   /** Members that are out of reach, and why. The log gets each only once. */
   readonly #silent = new Map<Id, string>();
 
-  constructor(parts: ServerParts, peers: PeersPort) {
-    this.clock = parts.clock;
-    this.timer = parts.timer ?? systemTimer;
-    this.others = parts.fleet.nodes.map((node) => node.id).filter((node) => node !== parts.self);
-    this.#parts = parts;
+  constructor(dependencies: ServerDependencies, peers: PeersPort) {
+    this.clock = dependencies.clock;
+    this.timer = dependencies.timer ?? systemTimer;
+    this.others = dependencies.fleet.nodes
+      .map((node) => node.id)
+      .filter((node) => node !== dependencies.self);
+    this.#dependencies = dependencies;
     this.#peers = peers;
   }
 
   at(node: Id, signal: AbortSignal): MemberPort {
-    return node === this.#parts.self ? this.#parts.core.member : this.#peers.at(node, signal);
+    return node === this.#dependencies.self ? this.#dependencies.core.member : this.#peers.at(node, signal);
   }
 
   sequences(): Promise<ReadonlyMap<Id, bigint>> {
-    return this.#parts.core.sequences();
+    return this.#dependencies.core.sequences();
   }
 
   heard(node: Id): void {
@@ -77,11 +79,11 @@ export class FleetMembers implements MemberAccess {
     const isNew = !this.#silent.has(node);
     const why = messageOf(error);
     this.#silent.set(node, why);
-    if (isNew) this.#parts.logEvent('peer-unreachable', { peer: node, why });
+    if (isNew) this.#dependencies.logEvent('peer-unreachable', { peer: node, why });
   }
 
   async sync(node: Id, slot: Id, signal: AbortSignal): Promise<void> {
-    if (node === this.#parts.self) {
+    if (node === this.#dependencies.self) {
       const calls = this.others.map((other) => this.#learnFrom(other, slot, signal));
       const waitForOthers = () => new Promise<void>((resolve) => void this.timer(OTHERS_LINGER_MS, resolve));
       // Somebody is waiting. Once one member has answered, one that hangs must not delay the rest.
@@ -91,7 +93,7 @@ export class FleetMembers implements MemberAccess {
       await Promise.race([Promise.all(calls), first.then(waitForOthers).catch(() => undefined)]);
       return;
     }
-    const proof = await this.#parts.core.member.proofOf(slot);
+    const proof = await this.#dependencies.core.member.proofOf(slot);
     if (proof !== undefined) await this.at(node, signal).teach(proof);
   }
 
@@ -111,7 +113,7 @@ export class FleetMembers implements MemberAccess {
     try {
       const proof = await this.at(node, signal).proofOf(slot);
       this.heard(node);
-      if (proof !== undefined) await this.#parts.core.member.teach(proof);
+      if (proof !== undefined) await this.#dependencies.core.member.teach(proof);
       return true;
     } catch (error) {
       // If the proof does not verify, the member counts as silent too.
@@ -122,7 +124,7 @@ export class FleetMembers implements MemberAccess {
 
   #failed(peer: Id, slot: Id, error: unknown): void {
     if (error instanceof HoldfastError)
-      this.#parts.logEvent('proof-refused', { peer, slot, code: error.code, why: error.message });
+      this.#dependencies.logEvent('proof-refused', { peer, slot, code: error.code, why: error.message });
     else this.unreachable(peer, error);
   }
 }

@@ -10,7 +10,7 @@ import type { CoreOperations } from '../../core/socket/protocol.ts';
 import type { Tables } from '../../core/store/tables.ts';
 import { systemTimer } from '../../core/timers.ts';
 import type { PublicationPort } from '../http/ports.ts';
-import type { PeerParts } from '../peers/routes.ts';
+import type { PeerDependencies } from '../peers/routes.ts';
 import type { CoreChannel } from './connect.ts';
 
 type CoreCall = Call<CoreOperations>;
@@ -21,7 +21,7 @@ const HEALTH_MS = 5_000;
 
 export class CoreClient implements CorePort {
   readonly member: OwnMember;
-  readonly forward: PeerParts['forward'];
+  readonly forward: PeerDependencies['forward'];
   readonly passes: Passes;
   readonly notices: NoticesPort;
   readonly publication: PublicationPort;

@@ -30,7 +30,7 @@ const CLOCK_SKEW_MAX_MS = 86_400_000;
 /** A time from when the clocks were ahead would silence the alerts until it has passed. */
 const unlessFuture = (atMs = 0): number => (atMs > Date.now() + CLOCK_SKEW_MAX_MS ? 0 : atMs);
 
-interface AgesParts {
+interface AgesDependencies {
   readonly fleet: Fleet;
   readonly verify: Verify;
   readonly spares: Pick<KnownSpares, 'all'>;
@@ -41,13 +41,13 @@ interface AgesParts {
 }
 
 export class SnapshotAges {
-  readonly #parts: AgesParts;
+  readonly #dependencies: AgesDependencies;
   readonly #file: string;
   readonly #times: v.Output<typeof saved>;
 
-  constructor(parts: AgesParts) {
-    this.#parts = parts;
-    this.#file = join(parts.dataDir, 'snapshots.json');
+  constructor(dependencies: AgesDependencies) {
+    this.#dependencies = dependencies;
+    this.#file = join(dependencies.dataDir, 'snapshots.json');
     const text = existsSync(this.#file) ? readFileSync(this.#file, 'utf8') : '';
     // The next reports replace a damaged file.
     const {
@@ -56,11 +56,16 @@ export class SnapshotAges {
       image,
       job,
     } = tryVerify(() => decodeText(saved, text, this.#file)) ?? {};
-    this.#times = { snapshotMs, drilledMs: image === parts.image ? drilledMs : {}, image: parts.image, job };
+    this.#times = {
+      snapshotMs,
+      drilledMs: image === dependencies.image ? drilledMs : {},
+      image: dependencies.image,
+      job,
+    };
   }
 
   get sites(): SiteAges {
-    const { spares, names } = this.#parts;
+    const { spares, names } = this.#dependencies;
     return [...spares.all].map(([node, { spareSealingKey }]) => ({
       name: names.get(node) ?? node,
       snapshotMs: unlessFuture(this.#times.snapshotMs[keyId(spareSealingKey)]),
@@ -80,7 +85,11 @@ export class SnapshotAges {
 
   /** @throws as `verifySnapshot` */
   noteSnapshot(parts: readonly SnapshotPart[]): void {
-    const { takenMs, recipients } = verifySnapshot(this.#parts.fleet, parts, this.#parts.verify);
+    const { takenMs, recipients } = verifySnapshot(
+      this.#dependencies.fleet,
+      parts,
+      this.#dependencies.verify,
+    );
     this.#note(
       'snapshotMs',
       recipients.map(({ to }) => to),
@@ -90,7 +99,7 @@ export class SnapshotAges {
 
   /** @throws `not-signed` unless a site's present spare signed it */
   noteDrill(receipt: Signed): void {
-    const { fleet, spares, verify } = this.#parts;
+    const { fleet, spares, verify } = this.#dependencies;
     const spareOf = (node: Id) =>
       spares.all.get(node) ?? fail('not-signed', 'this node knows no spare of that site');
     const { signer, time } = verifySigned(

@@ -14,7 +14,7 @@ import type { CoreOperations } from '../../core/socket/protocol.ts';
 import type { KnownSpares } from '../replication/spares.ts';
 import type { SnapshotAges } from './ages.ts';
 
-export interface SnapshotRouteParts {
+export interface SnapshotRouteDependencies {
   readonly call: Call<CoreOperations>;
   readonly spares: Pick<KnownSpares, 'statements'>;
   readonly ages: SnapshotAges;
@@ -26,7 +26,7 @@ export function snapshotRoutes({
   spares,
   ages,
   secretDigest,
-}: SnapshotRouteParts): Record<string, Page> {
+}: SnapshotRouteDependencies): Record<string, Page> {
   const routes: Record<string, Page> = {};
   for (const op of Object.keys(snapshotOperations) as (keyof typeof snapshotOperations)[])
     routes[`/snapshot/${op}`] = guarded<unknown>(secretDigest, snapshotOperations[op], (body) =>

@@ -20,7 +20,7 @@ import {
 import { BUNDLE_HEADER, REQUEST_ID_HEADER } from '#protocol/api';
 import type { RequestMetrics } from '../monitoring/request-metrics.ts';
 import { addOperatorRoutes, type OperatorRoutes } from './operator-routes.ts';
-import { addPublicRoutes, type PublicParts } from './public-routes.ts';
+import { addPublicRoutes, type PublicDependencies } from './public-routes.ts';
 import { COSTLY_PER_MINUTE } from './publication-routes.ts';
 
 export interface PublicListenerOptions extends HttpsServerOptions {
@@ -36,10 +36,10 @@ function isForEveryone({ method, path }: Request): boolean {
 
 /** The Express application with everything before and after the routes. A test examines it. */
 export function publicApp(
-  parts: PublicParts,
+  dependencies: PublicDependencies,
   options: Omit<PublicListenerOptions, 'address' | 'credentials'>,
 ): Express {
-  const { origins, requestsPerMinute, trace, meter } = options;
+  const { origins, requestsPerMinute, logger, meter } = options;
   const app = createApp(options);
   app.use(meter.requests);
   app.use(helmet());
@@ -62,13 +62,16 @@ export function publicApp(
     (isForEveryone(request) ? anyOrigin : configured)(request, response, next),
   );
   app.use('/v1', limitRate(requestsPerMinute));
-  addPublicRoutes(app, parts, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
+  addPublicRoutes(app, dependencies, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
   if (options.operator) addOperatorRoutes(app, options.operator, limitRate(requestsPerMinute));
   app.use(notFoundHandler);
-  app.use(errorHandler(trace));
+  app.use(errorHandler(logger));
   return app;
 }
 
-export function startPublicListener(parts: PublicParts, options: PublicListenerOptions): Promise<Listener> {
-  return serveHttps(publicApp(parts, options), options);
+export function startPublicListener(
+  dependencies: PublicDependencies,
+  options: PublicListenerOptions,
+): Promise<Listener> {
+  return serveHttps(publicApp(dependencies, options), options);
 }

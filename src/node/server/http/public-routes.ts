@@ -37,7 +37,7 @@ import type { PublicationPort, ServicePort } from './ports.ts';
 import { addPublicationRoutes, bundleFor } from './publication-routes.ts';
 import { type NodeHealth, readinessOf, troublesIn } from './readiness.ts';
 
-export interface PublicParts extends NodeHealth {
+export interface PublicDependencies extends NodeHealth {
   readonly passes: Passes;
   /** Called for each request of a tenant's people. @throws `rate-limited` */
   readonly limitTenant: (name: string) => void;
@@ -121,7 +121,7 @@ const isFirst = (operation: PublicOperation): boolean => operation === 'status' 
 async function stageOf(
   operation: PublicOperation,
   { place }: Caller,
-  { admission, vault }: PublicParts,
+  { admission, vault }: PublicDependencies,
 ): Promise<Stage> {
   if (operation === 'confirm' || operation === 'activate' || operation === 'cancel') return 'finishing';
   if (!isFirst(operation)) return 'continuing';
@@ -166,8 +166,12 @@ export function performerOf(
 }
 
 /** @param costly the rate limit for routes that cost signatures */
-export function addPublicRoutes(app: Express, parts: PublicParts, costly: RequestHandler): void {
-  const { vault, passes, limitTenant, admission, entryLine, publication } = parts;
+export function addPublicRoutes(
+  app: Express,
+  dependencies: PublicDependencies,
+  costly: RequestHandler,
+): void {
+  const { vault, passes, limitTenant, admission, entryLine, publication } = dependencies;
   const perform = performerOf(vault);
   const shedder = new LoadShedder(admission);
   let description: object | undefined;
@@ -181,7 +185,7 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
       limitTenant(caller.place.tenant);
       const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
       const { tenant, account } = caller.place;
-      const stage = await stageOf(operation, caller, parts);
+      const stage = await stageOf(operation, caller, dependencies);
       const outcome = await admission.run(
         { tenant, account, stage, waitedMs: performance.now() - arrivedMs },
         (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
@@ -215,15 +219,16 @@ export function addPublicRoutes(app: Express, parts: PublicParts, costly: Reques
   app.post('/v1/withdrawal', costly, ...jsonBody(PUBLIC_BODY_BYTES_MAX), async ({ body }, response) => {
     const request = decodeJson(signedStatement, body, 'the body');
     const signed =
-      (await parts.voteWithdrawal?.(request)) ?? fail('not-allowed', 'this node votes for no withdrawal');
+      (await dependencies.voteWithdrawal?.(request)) ??
+      fail('not-allowed', 'this node votes for no withdrawal');
     response.json(encodeJson(nodeStatement, { node: vault.self, signed }));
   });
   app.get('/health', (_, response) => {
-    const alive = parts.token.state !== 'dead';
+    const alive = dependencies.token.state !== 'dead';
     response.status(alive ? 200 : 503).json({ alive });
   });
   app.get('/ready', async (_, response) => {
-    const state = await readinessOf(parts);
+    const state = await readinessOf(dependencies);
     // This route is public, so it omits details. The metrics listener names tenants, nodes and reasons.
     const troubles = state.troubles && { troubles: troublesIn(state) };
     response.status(state.ready ? 200 : 503).json({ ...withStanding(state), ...troubles });

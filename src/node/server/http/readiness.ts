@@ -61,7 +61,7 @@ export interface NodeHealth {
   readonly names: ReadonlyMap<unknown, string>;
   /** How many lost shares the operator has accepted. */
   readonly lostSharesAccepted?: number;
-  readonly trace: { readonly dropped: number };
+  readonly logOutput: { readonly dropped: number };
 }
 
 /** A peer that has not answered for longer than this is out of reach. */
@@ -185,7 +185,8 @@ function hostTroubles({
   clock,
 }: NodeHealth): readonly string[] {
   const { endsMs, lifeMs } = certificate;
-  const [leftMs, at] = [endsMs - clock(), `at ${new Date(endsMs).toISOString()}`];
+  const leftMs = endsMs - clock();
+  const at = `at ${new Date(endsMs).toISOString()}`;
   const ends =
     leftMs <= 0
       ? tell('certificate-expired', at)
@@ -196,7 +197,7 @@ function hostTroubles({
     descriptorsUsed < MANY_DESCRIPTORS
       ? undefined
       : tell('few-descriptors', `${Math.round(descriptorsUsed * 100)} % are in use`);
-  return [ends, few].filter((one) => one !== undefined);
+  return [ends, few].filter((warning) => warning !== undefined);
 }
 
 /** Moving the counters restarts each node, so there must be time to call the custodians. */
@@ -252,7 +253,7 @@ function adviceFor(state: Readiness): readonly string[] {
   return [...(own === undefined ? [] : [own]), ...troublesIn(state)].flatMap((name) => remedyFor(name) ?? []);
 }
 
-const LOOK_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 /**
  * Logs each change of a node's readiness, and each new problem. @returns a function that stops the logging
@@ -268,6 +269,6 @@ export function logReadiness(node: NodeHealth, log: Pick<Diagnostics, 'info' | '
     if (ready && state.troubles === undefined) log.info({}, 'ready');
     else log.warn({ ...why, next: adviceFor(state) }, ready ? 'ready, and something needs you' : 'not ready');
   };
-  const timer = setInterval(() => void look().catch(() => undefined), LOOK_MS).unref();
+  const timer = setInterval(() => void look().catch(() => undefined), POLL_INTERVAL_MS).unref();
   return () => clearInterval(timer);
 }

@@ -9,7 +9,7 @@ import { fail, LruCache } from '#protocol/base';
 import type { Config } from '../../core/config/config.ts';
 import type { HostHealth } from '../http/readiness.ts';
 
-const LOOK_MS = 5_000;
+const POLL_INTERVAL_MS = 5_000;
 
 export interface HostWatcher extends HostHealth {
   stop(): void;
@@ -42,7 +42,7 @@ export function watchHost({ dataDir, public: { proxies } }: Config, certificate:
     } catch {
       // The system lacks the resources even for this check. Keep the last values and continue.
     }
-  }, LOOK_MS).unref();
+  }, POLL_INTERVAL_MS).unref();
   return Object.assign(seen, { stop: () => clearInterval(timer) });
 }
 

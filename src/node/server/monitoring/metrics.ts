@@ -24,7 +24,7 @@ import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import type { Repair } from '../../core/tasks/repair-progress.ts';
 import { meterSnapshotJob, meterSnapshots } from '../fleet-snapshots/ages.ts';
 import { serveCopies } from '../fleet-snapshots/copies-export.ts';
-import { type SnapshotRouteParts, snapshotRoutes } from '../fleet-snapshots/routes.ts';
+import { type SnapshotRouteDependencies, snapshotRoutes } from '../fleet-snapshots/routes.ts';
 import type { Health } from '../http/ports.ts';
 import { type NodeHealth, readinessOf, type TenantsHealth, troublesIn } from '../http/readiness.ts';
 import { meterDurability } from './durability.ts';
@@ -93,7 +93,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
     const state = await readinessOf(node);
     readTenants();
     dropped.reset();
-    dropped.inc(node.trace.dropped);
+    dropped.inc(node.logOutput.dropped);
     for (const [id, aheadMs] of clocks.aheadMs) ahead.set({ node: nameOf(id) }, aheadMs / 1000);
     ready.set(state.ready ? 1 : 0);
     reach.set(state.inReach);
@@ -193,7 +193,7 @@ export function operatorPages(
   node: NodeHealth,
   support?: (received: SignedHttpMessage) => Promise<Answer>,
   dataDir?: string,
-  snapshots?: SnapshotRouteParts,
+  snapshots?: SnapshotRouteDependencies,
 ): Record<string, Page> {
   const { vault } = node;
   const type = 'application/json';

@@ -8,7 +8,8 @@ import type { Address } from '#platform/http';
 import { type LogEvent, messageOf } from '../../core/log.ts';
 import { startLoop } from '../../core/tasks/loop.ts';
 
-const [EVERY_MS, AGAIN_MS] = [30_000, 2_000];
+const EVERY_MS = 30_000;
+const AGAIN_MS = 2_000;
 /** Long enough that a busy machine does not count as unreachable. */
 const LIMIT_MS = 15_000;
 /** Consecutive failures before the node reports `deaf`. The first failure may have reopened the token. */

@@ -103,7 +103,7 @@ async function countOnce(
     if (failed >= 0) return { failed: (inventories[failed] as InventoryOf).node };
     const here = heads.filter((head): head is HoldingOf => typeof head === 'object');
     if (here.length === 0) return { counts };
-    const slot = here.map((holding) => holding.slot).reduce((least, one) => (one < least ? one : least));
+    const slot = here.map((holding) => holding.slot).reduce((least, slot) => (slot < least ? slot : least));
     const holdings = here.filter((holding) => holding.slot === slot);
     onLive(count(counts, holdings, liarsMax));
     for (const cursor of cursors) cursor.pass(slot);
@@ -128,9 +128,9 @@ function count(
   const says = (share: Holding['share']) =>
     latest.filter((holding) => holding.share === share).length > believed;
   const later = latest.filter(
-    (one) => one.generation > generation && ['held', 'missing'].includes(one.share),
+    (holding) => holding.generation > generation && ['held', 'missing'].includes(holding.share),
   );
-  const unconfirmed = [...Map.groupBy(later, (one) => one.generation).values()];
+  const unconfirmed = [...Map.groupBy(later, (holding) => holding.generation).values()];
   if (says('moved')) counts.moved += 1;
   else if (says('deleted')) counts.deleted += 1;
   else if (says('erased')) counts.erased += 1;

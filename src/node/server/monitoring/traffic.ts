@@ -17,6 +17,6 @@ export const catchUpReadBytes = new Counter({
 export function countWrites(writes: readonly Write[]): void {
   const values = writes.flatMap((write): unknown[] => Object.values(write));
   storeWrittenBytes.inc(
-    values.reduce<number>((sum, one) => sum + (one instanceof Uint8Array ? one.length : 0), 0),
+    values.reduce<number>((sum, value) => sum + (value instanceof Uint8Array ? value.length : 0), 0),
   );
 }

@@ -38,7 +38,8 @@ const LIMIT_MIN = 4;
 const SHORT_WAIT = 0.2;
 /** An overload lasts for this many waiting times after somebody has waited in vain. */
 const LASTING = 4;
-const [INCREASE, DECREASE] = [0.5, 0.75];
+const INCREASE = 0.5;
+const DECREASE = 0.75;
 
 /** One shared object, because a refusal must cost little. */
 const OVERLOADED = new HoldfastError('overloaded', 'the fleet has more requests than it can serve', {

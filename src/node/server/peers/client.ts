@@ -199,7 +199,8 @@ class PeerConnection {
       'content-type': 'application/json',
       ...(traceparent && { [REQUEST_ID_HEADER]: traceparent }),
     };
-    const [sentMs, { stream }] = [Date.now(), this.#opener];
+    const sentMs = Date.now();
+    const { stream } = this.#opener;
     const answer: Promise<Answer> = this.#client
       .read(`${this.#origin}/peer/v1/${operation}`, { method: 'POST', headers, body, signal: aborted.signal })
       .then(

@@ -10,7 +10,7 @@ import { LEAF_LIFE_MS } from '../../core/time.ts';
 /** Renew seven times in the life of a leaf. So a token may be away for days before the leaf expires. */
 const RENEW_MS = LEAF_LIFE_MS / 7;
 
-const LOOK_MS = 60_000;
+const POLL_INTERVAL_MS = 60_000;
 
 /**
  * Also renews a leaf after the clock was corrected, because no peer would accept its dates.
@@ -31,5 +31,5 @@ export async function leafCredentials(
     issuedMs = now;
     return leaf;
   };
-  return renewing(await issue(), LOOK_MS, renewed, onFailure);
+  return renewing(await issue(), POLL_INTERVAL_MS, renewed, onFailure);
 }

@@ -16,13 +16,13 @@ import { type PlaintextSocket, serveTls, type TlsCredentials } from '#platform/t
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
 import { PEER_BODY_BYTES_MAX, type PeerOperation, peerOperations } from '#protocol/peers';
 import type { ServicePort } from '../http/ports.ts';
-import { type PeerParts, type PeerRoutes, peerRoutes, refusalOf } from './routes.ts';
+import { type PeerDependencies, type PeerRoutes, peerRoutes, refusalOf } from './routes.ts';
 import type { Answer } from './stream/client.ts';
 import { STREAM_PATH, STREAM_PROTOCOL } from './stream/frames.ts';
 import { StreamServer } from './stream/server.ts';
 import { anchorsOf, identify } from './trust.ts';
 
-export interface PeerListenerOptions extends PeerParts {
+export interface PeerListenerOptions extends PeerDependencies {
   readonly address: Address;
   readonly credentials: TlsCredentials;
   readonly connectionsMax: number;
@@ -38,7 +38,7 @@ export interface PeerListenerOptions extends PeerParts {
 type Idle = WeakMap<Duplex, Id>;
 
 /** Handles requests without Express, whose features for browsers would cost as much as a vote. */
-function requestHandler(routes: PeerRoutes, idle: Idle, trace: Diagnostics): RequestListener {
+function requestHandler(routes: PeerRoutes, idle: Idle, logger: Diagnostics): RequestListener {
   const operations = new Map(
     (Object.keys(peerOperations) as PeerOperation[]).map((operation) => [`/peer/v1/${operation}`, operation]),
   );
@@ -63,7 +63,7 @@ function requestHandler(routes: PeerRoutes, idle: Idle, trace: Diagnostics): Req
       void withRequestId(request, () => routes(peer, operation, readJson(request)).then(send));
     else
       send(
-        refusalOf(new HoldfastError('not-found', `there is no ${method} on this path`), trace, method, url),
+        refusalOf(new HoldfastError('not-found', `there is no ${method} on this path`), logger, method, url),
       );
   };
 }
@@ -93,7 +93,7 @@ const IDLE_MS = 120_000;
 export async function startPeerListener(port: ServicePort, options: PeerListenerOptions): Promise<Listener> {
   const {
     credentials,
-    trace,
+    logger,
     address,
     connectionsMax,
     strangersPerAddressMax,
@@ -109,12 +109,12 @@ export async function startPeerListener(port: ServicePort, options: PeerListener
       headersTimeout: requestLimitMs,
       connectionsCheckingInterval: Math.ceil(requestLimitMs / 4),
     },
-    requestHandler(routes, idle, trace),
+    requestHandler(routes, idle, logger),
   );
   const connectionCounts = new Map<Id, number>();
   const perPeerMax = sharePerPeer(connectionsMax, port.fleet);
   const refused = throttled((from, cause, suppressed) =>
-    trace.warn(
+    logger.warn(
       { address: from, cause, ...(suppressed > 0 && { more: suppressed }) },
       'a peer connection was refused',
     ),
@@ -142,7 +142,7 @@ export async function startPeerListener(port: ServicePort, options: PeerListener
       connectionCounts.set(peer, before + 1);
       idle.set(socket, peer);
       socket.once('close', () => connectionCounts.set(peer, (connectionCounts.get(peer) ?? 1) - 1));
-      trace.info({ peer, address: socket.remoteAddress }, 'a peer connected');
+      logger.info({ peer, address: socket.remoteAddress }, 'a peer connected');
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       socket.destroy();

@@ -16,7 +16,7 @@ import type { Answer } from './stream/client.ts';
 /** The frequent calls and the large replies. To decode and encode them here would add nothing. */
 type Forwarded = 'ask' | 'changes';
 
-export interface PeerParts {
+export interface PeerDependencies {
   readonly passes: Passes;
   /**
    * Passes the JSON of a call on to the core, and returns that of the reply. The core checks form and pass in
@@ -24,7 +24,7 @@ export interface PeerParts {
    */
   readonly forward: (operation: Forwarded, json: string) => Promise<unknown>;
   readonly publication: Pick<PublicationPort, 'served'>;
-  readonly trace: Diagnostics & { readonly debug: Diagnostics['info'] };
+  readonly logger: Diagnostics & { readonly debug: Diagnostics['info'] };
 }
 
 /** Handles one call of a peer. Errors are returned as answers. */
@@ -41,7 +41,7 @@ type Handlers = {
   ) => Promise<Output<(typeof peerOperations)[Op]['reply']>>;
 };
 
-function handlers({ member, spares }: ServicePort, { passes, publication }: PeerParts): Handlers {
+function handlers({ member, spares }: ServicePort, { passes, publication }: PeerDependencies): Handlers {
   return {
     cancel: ({ place, cancelled }) => member.cancel(place, cancelled),
     teach: async ({ proof }) => {
@@ -72,8 +72,8 @@ function handlers({ member, spares }: ServicePort, { passes, publication }: Peer
 
 const ANY_JSON = unknown();
 
-export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
-  const handle = handlers(port, parts) as Record<
+export function peerRoutes(port: ServicePort, dependencies: PeerDependencies): PeerRoutes {
+  const handle = handlers(port, dependencies) as Record<
     PeerOperation,
     (request: unknown, peer: Id) => Promise<unknown>
   >;
@@ -81,7 +81,7 @@ export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
   const answerTo = async (peer: Id, operation: PeerOperation, json: string): Promise<string> => {
     if (operation === 'ask' || operation === 'changes') {
       if (propertiesOf(decodeText(ANY_JSON, json, 'the body'))['op'] === 'hello') checkHelloRate(peer);
-      return JSON.stringify(await parts.forward(operation, json));
+      return JSON.stringify(await dependencies.forward(operation, json));
     }
     const { request, reply } = peerOperations[operation];
     const body = decodeText<unknown>(request, json, 'the body');
@@ -91,10 +91,13 @@ export function peerRoutes(port: ServicePort, parts: PeerParts): PeerRoutes {
     const startMs = performance.now();
     try {
       const answer = await answerTo(peer, operation, await json);
-      parts.trace.debug({ operation, ms: Math.round(performance.now() - startMs) }, 'answered a peer');
+      dependencies.logger.debug(
+        { operation, ms: Math.round(performance.now() - startMs) },
+        'answered a peer',
+      );
       return { status: 200, json: answer };
     } catch (thrown) {
-      return refusalOf(thrown, parts.trace, 'POST', `/peer/v1/${operation}`);
+      return refusalOf(thrown, dependencies.logger, 'POST', `/peer/v1/${operation}`);
     }
   };
 }

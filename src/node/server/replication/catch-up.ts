@@ -12,7 +12,7 @@ import type { Change, ChangePage, Proof } from '#protocol/member';
 import { Pacer } from '../../core/tasks/pacer.ts';
 import { withTimeout } from '../../core/timers.ts';
 import type { MemberAccess } from '../coordinator/conversation.ts';
-import type { ServerParts } from '../coordinator/members.ts';
+import type { ServerDependencies } from '../coordinator/members.ts';
 import { feedReader } from './feed.ts';
 
 export interface CatchUpOptions {
@@ -65,14 +65,14 @@ type Outcome = 'learnt' | 'known' | 'refused' | 'busy' | 'noRoom';
 
 /** @returns a turn for `startLoop` */
 export function catchUpTask(
-  parts: ServerParts,
+  dependencies: ServerDependencies,
   members: MemberAccess,
   peer: Id,
   options: CatchUpOptions,
 ): (stop: AbortSignal) => Promise<number> {
-  const { core, logEvent, monotonicMs = () => performance.now() } = parts;
+  const { core, logEvent, monotonicMs = () => performance.now() } = dependencies;
   const { backlog, isUrgent } = options;
-  const pacer = new Pacer({ ...parts, isUrgent, requests: () => core.requests });
+  const pacer = new Pacer({ ...dependencies, isUrgent, requests: () => core.requests });
   const readPage = feedReader(core.member, PAGE, () => {
     backlog.from ??= peer;
     return backlog.from === peer;

@@ -76,7 +76,10 @@ export function feedReader(
     for (const slot of lacking) proofs.set(slot, (await peer.proofOf(slot)) ?? {});
     wholePages = 0;
     const completed = ({ cursor, slot }: Change) => ({ cursor, slot, proof: proofs.get(slot) ?? {} });
-    return { ...page, changes: page.changes.map((one) => (proofs.has(one.slot) ? completed(one) : one)) };
+    return {
+      ...page,
+      changes: page.changes.map((change) => (proofs.has(change.slot) ? completed(change) : change)),
+    };
   };
 }
 

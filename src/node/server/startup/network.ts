@@ -60,7 +60,7 @@ export interface OpenServer {
   readonly core: CoreClient;
   readonly call: Call<CoreOperations>;
   readonly healer: Healing | undefined;
-  readonly parts: Closers;
+  readonly closers: Closers;
   readonly stop: AbortSignal;
   readonly hooks: Hooks;
   readonly starting: Starting;
@@ -70,13 +70,12 @@ export interface OpenServer {
 const TOKEN_RETRY_MS = 2_000;
 
 export async function startNetwork(server: OpenServer) {
-  const { config, entry, entryFleet, self, names, log, logEvent, core, call, healer, parts, hooks } = server;
-  const [{ fleet }, { logger }, { passes, publication }, { timing, tenants }] = [
-    entryFleet,
-    log,
-    core,
-    config,
-  ];
+  const { config, entry, entryFleet, self, names, log, logEvent, core, call, healer, closers, hooks } =
+    server;
+  const { fleet } = entryFleet;
+  const { logger } = log;
+  const { passes, publication } = core;
+  const { timing, tenants } = config;
   const { toPeers, toClients, peers, clocks } = await connect(server);
   const verify = fastVerify();
   const { served } = publication;
@@ -95,7 +94,7 @@ export async function startNetwork(server: OpenServer) {
         [spare],
         withdrawn.map(({ votes }) => votes),
       );
-  const vault = parts.add(
+  const vault = closers.add(
     new NodeService({
       fleet,
       self,
@@ -111,12 +110,12 @@ export async function startNetwork(server: OpenServer) {
       othersAbsent: async () => (await call('restoreState', {}).catch(() => undefined))?.othersAbsent ?? 0,
       tokenSessions: config.tokenSessions,
     }),
-    (it) => it.close(),
+    (service) => service.close(),
   );
   const { catchUpIntervalMs: intervalMs, peerLimitMs: limitMs } = timing;
   const own = () => call('spare', undefined);
-  parts
-    .add(new Tasks(logEvent, undefined), (it) => it.stop())
+  closers
+    .add(new Tasks(logEvent, undefined), (tasks) => tasks.stop())
     .start(
       'spares',
       sparesTask(spares, { own, exchange, peers, others: vault.members.others, intervalMs, limitMs }),
@@ -124,19 +123,20 @@ export async function startNetwork(server: OpenServer) {
     );
   if (config.transparency !== undefined) {
     const pace = { intervalMs: config.transparency.intervalMs, limitMs };
-    parts.add(
+    closers.add(
       startBundleTask({ publication, peers, others: vault.members.others, ...pace, logEvent }),
-      (it) => it.stop(),
+      (task) => task.stop(),
     );
   }
-  const delivery = parts.add(startDelivery({ tenants, notices: core.notices, clock, logEvent }), (it) =>
-    it.stop(),
+  const delivery = closers.add(startDelivery({ tenants, notices: core.notices, clock, logEvent }), (task) =>
+    task.stop(),
   );
   Object.assign(hooks, { service: vault, onNotice: delivery.wake } satisfies Hooks);
 
-  let [stopping, stopByMs] = [false, 0];
+  let stopping = false;
+  let stopByMs = 0;
   let selfCheck: SelfCheck | undefined;
-  const closeListener = (it: Listener) => it.close(Math.max(0, stopByMs - clock()));
+  const closeListener = (listener: Listener) => listener.close(Math.max(0, stopByMs - clock()));
   const forPeers = {
     credentials: toPeers,
     passes,
@@ -144,9 +144,9 @@ export async function startNetwork(server: OpenServer) {
     publication,
     ...config.peer,
     address: config.peer,
-    trace: logger,
+    logger,
   };
-  const peer = parts.add(await startPeerListener(vault, forPeers), closeListener);
+  const peer = closers.add(await startPeerListener(vault, forPeers), closeListener);
   // Each report of the core replaces `latest`, and the listeners must read the newest.
   const token = new Proxy(core.latest.token, {
     get: (_, name: keyof TokenHealth) => core.latest.token[name],
@@ -179,17 +179,17 @@ export async function startNetwork(server: OpenServer) {
     clocks,
     deaf: () => selfCheck?.deaf(),
     names,
-    trace: {
+    logOutput: {
       get dropped() {
         return log.dropped + core.latest.droppedLogLines;
       },
     },
-    surroundings: parts.add(
+    surroundings: closers.add(
       watchHost(config, () => String(toClients.current().cert)),
-      (it) => it.stop(),
+      (watcher) => watcher.stop(),
     ),
   };
-  parts.add(logReadiness(node, logger), (stop) => stop());
+  closers.add(logReadiness(node, logger), (stop) => stop());
   const support = ({ headers, body }: SignedHttpMessage) =>
     call('support', {
       headers: Object.fromEntries(Object.entries(headers).map(([name, value]) => [name, String(value)])),
@@ -205,14 +205,14 @@ export async function startNetwork(server: OpenServer) {
     ...config.public,
     address: config.public,
     credentials: toClients,
-    trace: logger,
+    logger,
     meter,
     ...(config.public.operatorRoutes && { operator: { pages, secretDigest: config.snapshotSecretDigest } }),
   };
-  const clients = parts.add(await startPublicListener(node, forClients), closeListener);
-  selfCheck = parts.add(startSelfCheck(clients.address, logEvent), (it) => it.stop());
+  const clients = closers.add(await startPublicListener(node, forClients), closeListener);
+  selfCheck = closers.add(startSelfCheck(clients.address, logEvent), (task) => task.stop());
   await server.starting.close();
-  const metrics = config.metrics && parts.add(await servePages(pages, config.metrics), closeListener);
+  const metrics = config.metrics && closers.add(await servePages(pages, config.metrics), closeListener);
   // Last, because the core takes it as the sign that this server could start.
   await vault.start();
   const addresses = { public: clients.address, peer: peer.address };
@@ -239,14 +239,14 @@ async function connect({
   log: { logger },
   logEvent,
   call,
-  parts,
+  closers,
   stop,
 }: OpenServer) {
   const { fleet } = entryFleet;
   const addresses = peerAddresses(config, entryFleet, self);
-  const { key } = parts.add(
+  const { key } = closers.add(
     tokenKey(tlsKey, (bytes) => call('handshake', bytes)),
-    (it) => it.close(),
+    (opened) => opened.close(),
   );
   const failed = (error: unknown) => logger.warn({ why: messageOf(error) }, 'TLS renewal failed');
   const issue = () => call('certificate', undefined);
@@ -258,8 +258,10 @@ async function connect({
       await pause(TOKEN_RETRY_MS, undefined, { signal: stop });
     }
   };
-  const toPeers = parts.add(await firstLeaf(), (it) => it.stop());
-  const toClients = parts.add(await fileCredentials(config.public, { key }, failed), (it) => it.stop());
+  const toPeers = closers.add(await firstLeaf(), (credentials) => credentials.stop());
+  const toClients = closers.add(await fileCredentials(config.public, { key }, failed), (credentials) =>
+    credentials.stop(),
+  );
   const clocks = comparePeerClocks((peer, aheadMs) =>
     logEvent('clock-differs', { peer, aheadSeconds: Math.round(aheadMs / 1000) }),
   );
@@ -278,7 +280,9 @@ async function connect({
     callLimitMs: config.timing.limitMs,
     clocks,
   };
-  const peers = parts.add(await connectPeers({ ...options, ...config.peerCalls }), (it) => it.close());
+  const peers = closers.add(await connectPeers({ ...options, ...config.peerCalls }), (connections) =>
+    connections.close(),
+  );
   return { toPeers, toClients, peers, clocks };
 }
 

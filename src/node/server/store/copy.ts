@@ -18,7 +18,8 @@ const NOTICES_AT_ONCE = 5_000;
  * @throws `configuration` if there is nothing to copy, or the destination holds another store
  */
 export async function copyStore(from: Tables, to: Tables): Promise<number> {
-  const [mark, there] = [await from.mark(), await to.mark()];
+  const mark = await from.mark();
+  const there = await to.mark();
   if (mark === undefined)
     return fail(
       'configuration',

@@ -11,7 +11,8 @@ import { join } from 'node:path';
 import { HoldfastError } from '#protocol/base';
 
 /** Result codes of SQLite (sqlite.org/rescode.html). The higher bits hold the extended code. */
-const [CORRUPT, NOT_A_DATABASE] = [11, 26];
+const CORRUPT = 11;
+const NOT_A_DATABASE = 26;
 
 export function isDamage(error: unknown): boolean {
   const code = error instanceof Error && 'errcode' in error ? Number(error.errcode) & 0xff : 0;

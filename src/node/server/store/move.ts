@@ -22,18 +22,18 @@ export async function moveRecords(
 ) {
   if (database === undefined)
     return fail('configuration', 'database: name the database, also to move records out of it');
-  const parts = new Closers();
+  const closers = new Closers();
   try {
     requireUnused(dataDir);
-    const folder = parts.add(await sqliteTables(dataDir), (it) => it.close());
-    const server = parts.add(await postgresTables(database, { standby: false, stop, waits }), (it) =>
-      it.close(),
+    const folder = closers.add(await sqliteTables(dataDir), (tables) => tables.close());
+    const server = closers.add(await postgresTables(database, { standby: false, stop, waits }), (tables) =>
+      tables.close(),
     );
     const [source, target] = to === 'database' ? [folder, server] : [server, folder];
     const slots = await copyStore(source, target);
     await source.retire();
     return slots;
   } finally {
-    await parts.close();
+    await closers.close();
   }
 }

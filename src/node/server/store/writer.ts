@@ -21,26 +21,28 @@ function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => vo
     Record<keyof typeof writes, StatementSync>
   >;
 
-  const write = (one: Write): void => {
-    switch (one.kind) {
+  const write = (change: Write): void => {
+    switch (change.kind) {
       case 'slot':
-        if (one.proof.length === 0) guesses.run(one.guesses ?? null, one.due, one.changed, one.name);
-        else slot.run(one.name, one.proof, one.own, one.changed, one.due, one.guesses ?? null);
+        if (change.proof.length === 0)
+          guesses.run(change.guesses ?? null, change.due, change.changed, change.name);
+        else
+          slot.run(change.name, change.proof, change.own, change.changed, change.due, change.guesses ?? null);
         return;
       case 'saw':
-        saw.run(one.node, one.sequence, one.signed);
+        saw.run(change.node, change.sequence, change.signed);
         return;
       case 'cursor':
-        cursor.run(one.node, one.cursor);
+        cursor.run(change.node, change.cursor);
         return;
       case 'bundle':
-        bundle.run(one.bundle);
+        bundle.run(change.bundle);
         return;
       case 'mark':
-        mark.run(one.mark);
+        mark.run(change.mark);
         return;
       case 'notice':
-        notice.run(one.queue, one.place, one.number, one.notice);
+        notice.run(change.queue, change.place, change.number, change.notice);
         return;
     }
   };

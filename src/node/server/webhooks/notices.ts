@@ -124,13 +124,13 @@ export interface DeliveryOptions extends Omit<Delivery, 'tenant' | 'url'> {
 }
 
 /** Starts a delivery for each tenant with a service that wants notices. */
-export function startDelivery({ tenants, ...parts }: DeliveryOptions) {
-  const { logEvent } = parts;
+export function startDelivery({ tenants, ...dependencies }: DeliveryOptions) {
+  const { logEvent } = dependencies;
   const failed = (error: unknown) => logEvent('task-failed', { task: 'notices', why: messageOf(error) });
   const running = tenants.flatMap(({ name: tenant, eventsUrl: url, eventsCaFile }) => {
     if (url === undefined) return [];
     const ca = eventsCaFile && readAuthorities(eventsCaFile, 'eventsCaFile');
-    const delivery = deliverer({ ...parts, tenant, url, ca });
+    const delivery = deliverer({ ...dependencies, tenant, url, ca });
     return { tenant, delivery, loop: startLoop(delivery.turn, failed, RETRY_MIN_MS) };
   });
   let isGathering = false;
@@ -145,7 +145,7 @@ export function startDelivery({ tenants, ...parts }: DeliveryOptions) {
         for (const { delivery, loop } of running) if (delivery.trouble === undefined) loop.wake();
       });
     },
-    trouble: (tenant: string) => running.find((one) => one.tenant === tenant)?.delivery.trouble,
+    trouble: (tenant: string) => running.find((delivery) => delivery.tenant === tenant)?.delivery.trouble,
     stop: () => Promise.all(running.map(({ loop }) => loop.stop())),
   };
 }

@@ -137,18 +137,20 @@ export class Custody {
         `Bring the cards of ${tokens.join(', ')}, from the ceremony "${this.#ceremonyOf(first)}".`,
       );
     const collected = new Map<string, Share[]>();
-    const sharesOf = (one: PinId): Share[] =>
-      [...collected.values()].flat().filter((share) => nameOf(share) === nameOf(one));
+    const sharesOf = (pinId: PinId): Share[] =>
+      [...collected.values()].flat().filter((share) => nameOf(share) === nameOf(pinId));
     const folders = [this.#folder.folder, ...(this.#params.shares ?? [])];
     const accept = async (text: string): Promise<void> => {
       const read = this.#read(await openShares(text, required, folders), tokens);
       // While a role changes site by site, a custodian has two cards for it.
       for (const [custodian, shares] of Map.groupBy(read, (share) => share.custodian)) {
-        const others = collected.get(custodian)?.filter((one) => !shares.map(nameOf).includes(nameOf(one)));
+        const others = collected
+          .get(custodian)
+          ?.filter((share) => !shares.map(nameOf).includes(nameOf(share)));
         collected.set(custodian, [...(others ?? []), ...shares]);
       }
     };
-    while (required.some((one) => sharesOf(one).length < threshold))
+    while (required.some((pinId) => sharesOf(pinId).length < threshold))
       await this.#session.prompter.collectCards(
         [...collected.keys()],
         threshold,
@@ -163,7 +165,9 @@ export class Custody {
   /** Returns a PIN from memory. Asks the custodians if an earlier process made it. */
   async pin(token: string, pin: PinKind): Promise<Secret<string>> {
     if (!this.#pins.has(nameOf({ token, pin })))
-      await this.restorePins(this.#tokens.filter((one) => this.#ceremonyOf(one) === this.#ceremonyOf(token)));
+      await this.restorePins(
+        this.#tokens.filter((other) => this.#ceremonyOf(other) === this.#ceremonyOf(token)),
+      );
     return (
       this.#pins.get(nameOf({ token, pin })) ??
       fail('alarm', 'the custodians gave a different PIN from the one requested', { token })
@@ -196,14 +200,16 @@ export class Custody {
     for (const [i, custodian] of custodians.entries()) {
       const { name } = custodian;
       const baseOf = (title: string): string => `${i + 1}-${title.toLowerCase().replace(/[^a-z0-9]+/g, '-')}`;
-      const own = shares.filter((one) => one.custodian === name && this.#roleOf(one.token) === undefined);
+      const own = shares.filter(
+        (share) => share.custodian === name && this.#roleOf(share.token) === undefined,
+      );
       const single = new Secret(own.map((share) => cardOf(share).reveal()).join('\n'));
       const held = made
         .flatMap(({ cards }) => cards)
-        .filter((one) => one.custodian === name)
+        .filter((card) => card.custodian === name)
         .map(({ role, card }) => ({ key: role, base: baseOf(`${name} ${role}`), cards: card }));
       const byRole: Record<string, Facts> = {};
-      for (const turn of inOneTurn ? [held] : held.map((one) => [one]))
+      for (const turn of inOneTurn ? [held] : held.map((card) => [card]))
         Object.assign(byRole, await this.#handOver(custodian, turn));
       const rest =
         roles.length > 0 && own.length === 0 ? [] : [{ key: 'single', base: baseOf(name), cards: single }];

@@ -82,7 +82,9 @@ async function recipientsOnCards(
   const shown = new Map<string, string>();
   const accept = async (text: string): Promise<void> => {
     const identities = splitCards(text).flatMap((card) => identityOn(card) ?? []);
-    const recipients = await Promise.all(identities.map((one) => identityToRecipient(one.reveal())));
+    const recipients = await Promise.all(
+      identities.map((identity) => identityToRecipient(identity.reveal())),
+    );
     const { custodian, recipient } =
       listed.find((share) => recipients.includes(share.recipient)) ??
       fail('malformed', `this is no card for the role "${role.name}"`);

@@ -62,7 +62,7 @@ const parse = parametersParser(
       `former: ${ENOUGH_CUSTODIANS}`,
     ),
     v.check(
-      (params) => [params, formerOf(params)].every((one) => hasOwnNames(one, params.tokens)),
+      (params) => [params, formerOf(params)].every((custody) => hasOwnNames(custody, params.tokens)),
       OWN_NAMES,
     ),
     v.check(
@@ -131,7 +131,9 @@ function changeCustody(value: unknown): Plan<CeremonyWorkspace> {
       ...changes,
       {
         ...closing,
-        confirm: (closing.confirm ?? []).map((one) => (one.by === 'custodian' ? keepOldCards : one)),
+        confirm: (closing.confirm ?? []).map((confirmation) =>
+          confirmation.by === 'custodian' ? keepOldCards : confirmation,
+        ),
       },
     ],
     nextSteps: [

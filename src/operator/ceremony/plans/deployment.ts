@@ -101,16 +101,15 @@ const idsOf = (steps: readonly Step<never>[]): string[] => steps.map(({ id }) =>
 function deployment(value: unknown): Plan<CeremonyWorkspace> {
   const params = parse(value);
   const { nodes, spares, release, root } = params;
-  const [signer, names] = [signerIn(params), namesIn(tokensIn(params))];
+  const signer = signerIn(params);
+  const names = namesIn(tokensIn(params));
   const prepared = [
     prepareToken(signer, false),
-    ...[...nodes, ...spares].map((one) => prepareToken(one, true)),
-    ...(root ? rootTokensIn(root) : []).map((one) => prepareToken(one, false)),
+    ...[...nodes, ...spares].map((token) => prepareToken(token, true)),
+    ...(root ? rootTokensIn(root) : []).map((token) => prepareToken(token, false)),
   ];
-  const [inspect, initialise] = [
-    prepared.flatMap((steps) => steps.slice(0, 1)),
-    prepared.flatMap((steps) => steps.slice(1)),
-  ];
+  const inspect = prepared.flatMap((steps) => steps.slice(0, 1));
+  const initialise = prepared.flatMap((steps) => steps.slice(1));
   const binding = (tokens: readonly NamedToken[]) =>
     tokens.flatMap((token) => {
       const awaitsFirstSpare = spares.some(({ node }) => node === token.name);

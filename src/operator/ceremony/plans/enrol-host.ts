@@ -31,8 +31,8 @@ function deriveEntry(value: Facts, recorded: RecordedFacts): FleetEntry {
   const { entry, node } = parse(value);
   const host = enrolledHost(node, recorded);
   return parseEntry(
-    JSON.stringify(JSON.parse(entry), (_, one) =>
-      one?.host && one.name === node.name ? { ...one, host } : one,
+    JSON.stringify(JSON.parse(entry), (_, value) =>
+      value?.host && value.name === node.name ? { ...value, host } : value,
     ),
   );
 }

@@ -6,7 +6,7 @@ import { canonicalize } from '@tufjs/canonical-json';
 import { fail, fromUtf8, type Id, toHex } from '#protocol/base';
 import type { Spread } from '#protocol/fingerprints';
 import { parseVkey } from '#protocol/notes';
-import { draftTakeover, type Standby } from '#protocol/publishing';
+import { draftTakeover, type StandbyWitness } from '#protocol/publishing';
 import { openRoot, parseRoot, type Root, tufKey, tufKeyId, verifyNextRoot } from '#protocol/trust';
 
 export interface RootPlan {
@@ -31,7 +31,7 @@ export interface RootPlan {
   readonly spread?: Spread | undefined;
   /** See `Root.custody`. */
   readonly custody?: readonly string[] | undefined;
-  readonly standby?: Standby | undefined;
+  readonly standby?: StandbyWitness | undefined;
 }
 
 /**
@@ -43,7 +43,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
     operator: plan.operatorRootKeys.map(tufKeyId),
     witness: plan.witnessRootKeys.map(tufKeyId),
   };
-  const releaseKeys = plan.release.keys.map((one) => parseVkey(one).key);
+  const releaseKeys = plan.release.keys.map((key) => parseVkey(key).key);
   const role = (keys: readonly Id[], threshold: number) => ({ keyids: keys, threshold });
   const release = role(releaseKeys.map(tufKeyId), plan.release.threshold);
   const keys = [...plan.operatorRootKeys, ...plan.witnessRootKeys, ...releaseKeys];
@@ -53,7 +53,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
     version: plan.version,
     expires: plan.expires,
     consistent_snapshot: true,
-    keys: Object.fromEntries(keys.map((one) => [tufKeyId(one), tufKey(one)])),
+    keys: Object.fromEntries(keys.map((key) => [tufKeyId(key), tufKey(key)])),
     roles: {
       root: role([...sides.operator, ...sides.witness], plan.threshold),
       timestamp: release,

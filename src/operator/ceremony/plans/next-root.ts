@@ -123,7 +123,7 @@ function rootOf(params: NextRoot, recorded: RecordedFacts): string {
     signature: signatureOf(recorded, name),
   }));
   return serialiseRoot(signedBytes, [
-    ...signatures.filter(({ keyId }) => !added.some((one) => one.keyId === keyId)),
+    ...signatures.filter(({ keyId }) => !added.some((addedKey) => addedKey.keyId === keyId)),
     ...added,
   ]);
 }
@@ -160,7 +160,8 @@ function whyRefused(before: string, text: string): string | undefined {
 
 function nextRoot(value: unknown): Plan<CeremonyWorkspace> {
   const params = parse(value);
-  const [names, next] = [namesIn(params.tokens), draftNextRoot(params)];
+  const names = namesIn(params.tokens);
+  const next = draftNextRoot(params);
   const bytes = () => next.signedBytes;
   return {
     name: 'next-root',

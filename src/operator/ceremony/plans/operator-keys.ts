@@ -5,7 +5,7 @@
  */
 
 import { fromBase64url } from '#protocol/base';
-import { standbySchema } from '#protocol/publishing';
+import { standbyWitnessSchema } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { SPREADS, tufKeyId } from '#protocol/trust';
 import { rootKey } from '#transparency/witness';
@@ -39,7 +39,7 @@ import { type KeyedToken, purposeOf, vkeyOf } from './release-signing-parameters
 
 export const OPERATOR_KEYS = 'operator-keys';
 
-const rootTerms = { namespace: shortText, expires: v.isoTime(), spread: v.picklist(SPREADS) };
+const rootSettings = { namespace: shortText, expires: v.isoTime(), spread: v.picklist(SPREADS) };
 const rootKeys = {
   tokens: v.strictObject({ root: namedToken, entries: namedToken, operator: namedToken }),
   /** The age recipient of the machine that countersigns from a timer. */
@@ -48,16 +48,16 @@ const rootKeys = {
   log: shortText,
   witness: shortText,
   thirdParties: v.list(longVkey, 0, 32),
-  standby: v.optional(standbySchema),
+  standby: v.optional(standbyWitnessSchema),
 };
 
 /** What is known of the first root before there is a fleet. */
-export const firstRoot = v.strictObject({ ...rootTerms, ...rootKeys });
+export const firstRoot = v.strictObject({ ...rootSettings, ...rootKeys });
 export type FirstRoot = v.Output<typeof firstRoot>;
 
 const shape = v.strictObject({
   ...attendedParameters,
-  ...rootTerms,
+  ...rootSettings,
   /** The fleets in TPM custody, if the root demands that. */
   tpmCustody: v.optional(v.array(shortText)),
   ...rootKeys,

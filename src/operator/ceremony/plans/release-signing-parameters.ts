@@ -83,16 +83,16 @@ const parameters = v.pipe(
     'expected a different name for each token',
   ),
   v.check(
-    ({ tokens }) => tokens.every((one) => (one.for === 'witness') === (one.keyName === undefined)),
+    ({ tokens }) => tokens.every((token) => (token.for === 'witness') === (token.keyName === undefined)),
     'expected keyName, the name of the key in each token; a token for a witness has none',
   ),
   v.check(
-    ({ keys, tokens }) => keys === 'make' || tokens.every((one) => one.for !== 'witness'),
+    ({ keys, tokens }) => keys === 'make' || tokens.every((token) => token.for !== 'witness'),
     "a witness's token is opened by the witness itself: name only tokens whose keys sign here",
   ),
   v.check(
     ({ keys, tokens }) =>
-      tokens.every((one) => one.machine === undefined || (one.for === 'operator' && keys === 'make')),
+      tokens.every((token) => token.machine === undefined || (token.for === 'operator' && keys === 'make')),
     'machine: only a new key by which the operator countersigns may be used by a machine without custodians',
   ),
   v.check(
@@ -104,7 +104,7 @@ const parameters = v.pipe(
     'expected the vkey of every key that is there',
   ),
   v.check(
-    ({ release, tokens }) => release === undefined || tokens.some((one) => one.for === 'code'),
+    ({ release, tokens }) => release === undefined || tokens.some((token) => token.for === 'code'),
     'a release is signed by keys for code',
   ),
 );
@@ -119,17 +119,17 @@ export const parseSigningParameters = parametersParser(parameters);
 export const keyedTokens = ({ tokens }: SigningParameters): KeyedToken[] => tokens.filter(isKeyed);
 /** The tokens that sign the release. */
 export const releaseSigners = (params: SigningParameters): KeyedToken[] =>
-  keyedTokens(params).filter((one) => one.for === 'code');
+  keyedTokens(params).filter((token) => token.for === 'code');
 
-export function isKeyed(one: AnyToken): one is KeyedToken {
-  return one.for !== 'witness';
+export function isKeyed(token: AnyToken): token is KeyedToken {
+  return token.for !== 'witness';
 }
 
-export function purposeOf(one: KeyedToken): Purpose {
-  return PURPOSES[one.for];
+export function purposeOf(keyed: KeyedToken): Purpose {
+  return PURPOSES[keyed.for];
 }
 
 /** Returns the vkey of the key that was read back. Call it only for recorded steps. */
-export function vkeyOf(one: KeyedToken, recorded: RecordedFacts): Vkey {
-  return makeVkey(one.keyName, purposeOf(one).vkeyType, signingKeyOf(recorded, one.name));
+export function vkeyOf(keyed: KeyedToken, recorded: RecordedFacts): Vkey {
+  return makeVkey(keyed.keyName, purposeOf(keyed).vkeyType, signingKeyOf(recorded, keyed.name));
 }

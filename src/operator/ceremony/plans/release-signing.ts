@@ -100,7 +100,8 @@ function makeKeysAndSign(params: SigningParameters, release: Release): Variant {
 }
 
 function signWithEarlierKeys(params: SigningParameters, release: Release): Variant {
-  const [keyed, signers] = [keyedTokens(params), releaseSigners(params)];
+  const keyed = keyedTokens(params);
+  const signers = releaseSigners(params);
   const last = [...namesIn(keyed).map(signingKeyStepId), ...signers.map(signatureStepId)];
   return {
     steps: [

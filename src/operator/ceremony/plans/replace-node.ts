@@ -131,7 +131,7 @@ export const replaceNodeKind: CeremonyKind = {
         ceremony: params.old?.ceremony ?? 'the first fleet',
         token: { softhsm: `../${name}` },
       };
-      const custodians = params.custody.custodians.map((one) => ({ name: one.name }));
+      const custodians = params.custody.custodians.map((custodian) => ({ name: custodian.name }));
       const shared = { ...params, custody: { ...params.custody, custodians } };
       const named = (ceremony: string) => ({ ...shared, ceremony });
       const entry = await rehearseExistingFleet(

@@ -52,7 +52,8 @@ const parameters = v.pipe(
   shape,
   v.check((params) => hasDistinctParticipants(params), DISTINCT_PARTICIPANTS),
   v.check(
-    (params) => hasEnoughCustodians(params, namesIn(params.nodes.flatMap((one) => [one, one.spare ?? one]))),
+    (params) =>
+      hasEnoughCustodians(params, namesIn(params.nodes.flatMap((node) => [node, node.spare ?? node]))),
     ENOUGH_CUSTODIANS,
   ),
   v.check(isRetiring, 'expected an entry in which this fleet is retiring: clients need time to move'),
@@ -69,7 +70,7 @@ const parameters = v.pipe(
 const parse = parametersParser(parameters);
 
 function fleetOf({ entry, fleet }: Pick<RetireFleet, 'entry' | 'fleet'>) {
-  return parseEntry(entry).fleets.find((one) => one.fleet.id === fleet);
+  return parseEntry(entry).fleets.find((candidate) => candidate.fleet.id === fleet);
 }
 
 function isRetiring(params: RetireFleet): boolean {
@@ -91,7 +92,7 @@ function hasAllSpares(params: RetireFleet): boolean {
   return (
     params.nodes.every(({ succession, spare }) => (succession === undefined) === (spare === undefined)) &&
     (fleetOf(params)?.successions ?? []).every(({ node, tokens }) =>
-      given.some((one) => one.node === node && one.steps.length >= tokens.length),
+      given.some((succession) => succession.node === node && succession.steps.length >= tokens.length),
     )
   );
 }
@@ -105,8 +106,8 @@ function retiredEntry({
 }: Pick<RetireFleet, 'entry' | 'fleet' | 'since' | 'validUntil'>): FleetEntry {
   const before = parseEntry(entry);
   const value = JSON.parse(entry) as { fleets: { id: Id }[] };
-  const fleets = value.fleets.map((one) =>
-    one.id === fleet ? { ...one, state: 'retired', since, absent: undefined } : one,
+  const fleets = value.fleets.map((other) =>
+    other.id === fleet ? { ...other, state: 'retired', since, absent: undefined } : other,
   );
   const next = {
     ...value,

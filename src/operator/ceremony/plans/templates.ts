@@ -237,7 +237,8 @@ function exampleSuccession({ fleets }: FleetEntry): string {
   const { fleet, nodes } = fleets[0] as EntryFleet;
   const { id: node, sealingKey, token } = nodes[0] as EntryNode;
   const sign = (bytes: Uint8Array) => signWithUnlock(new Secret(encodeScalar(2n)), bytes);
-  const [spareIdentityKey, spareSealingKey] = [exampleKey(100), exampleKey(101)];
+  const spareIdentityKey = exampleKey(100);
+  const spareSealingKey = exampleKey(101);
   const statement = {
     fleet: fleet.id,
     signer: node,
@@ -322,7 +323,7 @@ export function exampleOf(template: unknown): unknown {
 
 function fillPlaceholders(template: unknown, path: string): unknown {
   if (Array.isArray(template))
-    return template.map((one, i) => fillPlaceholders(one, `${path.replace(/s$/, '')} ${i + 1}`));
+    return template.map((item, i) => fillPlaceholders(item, `${path.replace(/s$/, '')} ${i + 1}`));
   if (typeof template === 'object' && template !== null)
     return Object.fromEntries(
       Object.entries(template).map(([member, value]) => [

@@ -55,7 +55,7 @@ function leavesQuorum({
   readonly entry: string;
   readonly nodes: readonly v.Output<typeof existingNode>[];
 }): boolean {
-  const stopped = nodes.map((one) => tokensIn(parseEntry(entry), one).node.name);
+  const stopped = nodes.map((node) => tokensIn(parseEntry(entry), node).node.name);
   return parseEntry(entry).fleets.every(
     ({ fleet, nodes: all }) =>
       all.length - all.filter(({ name }) => stopped.includes(name)).length >= fleet.quorum,
@@ -73,7 +73,7 @@ function tlsRenewal(value: unknown): Plan<CeremonyWorkspace> {
     steps: [
       openingStep(params),
       unlockStep(params, names),
-      ...params.nodes.flatMap((one) => renewalSteps(one, params)),
+      ...params.nodes.flatMap((node) => renewalSteps(node, params)),
       closingStep(names.map(requestStepId)),
     ],
     nextSteps: names.flatMap((name) => [

@@ -86,7 +86,7 @@ async function makePins(
     recorded.has(tokenStepId(token)) ||
     (adopted.includes(token) ? workspace.isAdopted(token) : hasPins(inspected[token] ?? {}));
   const reformed = tokensIn(changes.filter(({ setting }) => setting === 'pins')).filter(
-    (one) => !hasItsPins(one),
+    (token) => !hasItsPins(token),
   );
   const tokens = [...new Set([...replaced, ...reformed])];
   if (tokens.length === 0) return undefined;

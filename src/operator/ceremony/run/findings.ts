@@ -37,7 +37,7 @@ export class Findings {
     };
     return {
       get hasFailed() {
-        return errors.some((one) => one.subject === subject);
+        return errors.some((error) => error.subject === subject);
       },
       add: (level, message) => void this.#add({ level, subject, message }),
       refuse: (message) => addError(new HoldfastError('configuration', message)),
@@ -66,7 +66,7 @@ export class Findings {
 
   /** @returns whether it is new */
   #add(finding: Finding): boolean {
-    if (this.#all.some((one) => describeFinding(one) === describeFinding(finding))) return false;
+    if (this.#all.some((other) => describeFinding(other) === describeFinding(finding))) return false;
     this.#all.push(finding);
     this.#report?.(finding);
     return true;

@@ -64,7 +64,7 @@ function checkOwnFiles(
   const intended = Object.entries(locationsIn(plan)).flatMap(([name, other]) =>
     'module' in other && other.tokenFiles?.folder === tokenFiles.folder ? (other.label ?? name) : [],
   );
-  for (const label of labels.filter((one) => !intended.includes(one)))
+  for (const label of labels.filter((label) => !intended.includes(label)))
     findings.refuse(`its folder also holds the token ${label}, whose files would reach the wrong host`);
 }
 

@@ -188,7 +188,8 @@ function requireFitSpare(
   found: ReadonlyMap<string, FoundToken>,
   isHardware: boolean,
 ): void {
-  const [own, next] = [found.get(certifier), found.get(spare)];
+  const own = found.get(certifier);
+  const next = found.get(spare);
   if (isHardware && next?.isSimulated)
     fail('configuration', `it is simulated, and ${node} needs its spare in a real HSM`);
   if (own?.host && own.host.image !== next?.host?.image)

@@ -35,7 +35,7 @@ export const isForNode = (trial: Trial): boolean =>
 
 /** Reports each condition of a step that these facts do not meet. */
 export function judge({ plan, findings }: Trial, id: string, facts: Facts, recorded: RecordedFacts): void {
-  const step = plan.steps.find((one) => one.id === id) ?? fail('alarm', `the plan has no step ${id}`);
+  const step = plan.steps.find((step) => step.id === id) ?? fail('alarm', `the plan has no step ${id}`);
   for (const { must, excusable } of failedConditions(step, facts, recorded)) {
     if (excusable) findings.add('note', `somebody must record an exception to this condition: ${must}`);
     else findings.refuse(`${id}: this condition does not hold: ${must}`);

@@ -29,10 +29,10 @@ export function renderHtml(pages: readonly Page[]): string {
     '<meta charset="utf-8">',
     tag('title', pages[0]?.title ?? ''),
     `<style>${STYLE}</style>`,
-    ...pages.flatMap(({ title, parts }, i) => [
+    ...pages.flatMap(({ title, blocks }, i) => [
       '<section>',
       tag(i === 0 ? 'h1' : 'h2', title),
-      ...parts.map(htmlOf),
+      ...blocks.map(htmlOf),
       '</section>',
     ]),
     '</html>\n',

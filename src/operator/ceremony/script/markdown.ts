@@ -19,13 +19,13 @@ export type Block =
 
 export interface Page {
   readonly title: string;
-  readonly parts: readonly Block[];
+  readonly blocks: readonly Block[];
 }
 
 export const COMMAND = 'holdfast ceremony';
 
 export function renderMarkdown(pages: readonly Page[]): string {
-  return `${pages.flatMap(({ title, parts }, i) => [`${i === 0 ? '#' : '##'} ${title}`, ...parts.map(textOf)]).join('\n\n')}\n`;
+  return `${pages.flatMap(({ title, blocks }, i) => [`${i === 0 ? '#' : '##'} ${title}`, ...blocks.map(textOf)]).join('\n\n')}\n`;
 }
 
 function textOf(part: Block): string {

@@ -24,9 +24,9 @@ export function buildScript(plan: Plan<never>, warnings: readonly string[] = [])
   ];
   return [
     coverPage(plan, participants, tasks.length),
-    ...tasks.map(({ title, parts }, i) => ({
+    ...tasks.map(({ title, blocks }, i) => ({
       title: `${i + 1} of ${tasks.length}. ${title}`,
-      parts: [...parts, { box: 'Done. Time ________ Initials ________' }],
+      blocks: [...blocks, { box: 'Done. Time ________ Initials ________' }],
     })),
     backPage(plan),
   ];
@@ -40,7 +40,7 @@ const blankTable = (heads: readonly string[], rows: number): Block => ({
 
 const coverPage = (plan: Plan<never>, participants: Participants, tasks: number): Page => ({
   title: plan.title,
-  parts: [
+  blocks: [
     blankTable(['Date', 'Place'], 1),
     `You check ${tasks} things, one on each page: the first before the day, and the last after it. The program checks everything else, and records it in the transcript. Everyone needs this script on paper.`,
     { heading: 'Who is here' },
@@ -86,7 +86,7 @@ const BRING =
 
 const agreementPage = (plan: Plan<never>, warnings: readonly string[]): Page => ({
   title: 'Before the day: agree on the parameters',
-  parts: [
+  blocks: [
     'Everyone reads parameters.json. It says who takes part, how many custodians open a token, and what the ceremony does. The program cannot know whether you want that. If you do not, say so now.',
     ...warnings.map((warning) => `Before you begin: ${warning}`),
     'The operator reads what the program will do with them, and lets it try that without people and HSMs:',
@@ -109,7 +109,7 @@ const agreementPage = (plan: Plan<never>, warnings: readonly string[]): Page => 
 
 const signaturePage = (participants: Participants): Page => ({
   title: 'Sign the transcript',
-  parts: [
+  blocks: [
     'The operator and the observers sign the end of the transcript with Enter. The program then shows its digest as 24 words. Everyone writes them down, six in a row:',
     { heads: ['Words'], rows: [['1'], ['7'], ['13'], ['19']] },
     'Everyone signs here by hand, and takes a copy of FOLDER/transcript.jsonl home.',
@@ -122,7 +122,7 @@ const signaturePage = (participants: Participants): Page => ({
 
 const VERIFICATION_PAGE: Page = {
   title: 'After the day: verify your copy',
-  parts: [
+  blocks: [
     'Everyone runs this on a machine of their own:',
     { command: 'verify --transcript transcript.jsonl' },
     "It repeats the program's checks. It must say that the transcript is whole, show the 24 words that you wrote on the page before, and list the signers with the keys that you know.",
@@ -132,7 +132,7 @@ const VERIFICATION_PAGE: Page = {
 
 const backPage = ({ nextSteps = [] }: Plan<never>): Page => ({
   title: 'Exceptions and results',
-  parts: [
+  blocks: [
     blankTable(['Time and step', 'What happened', 'Who answers for it'], 8),
     { heading: 'What the operator does with the results' },
     { list: ['Publish the transcript. Nothing in it is secret.', ...nextSteps] },

@@ -10,29 +10,29 @@ import type { Block, Page } from './markdown.ts';
 
 interface Task {
   readonly topic: string;
-  readonly parts: readonly Block[];
+  readonly blocks: readonly Block[];
 }
 
 const SIGN =
   'Then the operator and the observers sign the transcript so far. The first time, each gives the path of their key file. Enter signs.';
 
 export function stepPages(steps: readonly Step<never>[], participants: Participants): Page[] {
-  const pages: { topic: string; first: number; last: number; parts: Block[] }[] = [];
+  const pages: { topic: string; first: number; last: number; blocks: Block[] }[] = [];
   for (const [i, step] of steps.entries()) {
-    for (const { topic, parts } of tasksOf(step, participants)) {
+    for (const { topic, blocks } of tasksOf(step, participants)) {
       const page = pages.at(-1);
-      if (page?.topic !== topic) pages.push({ topic, first: i + 1, last: i + 1, parts: [...parts] });
+      if (page?.topic !== topic) pages.push({ topic, first: i + 1, last: i + 1, blocks: [...blocks] });
       else {
         page.last = i + 1;
-        page.parts.push(...parts);
+        page.blocks.push(...blocks);
       }
     }
   }
-  return pages.map(({ topic, first, last, parts }) => ({
+  return pages.map(({ topic, first, last, blocks }) => ({
     title: capitalised(topic),
-    parts: [
+    blocks: [
       `The screen shows ${first === last ? `step ${first}` : `steps ${first} to ${last}`} of ${steps.length}.`,
-      ...parts,
+      ...blocks,
     ],
   }));
 }
@@ -51,16 +51,16 @@ function tasksOf(
   };
   const tasks: Task[] = confirm.map(({ topic = title, by, statement }) => ({
     topic,
-    parts: confirmed(by, statement),
+    blocks: confirmed(by, statement),
   }));
-  const add = (part: Block): number => tasks.push({ topic: tasks.at(-1)?.topic ?? title, parts: [part] });
+  const add = (part: Block): number => tasks.push({ topic: tasks.at(-1)?.topic ?? title, blocks: [part] });
   if (instructions !== undefined && (role === 'custodian' || tasks.length > 0)) add(instructions);
   for (const digest of readAloud) {
     const reading = `The operator reads 24 words aloud. Observers follow them ${digest.onPaper ? 'on the paper that they brought' : 'on the screen'}, and write down two.`;
     const wordsTable = { heads: ['First word', 'Last word'], rows: [['', '']] };
     tasks.push({
       topic: digest.topic ?? title,
-      parts: [reading, wordsTable, ...confirmed('observer', digestConfirmation(digest))],
+      blocks: [reading, wordsTable, ...confirmed('observer', digestConfirmation(digest))],
     });
   }
   if (sign) add(SIGN);

@@ -26,7 +26,7 @@ export function withChecklist<Workspace>(
   const isListed = ({ id }: Step<Workspace>): boolean => list.of.includes(id);
   const items = steps
     .filter(isListed)
-    .flatMap((step) => (step.confirm ?? []).map((one) => ({ ...one, step })));
+    .flatMap((step) => (step.confirm ?? []).map((confirmation) => ({ ...confirmation, step })));
   if (items.length === 0) return steps;
 
   const position = steps.findIndex(({ id }) => id === list.before);

@@ -142,8 +142,8 @@ function hasSplittings({ splittings }: Facts, token: string): boolean {
 function receivedCards(taken: Facts | undefined, recipient: string | undefined): boolean {
   // Only cards for roles. Whoever has those from an earlier ceremony takes none.
   if (taken?.['roles'] !== undefined && taken['digest'] === undefined)
-    return Object.values(taken['roles'] as Record<string, Facts>).every((one) =>
-      receivedCards(one, recipient),
+    return Object.values(taken['roles'] as Record<string, Facts>).every((handout) =>
+      receivedCards(handout, recipient),
     );
   return (
     taken !== undefined &&

@@ -45,7 +45,7 @@ export const enrolStepIds = (nodes: readonly Hosted[]): string[] => enrolSteps(n
 export function enrolSteps(nodes: readonly Hosted[], dependsOn: readonly string[] = []): Step<unknown>[] {
   return nodes.flatMap(({ name, host }): Step<unknown>[] => {
     if (host === undefined) return [];
-    const others = nodes.filter((one) => one.name !== name).map((one) => stepId(one.name));
+    const others = nodes.filter((node) => node.name !== name).map((node) => stepId(node.name));
     const readBack = async () => {
       const found = await enrol(host.url, host.endorsement);
       await requireApprovedPrograms(host.url, found, host.firmwarePrograms);

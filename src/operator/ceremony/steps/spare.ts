@@ -240,7 +240,8 @@ export function certifyStep({
     creates: [file],
     execute: async (workspace, recorded) => {
       const { node, succession } = planOf(recorded);
-      const [token, next] = [requireToken(workspace, certifier), spareIn(recorded, spare, known)];
+      const token = requireToken(workspace, certifier);
+      const next = spareIn(recorded, spare, known);
       const withdrawal = withdrawalIn?.(recorded);
       const suite = keptOf(succession).length === 0 ? node.sealing : (await token.probe())['sealing'];
       const sealing = (suite ?? 'aes-cbc') as SealingSuite;
@@ -262,7 +263,8 @@ export function certifyStep({
         holds: (facts, recorded) => {
           const { succession } = planOf(recorded);
           const after = certifiedIn(new Map([[CERTIFIED, facts]]), succession);
-          const [added, wanted] = [lastOf(after), spareIn(recorded, spare, known)];
+          const added = lastOf(after);
+          const wanted = spareIn(recorded, spare, known);
           return (
             after.node === succession.node &&
             isDeepStrictEqual(after.steps.slice(0, -1), keptOf(succession)) &&

@@ -120,7 +120,7 @@ function requireSecretPins({ setting, from, to }: Change): void {
       refuse('"pins" repeats characters, which makes PINs easy to guess');
   }
   const variables = setting === 'environment' ? differences(from as object, to as object) : [];
-  const names = variables.flatMap((one) => (one.to === undefined ? [] : one.setting));
+  const names = variables.flatMap((variable) => (variable.to === undefined ? [] : variable.setting));
   if (setting === 'tokenFiles') names.push((to as { variable: string }).variable);
   for (const name of names) if (LOADS_CODE.test(name)) refuse(`${name} could load other code`);
 }
@@ -138,7 +138,7 @@ export function checkCorrection(
   const { replaced, inspected, newPins } = correction;
   const changes = requireCorrectable(before, after, recorded, replaced);
   const changed = tokensIn(changes);
-  for (const token of changed.filter((one) => !replaced.includes(one)))
+  for (const token of changed.filter((candidate) => !replaced.includes(candidate)))
     if (replacedBy(changes).includes(token) || isAnotherHsm(token, inspected[token] ?? {}, recorded))
       refuse(`${token} is another token, and must be prepared again`);
 

@@ -187,7 +187,7 @@ class TranscriptVerifier {
 
   #checkStep(line: Line): void {
     const { step: id, sequence, role, facts } = line;
-    const step: Step<never> | undefined = this.#plan.steps.find((one) => one.id === id);
+    const step: Step<never> | undefined = this.#plan.steps.find((step) => step.id === id);
     if (step === undefined || this.#recorded.has(id) || step.role !== role)
       return fail(
         'malformed',
@@ -273,7 +273,7 @@ class TranscriptVerifier {
   #checkSignature({ sequence, previous, time, role, who = [], found, facts }: Line): void {
     const [name = ''] = who;
     const signer = this.#signers.find(
-      (one) => one.role === role && one.name === name && one.key === facts['key'],
+      (signer) => signer.role === role && signer.name === name && signer.key === facts['key'],
     );
     if (signer === undefined || found || who.length !== 1)
       return fail(

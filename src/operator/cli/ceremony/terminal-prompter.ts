@@ -81,7 +81,8 @@ export class TerminalPrompter implements Prompter {
   }
 
   async handOver(to: Person, files: readonly string[], encrypted: boolean): Promise<Reply> {
-    const [file, each] = [files.join('\n  and '), files.length > 1 ? 'each file' : undefined];
+    const file = files.join('\n  and ');
+    const each = files.length > 1 ? 'each file' : undefined;
     const what = encrypted
       ? `my cards are in ${file}, encrypted to me: I have a copy of ${each ?? 'that file'}`
       : `my cards are in ${file}: I have printed or copied ${each ?? 'it'}, and it may be removed now`;
@@ -166,7 +167,7 @@ export class TerminalPrompter implements Prompter {
         this.#reader,
       );
       const isTheirs = signersOf(this.#participants).some(
-        (one) => one.name === name && one.key === signer.key,
+        (person) => person.name === name && person.key === signer.key,
       );
       return isTheirs ? signer : fail('configuration', `the parameters name another key for ${name}`);
     });

@@ -4,12 +4,12 @@ import { existsSync } from 'node:fs';
 import { relative } from 'node:path';
 import { print } from '#platform/output';
 import { propertiesOf } from '#protocol/base';
-import { rootKeyId, standbyOf } from '#protocol/publishing';
+import { rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
 import { readRequest, requestDigest } from '#transparency/witness';
-import type { History } from '../../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
-import { readLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
+import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
 import { publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../../deployment/former-custodians.ts';
 import {
@@ -29,10 +29,10 @@ import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
 import { hasSnapshotJob } from '../../deployment/snapshots.ts';
 
-export function showGenerated(deployment: Deployment, history: History, release: Release): void {
+export function showGenerated(deployment: Deployment, history: CeremonyHistory, release: Release): void {
   const { at, sites, runtime, level } = deployment;
   const shown = (path: string): string => shownPath(deployment, path);
-  const { own } = readLineage({ deployment, history });
+  const { own } = readFleetLineage({ deployment, history });
   const running = own.state === 'retired' ? [] : sites;
   const uncertified = running.filter(
     ({ name }) => !deployment.tls.acme && !existsSync(at(`${HOSTS}/${name}/tls.pem`)),
@@ -40,7 +40,7 @@ export function showGenerated(deployment: Deployment, history: History, release:
   const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
   const isPublished = existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
   const toPublish = [
-    ...standbySteps(deployment, history),
+    ...standbyWitnessSteps(deployment, history),
     ...(proposalsOf(deployment, history, release).length > 0 ? [APPROVE] : []),
     publishStep(deployment),
     ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
@@ -116,7 +116,7 @@ function snapshotSteps(deployment: Deployment, release: Release): string[] {
 
 function signingSteps(file: string, afterJoin: string): string[] {
   const request = readRequest(file);
-  const partners = standbyOf(parseRoot(request.root)) ? 'the witness, its standby' : 'the witness';
+  const partners = standbyWitnessOf(parseRoot(request.root)) ? 'the witness, its standby' : 'the witness';
   return [
     request.takeover
       ? `Send ${file} first to the cosigners, and then to the standby. Each runs "holdfast witness join", and starts or restarts.`
@@ -126,9 +126,9 @@ function signingSteps(file: string, afterJoin: string): string[] {
   ];
 }
 
-function standbySteps(deployment: Deployment, { policy }: History): string[] {
+function standbyWitnessSteps(deployment: Deployment, { policy }: CeremonyHistory): string[] {
   const root = signedRoots(deployment).at(-1);
-  const standby = root && standbyOf(root);
+  const standby = root && standbyWitnessOf(root);
   return root && policy && policy.standby !== (standby && rootKeyId(standby))
     ? [
         'The hosts have sealed another standby witness than the root names. Switch the spares on, and run: holdfast appliance policy --key KEY',
@@ -137,7 +137,7 @@ function standbySteps(deployment: Deployment, { policy }: History): string[] {
 }
 
 /** What is left to do after a takeover, or for a new spare. */
-function custodySteps(site: Site, history: History): string[] {
+function custodySteps(site: Site, history: CeremonyHistory): string[] {
   const { name } = site;
   const { spare, replaced } = history.tokensOf(name);
   const command = `holdfast deploy spare ${name}${spare ? ` --replace ${spare}` : ''}`;

@@ -1,7 +1,7 @@
 /** One run of `holdfast deploy restore`, and the files that it writes. */
 import { writeAtomically } from '#platform/system';
 import { jsonText } from '#protocol/base';
-import { History } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { generate } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
@@ -43,7 +43,7 @@ export class RestoreRun {
   }
 
   rereadHistory(): void {
-    this.#context = { ...this.#context, history: new History(this.#context.deployment) };
+    this.#context = { ...this.#context, history: new CeremonyHistory(this.#context.deployment) };
   }
 
   /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
@@ -91,8 +91,8 @@ function commandOf({ path, options: { file, dead, without, metrics } }: RestoreR
     metrics,
     file: file === DEPLOYMENT_FILE ? undefined : [file],
   });
-  const words = [path, ...given.flatMap(([name, values]) => (values ? [`--${name}`, ...values] : []))];
-  return `holdfast deploy restore ${words.map(quoted).join(' ')}`;
+  const args = [path, ...given.flatMap(([name, values]) => (values ? [`--${name}`, ...values] : []))];
+  return `holdfast deploy restore ${args.map(quoted).join(' ')}`;
 }
 
 const quoted = (word: string): string =>

@@ -90,7 +90,7 @@ function warnOfOtherToken(context: Context, { name, token }: PlannedSite): void 
   const made = tokenConfig({ name: token, token: history.locationOf(token) }, '');
   const named = tokenConfig({ name: token, token: siteNamed(context, name).token.token }, '');
   const key = ['module', 'label', 'serial'].find(
-    (one) => named[one] !== undefined && named[one] !== made[one],
+    (field) => named[field] !== undefined && named[field] !== made[field],
   );
   if (key !== undefined)
     say(

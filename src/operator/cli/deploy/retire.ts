@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
-import { History } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import {
   countRemaining,
   type Listener,
@@ -14,7 +14,12 @@ import {
   runningSites,
 } from '../../deployment/fleet-lineage/count.ts';
 import { newestInService } from '../../deployment/fleet-lineage/entries.ts';
-import { type Lineage, readLineage, shortId, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
+import {
+  type FleetLineage,
+  readFleetLineage,
+  shortId,
+  takesUsers,
+} from '../../deployment/fleet-lineage/lineage.ts';
 import {
   countUntilStopped,
   requireAbandoned,
@@ -67,7 +72,7 @@ function parseLeft(text: string): Left {
 export async function retire(options: RetireOptions): Promise<void> {
   const context = await load(options);
   const { deployment, history } = context;
-  const lineage = readLineage(context);
+  const lineage = readFleetLineage(context);
   if (lineage.own.state === 'retired')
     return options.script || options.check ? showRetired(lineage) : finish(lineage);
   requireRetirable(lineage);
@@ -99,7 +104,7 @@ export async function retire(options: RetireOptions): Promise<void> {
     saveLastCount(deployment, count);
   }
   setOutdatedAside(context, lost, count);
-  const current = { ...context, history: new History(deployment) };
+  const current = { ...context, history: new CeremonyHistory(deployment) };
   if (current.history.retirement === undefined)
     await perform(current, RETIREMENT, retirementParameters(current, lost, count), options);
   await finish(lineage);
@@ -108,7 +113,7 @@ export async function retire(options: RetireOptions): Promise<void> {
 const now = (left: Left): LastCount => ({ left, stopped: isoSeconds(systemClock()) });
 const namesOf = ({ deployment }: Context): string[] => deployment.sites.map(({ name }) => name);
 
-function requireRetirable({ earlier, own, later }: Lineage): void {
+function requireRetirable({ earlier, own, later }: FleetLineage): void {
   const older = earlier.find(({ state }) => state !== 'retired');
   if (older !== undefined)
     fail('not-allowed', `the oldest fleet is retired first: run this in ${older.deployment.folder}`);
@@ -123,7 +128,7 @@ function requireRetirable({ earlier, own, later }: Lineage): void {
 }
 
 /** If the new fleet has lost the keys that moved, the old one's spares and snapshots are their last copy. */
-async function requireWorkingSuccessor(lineage: Lineage): Promise<void> {
+async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
   const newest = newestInService(lineage);
   const hasQuorum = (await readySites(newest)).length >= listedFleet(newest).fleet.quorum;
   if (!hasQuorum || unfinishedRestore(newest.deployment))
@@ -133,7 +138,7 @@ async function requireWorkingSuccessor(lineage: Lineage): Promise<void> {
     );
 }
 
-async function requireSafeSuccessors(lineage: Lineage, { acceptRisk }: RetireOptions): Promise<void> {
+async function requireSafeSuccessors(lineage: FleetLineage, { acceptRisk }: RetireOptions): Promise<void> {
   const risks = await successorRisks(lineage);
   if (risks.length > 0 && !acceptRisk)
     fail(
@@ -176,12 +181,12 @@ function stoppingFleet(context: Context, listeners: readonly Listener[]): Stoppi
   };
 }
 
-async function finish(lineage: Lineage): Promise<void> {
+async function finish(lineage: FleetLineage): Promise<void> {
   await writeFolders([lineage.own, ...lineage.later]);
   showRetired(lineage);
 }
 
-function showRetired(lineage: Lineage): void {
+function showRetired(lineage: FleetLineage): void {
   const { own, later } = lineage;
   const { deployment } = newestInService(lineage);
   const hosts = later.map((member) => shownPath(member.deployment, HOSTS)).join(' and ');

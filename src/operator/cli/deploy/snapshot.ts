@@ -3,7 +3,7 @@
 import { Command, Option } from 'commander';
 import { say } from '#platform/output';
 import { fail } from '#protocol/base';
-import { History } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
 import { generate } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
@@ -65,7 +65,7 @@ export async function loadForSnapshots({ file, without }: AccessOptions): Promis
   if (!hasSnapshots(release))
     fail('not-allowed', `release ${release.version} has no snapshots: upgrade first`);
   requireSites(deployment, '--without', without);
-  return { deployment, history: new History(deployment), release, softHsms: new Map() };
+  return { deployment, history: new CeremonyHistory(deployment), release, softHsms: new Map() };
 }
 
 export function requireSites({ sites }: Deployment, option: string, given: readonly string[] = []): void {

@@ -17,10 +17,10 @@ import { renderHtml } from '../../ceremony/script/html.ts';
 import { buildScript } from '../../ceremony/script/script.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
 import { describeChange } from '../../ceremony/transcript/correction.ts';
-import { History } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import { certifyHosts } from '../../deployment/certificates.ts';
 import { firstParameters } from '../../deployment/first-ceremony.ts';
-import { readLineage } from '../../deployment/fleet-lineage/lineage.ts';
+import { readFleetLineage } from '../../deployment/fleet-lineage/lineage.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../../deployment/fleet-lineage/rules.ts';
 import { generate, requireSameFleet } from '../../deployment/generate.ts';
@@ -59,17 +59,17 @@ export async function load({
   tokenFiles = new Map(),
 }: LoadOptions): Promise<Context> {
   const deployment = readDeployment(file);
-  const history = new History(deployment);
-  requireCompatible(readLineage({ deployment, history }));
+  const history = new CeremonyHistory(deployment);
+  requireCompatible(readFleetLineage({ deployment, history }));
   if (history.nextNumber > 1) requireSameFleet(deployment, history);
   const softHsms = new Map([...softhsm, ...tokenFiles].map(([node, folder]) => [node, resolve(folder)]));
   return { deployment, history, softHsms, release: await readRelease(deployment) };
 }
 
 /** @returns the history as it is now */
-export function writeFiles({ deployment, release }: Context): Promise<History> {
+export function writeFiles({ deployment, release }: Context): Promise<CeremonyHistory> {
   return withLineageLock(deployment, async () => {
-    const history = new History(deployment);
+    const history = new CeremonyHistory(deployment);
     await writeOperatorSecrets(deployment, history);
     generate(deployment, history, release);
     await certifyHosts(deployment);

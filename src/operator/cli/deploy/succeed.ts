@@ -2,7 +2,7 @@
 import { Command } from 'commander';
 import { print, printJson } from '#platform/output';
 import { fail } from '#protocol/base';
-import { History } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
 import {
   countRemaining,
@@ -13,7 +13,7 @@ import {
 import {
   type Folder,
   type Member,
-  readLineage,
+  readFleetLineage,
   shortId,
   takesUsers,
 } from '../../deployment/fleet-lineage/lineage.ts';
@@ -52,7 +52,7 @@ const withSitesOf = (deployment: Deployment, members: readonly Member[]): Deploy
 });
 
 async function succeed({ file, without = [] }: AccessOptions): Promise<void> {
-  const { earlier, own } = readLineage(await load({ file }));
+  const { earlier, own } = readFleetLineage(await load({ file }));
   const predecessor =
     earlier.at(-1) ??
     fail('configuration', `${file} has no key "succeeds": run this in the folder of the new fleet`);
@@ -90,7 +90,7 @@ async function requireAllReady(own: Member): Promise<void> {
 function link({ deployment }: Folder, own: Folder, isKnown: boolean): Promise<void> {
   return withLineageLock(deployment, async () => {
     // This throws if another fleet was faster.
-    readLineage(own);
+    readFleetLineage(own);
     if (!readSuccessor(deployment)?.isKnown)
       saveSuccessor(deployment, { file: own.deployment.file, fleet: own.history.fleetId, isKnown });
   });
@@ -116,7 +116,7 @@ async function obstacleTo(
 
 async function showRemaining(options: AccessOptions & { readonly json?: true }): Promise<void> {
   const deployment = readDeployment(options.file);
-  const { all } = readLineage({ deployment, history: new History(deployment) });
+  const { all } = readFleetLineage({ deployment, history: new CeremonyHistory(deployment) });
   const retiring = all.filter(({ state }) => state === 'retiring');
   if (retiring.length === 0) fail('missing', 'no fleet is retiring, so there is nothing to count');
   requireSites(withSitesOf(deployment, retiring), '--without', options.without);

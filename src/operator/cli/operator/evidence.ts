@@ -72,7 +72,7 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
     moreFiles: files,
     nowMs: systemClock(),
     say,
-    signing: unsigned ? undefined : { trace: stderrLogger(), stop: new AbortController().signal },
+    signing: unsigned ? undefined : { logger: stderrLogger(), stop: new AbortController().signal },
   });
   if (json) return printJson({ ...listed, place: join(folder, listed.folder), added });
   if (unsigned) say(`warning: ${UNSIGNED}`);

@@ -106,7 +106,7 @@ async function run(options: Options): Promise<void> {
       spkiDigest(new X509Certificate(readConfiguredFile(client, '--clients'))),
     ),
     address,
-    trace: stderrLogger(),
+    logger: stderrLogger(),
   });
   say(`the page is at https://${server.address.host}:${server.address.port}/`);
   await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);

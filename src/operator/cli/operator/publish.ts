@@ -168,7 +168,7 @@ export async function runPublishing(
   mkdirSync(config.stateDir, { recursive: true, mode: 0o700 });
   const report = ({ message }: Progress) => say(message);
   const published = await withFolderLock(config.stateDir, () =>
-    withContext(config, { report, trace: stderrLogger(), releasePin }, work),
+    withContext(config, { report, logger: stderrLogger(), releasePin }, work),
   );
   for (const warning of published.warnings) say(`warning: ${warning}`);
   if (json) return printJson(published);

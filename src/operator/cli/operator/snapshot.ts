@@ -5,7 +5,7 @@ import { readJsonLine, writeAtomically } from '#platform/system';
 import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
-import type { Snapshot } from '#protocol/fleet-snapshots';
+import type { FleetSnapshot } from '#protocol/fleet-snapshots';
 import { SNAPSHOT_SECRET } from '../../deployment/layout.ts';
 import { siteNodes } from '../../deployment/node-access.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
@@ -138,7 +138,10 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
   if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
 }
 
-export function showPlan({ digest, takenMs, lostRecords }: Snapshot, { restore, absent }: RestorePlan): void {
+export function showPlan(
+  { digest, takenMs, lostRecords }: FleetSnapshot,
+  { restore, absent }: RestorePlan,
+): void {
   const names = absent.map(({ name }) => name).join(' ');
   print(`The snapshot ${digest} was taken at ${new Date(takenMs).toISOString()}.`);
   if (lostRecords > 0) print(`Records that it lacks, because the nodes had lost them: ${lostRecords}.`);

@@ -6,13 +6,13 @@ import { fetchStatus } from '../../appliance/client.ts';
 import { askHost, reachHost } from '../../appliance/custody.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
 import type { Signer } from '../../signer.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 
 const BATCH_LENGTH = 1 << 20;
 
 export async function drillHost(
-  history: History,
+  history: CeremonyHistory,
   spare: string,
   path: string,
   signer: Signer,
@@ -34,7 +34,11 @@ export async function drillHost(
 }
 
 /** A receipt ends the alert that an upgrade has raised. @throws `not-allowed`; `unreachable` */
-export async function requireUpgraded({ sites }: Deployment, history: History, spare: string): Promise<void> {
+export async function requireUpgraded(
+  { sites }: Deployment,
+  history: CeremonyHistory,
+  spare: string,
+): Promise<void> {
   const site = sites.map(({ name }) => history.tokensOf(name)).find((tokens) => tokens.spare === spare);
   const [own, serving] = [spare, site?.inForce ?? ''].map(
     (token) => history.tpmCustodyOf(token)?.appliance.url,

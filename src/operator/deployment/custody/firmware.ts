@@ -19,7 +19,7 @@ import { enrol, requireApprovedPrograms } from '../../appliance/enrol.ts';
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
 
@@ -36,7 +36,7 @@ export type FirmwareStep = 'proposed' | 'sealed' | 'updated' | 'cancelled';
 
 interface Update extends FirmwareOptions {
   readonly deployment: Deployment;
-  readonly history: History;
+  readonly history: CeremonyHistory;
   readonly custody: TpmCustody;
   readonly host: ReachedHost;
 }
@@ -47,7 +47,7 @@ const POLL_MS = 2_000;
 
 export async function advanceFirmware(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   token: string,
   options: FirmwareOptions,
 ): Promise<FirmwareStep> {
@@ -111,7 +111,8 @@ async function measure(
   if (image !== host.image) fail('not-allowed', `the host at ${url} must run the image of ${custody.token}`);
   if (firmwareId(firmware) === firmwareId(host.firmware))
     fail('configuration', `the host at ${url} has the same firmware as that of ${custody.token}`);
-  const [before, next] = [await fetchFirmware(host.access.url), await fetchFirmware(url)];
+  const before = await fetchFirmware(host.access.url);
+  const next = await fetchFirmware(url);
   say(describeDifference({ ...before, firmware: host.firmware }, { ...next, firmware }));
   return { kind: 'firmware', sealingKey: custody.published.sealingKey, firmware };
 }

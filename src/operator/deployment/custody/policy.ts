@@ -6,7 +6,7 @@
 import { adoptedPolicy, requireUsable } from '#node/appliance';
 import { type CustodyPolicy, policyDigest, withSuccessor } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, systemClock } from '#protocol/base';
-import { rootKeyId, standbyOf, witnessIdOf } from '#protocol/publishing';
+import { rootKeyId, standbyWitnessOf, witnessIdOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import type { AgentAccess } from '../../appliance/client.ts';
 import { askHost, reachHost, waitProofFor } from '../../appliance/custody.ts';
@@ -14,7 +14,7 @@ import { type TpmCustody, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
 import { policyInFile } from '../appliance.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
@@ -39,7 +39,7 @@ interface Reached {
 /** It may be cut short and repeated, because it asks each host what that has sealed. */
 export async function advancePolicy(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   options: PolicyOptions,
 ): Promise<PolicyStep> {
   const { records } = history;
@@ -80,7 +80,7 @@ export async function advancePolicy(
 /** @returns whether a host or a record still had the earlier witness */
 async function followTakeover(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   hosts: readonly Reached[],
   root: Root,
 ): Promise<boolean> {
@@ -109,7 +109,7 @@ async function followTakeover(
 
 function wantedPolicy(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   { standby: _, ...newest }: CustodyPolicy,
   root: Root,
 ): CustodyPolicy {
@@ -122,7 +122,7 @@ function wantedPolicy(
   } = policyInFile(deployment);
   const wanted = { ...newest, cosigners, threshold, vendorRoots, releaseKey, ...(standby && { standby }) };
   requireUsable(wanted);
-  const inRoot = standbyOf(root);
+  const inRoot = standbyWitnessOf(root);
   if (standby !== (inRoot && rootKeyId(inRoot)) || (inRoot && inRoot.threshold !== threshold))
     fail(
       'configuration',
@@ -130,7 +130,7 @@ function wantedPolicy(
     );
   const named = root.thirdParties.map(({ text }) => text);
   // The hosts could never accept a change again if these did not cosign.
-  if (!cosigners.every((one) => named.includes(one)))
+  if (!cosigners.every((cosigner) => named.includes(cosigner)))
     fail(
       'configuration',
       'the newest root does not name the cosigners in the file: run "holdfast deploy root" first',
@@ -141,7 +141,7 @@ function wantedPolicy(
 /** Before any of them is changed. */
 function reachAll(
   { sites }: Deployment,
-  history: History,
+  history: CeremonyHistory,
   { signer, without }: PolicyOptions,
 ): Promise<Reached[]> {
   const tokens = sites.flatMap(({ name }) => {
@@ -161,7 +161,9 @@ function reachAll(
     return { token, access, policy, witness: successor ?? witness };
   };
   return Promise.all(
-    tokens.filter(({ token }) => !without.includes(token)).map((one) => naming(one.token, () => reach(one))),
+    tokens
+      .filter(({ token }) => !without.includes(token))
+      .map((token) => naming(token.token, () => reach(token))),
   );
 }
 

@@ -6,7 +6,7 @@ import { verifyP256 } from '#protocol/statements';
 import { askHost, reachHost } from '../../appliance/custody.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import type { Signer } from '../../signer.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 
 export interface RetireOptions {
@@ -23,7 +23,7 @@ export interface RetireOptions {
  */
 export async function retireHost(
   { sites }: Deployment,
-  history: History,
+  history: CeremonyHistory,
   token: string,
   { signer, agent: url, stop }: RetireOptions,
 ): Promise<void> {

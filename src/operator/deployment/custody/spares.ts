@@ -9,7 +9,7 @@ import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
 import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { mayBeCopied, type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import { counterRoom } from '../first-ceremony.ts';
 import {
   attendedByHolders,
@@ -23,7 +23,7 @@ import { OPERATOR_CONFIG } from '../layout.ts';
 import { withdrawalOf } from '../withdrawal.ts';
 
 /** Whether this token's spare must wait in the log. A host of release 0.4 certifies one at once. */
-export async function hasGate(history: History, token: string | undefined): Promise<boolean> {
+export async function hasGate(history: CeremonyHistory, token: string | undefined): Promise<boolean> {
   const held = token === undefined ? undefined : history.tpmCustodyOf(token);
   if (held === undefined) return false;
   if (history.policy !== undefined) return true;

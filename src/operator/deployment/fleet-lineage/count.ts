@@ -20,7 +20,7 @@ import { unfinishedRestore } from '../restore/progress.ts';
 import { isReady, runningEntry, servedEntry } from '../site-state.ts';
 import { isPinned } from '../snapshots.ts';
 import { nodeEntryOf } from './entries.ts';
-import { type Folder, readLineage, shortId } from './lineage.ts';
+import { type Folder, readFleetLineage, shortId } from './lineage.ts';
 import { type Answer, type Remaining, remainingOf } from './remaining.ts';
 
 /** The most keys that a count has found, in any state. */
@@ -99,7 +99,7 @@ export function outdatedSites(folder: Folder): Promise<string[]> {
     const { digest } = nodeEntryOf(folder);
     return sitesWhere(deployment, async (name) => (await runningEntry(deployment, name)) !== digest);
   }
-  const wanted = readLineage(folder).all.filter((member) => !isPinned(member.deployment));
+  const wanted = readFleetLineage(folder).all.filter((member) => !isPinned(member.deployment));
   return sitesWhere(deployment, async (name) => {
     const { fleets = [] } = (await servedEntry(deployment, name)) ?? {};
     return wanted.some(({ history, state }) => {

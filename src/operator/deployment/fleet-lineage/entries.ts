@@ -4,10 +4,10 @@ import { type FleetEntry, type FleetInput, makeEntry } from '#protocol/fleet';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { fleetsOf, nextEntry, withUrls } from '../../publish/draft.ts';
 import { isPinned, pinnedEntryOf } from '../snapshots.ts';
-import { type Folder, type Lineage, type Member, readLineage, takesUsers } from './lineage.ts';
+import { type FleetLineage, type Folder, type Member, readFleetLineage, takesUsers } from './lineage.ts';
 import { summaryOf } from './summary.ts';
 
-export const newestInService = ({ all }: Lineage): Member =>
+export const newestInService = ({ all }: FleetLineage): Member =>
   all.findLast(takesUsers) ?? fail('alarm', 'a lineage without a fleet');
 
 export const withFleets = (entry: FleetEntry, fleets: readonly FleetInput[]): FleetEntry =>
@@ -27,7 +27,7 @@ function listFleets(members: readonly Member[], fleetsIn: (member: Member) => re
   );
 }
 
-export function clientEntry(lineage: Lineage): FleetEntry {
+export function clientEntry(lineage: FleetLineage): FleetEntry {
   const fleets = listFleets(lineage.all.filter(takesUsers), ({ deployment, history }) =>
     fleetsOf(history.entry).map((fleet) => withUrls(fleet, summaryOf(deployment).urls)),
   );
@@ -39,7 +39,7 @@ export function clientEntry(lineage: Lineage): FleetEntry {
  * account here before its owner moves.) Nodes use no address of an entry, so those stay, and restart no core.
  * @param entry of the own fleet alone
  */
-function pinnedNodeEntry({ all, own }: Lineage, entry: FleetEntry): FleetEntry {
+function pinnedNodeEntry({ all, own }: FleetLineage, entry: FleetEntry): FleetEntry {
   return withFleets(
     entry,
     listFleets(all, (member) => (member === own ? fleetsOf(entry) : withTokensInForce(member))),
@@ -68,7 +68,7 @@ function withTokensInForce({ history }: Member): readonly FleetInput[] {
 }
 
 /** It counts only until the node has a bundle, and so never has to change. */
-function loggedNodeEntry({ earlier, own }: Lineage): FleetEntry {
+function loggedNodeEntry({ earlier, own }: FleetLineage): FleetEntry {
   const logged = earlier.filter(({ deployment }) => deployment.level === 'logged');
   const members = [...logged.map((member): Member => ({ ...member, state: 'retiring' })), own];
   return withFleets(
@@ -80,7 +80,7 @@ function loggedNodeEntry({ earlier, own }: Lineage): FleetEntry {
 /** The entry in the folders of a fleet's hosts. */
 export function nodeEntryOf(folder: Folder): FleetEntry {
   const { deployment, history } = folder;
-  const lineage = readLineage(folder);
+  const lineage = readFleetLineage(folder);
   return isPinned(deployment)
     ? pinnedNodeEntry(lineage, pinnedEntryOf(deployment, history))
     : loggedNodeEntry(lineage);

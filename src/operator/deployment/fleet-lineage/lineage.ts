@@ -4,14 +4,14 @@
  */
 import { existsSync } from 'node:fs';
 import { fail } from '#protocol/base';
-import { History } from '../ceremony-history.ts';
+import { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { readDeployment } from '../read.ts';
 import { isSameFile, predecessorsOf, readSuccessor, SUCCESSOR_FILE } from './links.ts';
 
 export interface Folder {
   readonly deployment: Deployment;
-  readonly history: History;
+  readonly history: CeremonyHistory;
 }
 
 /**
@@ -24,7 +24,7 @@ export interface Member extends Folder {
   readonly state: (typeof STATES)[number];
 }
 
-export interface Lineage {
+export interface FleetLineage {
   /** Each list has the oldest first. */
   readonly all: readonly Member[];
   readonly earlier: readonly Member[];
@@ -32,7 +32,7 @@ export interface Lineage {
   readonly later: readonly Member[];
 }
 
-const open = (deployment: Deployment): Folder => ({ deployment, history: new History(deployment) });
+const open = (deployment: Deployment): Folder => ({ deployment, history: new CeremonyHistory(deployment) });
 
 export const takesUsers = ({ state }: Member): boolean => state !== 'planned' && state !== 'joining';
 
@@ -45,7 +45,7 @@ export function firstCeremonyName(deployment: Deployment): string {
 }
 
 /** @throws `configuration` if the folders contradict each other */
-export function readLineage({ deployment, history }: Folder): Lineage {
+export function readFleetLineage({ deployment, history }: Folder): FleetLineage {
   const predecessors = predecessorsOf(deployment).map(open);
   const folders = [...predecessors, { deployment, history }, ...successorsOf(deployment)];
   const all = folders.map((folder, i) => ({ ...folder, state: stateOf(folder, folders[i - 1]) }));
@@ -98,5 +98,5 @@ function hasSucceeded({ deployment, history }: Folder, predecessor: Folder): boo
 }
 
 /** It grows with each fleet that comes or goes, so that install.sh recognises a folder from before. */
-export const stageOf = ({ all, later }: Lineage): number =>
+export const stageOf = ({ all, later }: FleetLineage): number =>
   later.length + all.filter(({ state }) => state === 'retired').length;

@@ -4,10 +4,10 @@ import { fail } from '#protocol/base';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';
 import type { Deployment } from '../deployment.ts';
 import { readAuthority } from '../layout.ts';
-import type { Lineage, Member } from './lineage.ts';
+import type { FleetLineage, Member } from './lineage.ts';
 
 /** @throws `configuration` with all problems of the first file that has any */
-export function requireCompatible({ all }: Lineage): void {
+export function requireCompatible({ all }: FleetLineage): void {
   for (const [i, member] of all.entries()) {
     const problems = new Set(all.slice(0, i).flatMap((earlier) => problemsOf(member, earlier)));
     if (problems.size > 0)

@@ -2,10 +2,10 @@
 import { HoldfastError } from '#protocol/base';
 import { sitesWithRecentSnapshot } from '../../fleet-snapshots/duties.ts';
 import { countRemaining, listedFleet, listenersOf } from './count.ts';
-import { type Folder, type Lineage, shortId, takesUsers } from './lineage.ts';
+import { type FleetLineage, type Folder, shortId, takesUsers } from './lineage.ts';
 
 /** @returns why keys may not be safe in the later fleets */
-export async function successorRisks({ later }: Lineage): Promise<string[]> {
+export async function successorRisks({ later }: FleetLineage): Promise<string[]> {
   return (await Promise.all(later.filter(takesUsers).map(risksOf))).flat();
 }
 

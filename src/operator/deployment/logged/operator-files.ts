@@ -13,10 +13,10 @@ import { IMAGE } from '../../appliance/build.ts';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import { type OperatorConfig, VALID_DAYS_MAX } from '../../config.ts';
-import type { Ceremony, History } from '../ceremony-history.ts';
+import type { Ceremony, CeremonyHistory } from '../ceremony-history.ts';
 import { tokenConfig } from '../configs.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
-import type { Lineage, Member } from '../fleet-lineage/lineage.ts';
+import type { FleetLineage, Member } from '../fleet-lineage/lineage.ts';
 import { summaryOf } from '../fleet-lineage/summary.ts';
 import {
   ATTESTATIONS,
@@ -37,7 +37,7 @@ import { takeoverFor } from './takeover.ts';
 type FleetConfig = OperatorConfig['fleets'][number];
 
 /** Empty until the operator has signed a root. */
-export function loggedFiles(deployment: Deployment, history: History, release: Release): Files {
+export function loggedFiles(deployment: Deployment, history: CeremonyHistory, release: Release): Files {
   const [root] = deployment.level === 'logged' ? proposedRoots(history) : [];
   if (root === undefined) return {};
   const { witness, thirdParties } = readPartners(deployment);
@@ -66,7 +66,7 @@ export function loggedFiles(deployment: Deployment, history: History, release: R
 /** @param path spells a path; by default it stays absolute */
 export function fleetConfig(
   deployment: Deployment,
-  history: History,
+  history: CeremonyHistory,
   measurements: readonly string[],
   path = (file: string): string => file,
 ): FleetConfig {
@@ -92,8 +92,8 @@ export function fleetConfig(
     ...(records.firmwares.length > 0 && { firmwares: records.firmwares }),
     ...(records.destroyed.length > 0 && { destroyed: records.destroyed }),
     ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
-    measurements: [...new Set(measurements)].map((one) => ({
-      digest: toId(one),
+    measurements: [...new Set(measurements)].map((measurement) => ({
+      digest: toId(measurement),
       rebuild: deployment.runtime === 'appliance' ? 'holdfast appliance build' : 'npm run release',
     })),
     evidence: waiting.flatMap((image) => imageSources(deployment, image, path)),
@@ -105,7 +105,7 @@ export function fleetConfig(
   };
 }
 
-function proposedChanges({ sites }: Deployment, history: History): FleetConfig['proposed'] {
+function proposedChanges({ sites }: Deployment, history: CeremonyHistory): FleetConfig['proposed'] {
   const policy = history.records.nextPolicy;
   const spares = sites.flatMap((site) => history.proposedSpareOf(site)?.change ?? []);
   const firmwares = sites.flatMap(({ name }) => {
@@ -139,14 +139,14 @@ export const measurementsOf = (deployment: Deployment, { measurement }: Release)
 ];
 
 /** What the witness must approve before it admits the next entry. */
-export function proposalsOf(deployment: Deployment, history: History, release: Release): Proposal[] {
+export function proposalsOf(deployment: Deployment, history: CeremonyHistory, release: Release): Proposal[] {
   if (history.tpmCustody.length === 0) return [];
   const changes = changesOf(fleetConfig(deployment, history, measurementsOf(deployment, release)));
   return history.entry.fleets.flatMap(({ fleet }) => changes.map((change) => ({ fleet: fleet.id, change })));
 }
 
 /** operator.json with all fleets, by its absolute path. Empty until the operator has signed a root. */
-export function operatorConfigFile({ all }: Lineage): Files {
+export function operatorConfigFile({ all }: FleetLineage): Files {
   const members = all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
   const [publisher] = members;
   if (publisher === undefined || proposedRoots(publisher.history).length === 0) return {};

@@ -11,7 +11,7 @@ import { Secret } from '#protocol/base';
 import { makeKeyFile } from '#transparency/witness';
 import { openCards } from '../../ceremony/cards/encryption.ts';
 import { machinePinFile } from '../../ceremony/steps/signing-token.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import { OPERATOR, withDeploymentLock } from '../layout.ts';
 
@@ -31,7 +31,10 @@ export async function machineRecipient(deployment: Deployment): Promise<string> 
 }
 
 /** Writes what is missing or outdated, once a ceremony has made the operator's tokens. */
-export async function writeOperatorSecrets(deployment: Deployment, { ceremonies }: History): Promise<void> {
+export async function writeOperatorSecrets(
+  deployment: Deployment,
+  { ceremonies }: CeremonyHistory,
+): Promise<void> {
   const path = (name: string): string => deployment.at(`${OPERATOR}/${name}`);
   const pinFile = ceremonies
     .flatMap(({ folder, verified }) =>

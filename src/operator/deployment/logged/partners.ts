@@ -31,7 +31,7 @@ export function readPartners(deployment: Deployment): Partners {
       `${file}: logged.witness: ${logged.witness} is the offer of a cosigner. A witness makes its own with --log`,
     );
   const thirdParties = logged.thirdParties.map((path) => readOffer(at(path)));
-  const standby = logged.standby && readStandby(deployment, logged.standby.offer, log);
+  const standby = logged.standby && readStandbyWitness(deployment, logged.standby.offer, log);
   const names = [witness, ...thirdParties, ...(standby ? [standby] : [])].map(
     ({ vkey }) => parseVkey(vkey).name,
   );
@@ -44,7 +44,7 @@ export function readPartners(deployment: Deployment): Partners {
   return { witness: { ...witness, log }, standby, thirdParties };
 }
 
-function readStandby({ at, file }: Deployment, path: string, witness: LogOffer['log']): LogOffer {
+function readStandbyWitness({ at, file }: Deployment, path: string, witness: LogOffer['log']): LogOffer {
   const { log, ...offer } = readOffer(at(path));
   if (log?.rootKey === witness.rootKey)
     fail('configuration', `${file}: logged.standby is the witness itself. For a takeover, remove "standby"`);

@@ -10,10 +10,10 @@ import { type FirstRoot, OPERATOR_KEYS } from '../../ceremony/plans/operator-key
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';
 import { plannedOf } from '../../publish/open-context.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, locateToken } from '../deployment.ts';
 import { attendedOf, loggedHoldings } from '../first-ceremony.ts';
-import { type Folder, type Member, readLineage } from '../fleet-lineage/lineage.ts';
+import { type Folder, type Member, readFleetLineage } from '../fleet-lineage/lineage.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
 import { attendedByHolders, type Context, ceremonyName, existing } from '../later-ceremonies.ts';
 import { inFolderNamed } from '../token-files.ts';
@@ -21,13 +21,14 @@ import { fleetConfig } from './operator-files.ts';
 import { machineRecipient } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { proposedRoots, signedRoots } from './roots.ts';
-import { standbyInFile } from './standby-witness.ts';
+import { standbyWitnessInFile } from './standby-witness.ts';
 import { collectTakeover, replacedRoot } from './takeover.ts';
 
 /** Each root takes a sitting. A key that is lost or stolen is replaced by a new root at any time. */
 const VALID_MS = 5 * 365 * 86_400_000;
 
-const [[ROOT_TOKEN], [ENTRIES_TOKEN, OPERATOR_TOKEN]] = [LOGGED_ROLES.root, LOGGED_ROLES.publishing];
+const [ROOT_TOKEN] = LOGGED_ROLES.root;
+const [ENTRIES_TOKEN, OPERATOR_TOKEN] = LOGGED_ROLES.publishing;
 
 /**
  * @param renew whether a root is wanted that differs only in its date
@@ -70,7 +71,7 @@ export async function rootCeremony(
 }
 
 /** As `publish` drafts them for a first entry. */
-function draftedFleets(deployment: Deployment, history: History): readonly EntryFleet[] {
+function draftedFleets(deployment: Deployment, history: CeremonyHistory): readonly EntryFleet[] {
   const { namespace, validFrom: nowMs } = history.entry;
   const fleets = plannedOf(fleetConfig(deployment, history, []));
   return nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets;
@@ -94,14 +95,14 @@ function requirePublisher(deployment: Deployment): void {
 function spreadOf(folder: Folder): Spread {
   const isCrowded = ({ deployment: { sites }, state }: Member) =>
     state !== 'retired' && spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions-and-operators');
-  return readLineage(folder).all.some(isCrowded) ? 'regions' : 'regions-and-operators';
+  return readFleetLineage(folder).all.some(isCrowded) ? 'regions' : 'regions-and-operators';
 }
 
-function partnerKeys(deployment: Deployment, history: History) {
+function partnerKeys(deployment: Deployment, history: CeremonyHistory) {
   const { witness, thirdParties } = readPartners(deployment);
   const fleets = history.tpmCustody.length > 0 ? draftedFleets(deployment, history) : [];
-  const closed = fleets.filter((one) => checkTpmCustody(one) === undefined).map(({ fleet }) => fleet.id);
-  const standby = standbyInFile(deployment, history);
+  const closed = fleets.filter((fleet) => checkTpmCustody(fleet) === undefined).map(({ fleet }) => fleet.id);
+  const standby = standbyWitnessInFile(deployment, history);
   return {
     ...(standby && { standby }),
     ...(closed.length > 0 && { tpmCustody: closed }),
@@ -153,7 +154,7 @@ export async function publishingKeysParameters(context: Context): Promise<object
 }
 
 /** The members of a root for the keys of that ceremony. */
-function newPublishingKeysOf({ newPublishingKeys }: History) {
+function newPublishingKeysOf({ newPublishingKeys }: CeremonyHistory) {
   const [entries, operator] = newPublishingKeys?.verified?.files['keys.vkey']?.split('\n') ?? [];
   return entries && operator ? { release: { threshold: 1, keys: [entries] }, operator } : {};
 }

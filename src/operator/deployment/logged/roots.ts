@@ -5,12 +5,12 @@
 import { existsSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
 import { equalBytes, fail, fromUtf8 } from '#protocol/base';
-import { standbyOf, takeoverOf } from '#protocol/publishing';
+import { standbyWitnessOf, takeoverOf } from '#protocol/publishing';
 import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
 import { readRoots } from '#transparency/witness';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { Web } from '../../clients/https.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
 import { REQUEST_FILE, ROOTS } from '../layout.ts';
@@ -23,10 +23,10 @@ export function signedRoots(deployment: Deployment): readonly Root[] {
 }
 
 /** The roots as the operator signed them, newest first. */
-export const proposedRoots = (history: History): Root[] => history.files(ROOT_FILE).map(parseRoot);
+export const proposedRoots = (history: CeremonyHistory): Root[] => history.files(ROOT_FILE).map(parseRoot);
 
 /** The root that waits for the witness's signature, if there is one. */
-export function pendingRoot(deployment: Deployment, history: History): Root | undefined {
+export function pendingRoot(deployment: Deployment, history: CeremonyHistory): Root | undefined {
   const [newest] = deployment.level === 'logged' ? proposedRoots(history) : [];
   return newest !== undefined && newest.version > signedRoots(deployment).length ? newest : undefined;
 }
@@ -36,7 +36,7 @@ export function pendingRoot(deployment: Deployment, history: History): Root | un
  * the same bytes.
  * @throws `missing` while the witness has not signed; `unreachable`; `alarm` if it serves another root
  */
-export async function fetchSignedRoots(deployment: Deployment, history: History): Promise<void> {
+export async function fetchSignedRoots(deployment: Deployment, history: CeremonyHistory): Promise<void> {
   while (pendingRoot(deployment, history) !== undefined) {
     const { url, authority } = readPartners(deployment).witness;
     const before = signedRoots(deployment).at(-1);
@@ -49,12 +49,14 @@ export async function fetchSignedRoots(deployment: Deployment, history: History)
         `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`,
       );
     const root = openRoot(fromUtf8(bytes));
-    const isOurs = proposedRoots(history).some((one) => equalBytes(one.signedBytes, root.signedBytes));
+    const isOurs = proposedRoots(history).some((proposed) =>
+      equalBytes(proposed.signedBytes, root.signedBytes),
+    );
     if (!isOurs || name !== `${root.version}.root.json`)
       fail('alarm', `the witness serves a ${name} that no ceremony of this deployment signed`);
     if (before !== undefined) verifyNextRoot(before, root);
     // Without the advance signature, the standby would fail only when it is needed.
-    if (standbyOf(root)) takeoverOf(root);
+    if (standbyWitnessOf(root)) takeoverOf(root);
     writeAtomically(deployment.at(`${ROOTS}/${name}`), root.text, { isPublic: true });
   }
 }

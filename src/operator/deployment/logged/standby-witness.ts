@@ -1,17 +1,17 @@
 /** The standby witness that a deployment file asks for. */
 import { fail } from '#protocol/base';
-import { hasWitness, rootKeyId, type Standby } from '#protocol/publishing';
+import { hasWitness, rootKeyId, type StandbyWitness } from '#protocol/publishing';
 import { WAIT_SECONDS } from '#protocol/trust';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { signedRoots } from './roots.ts';
 
 /** As the next root names it. @throws `configuration` */
-export function standbyInFile(
+export function standbyWitnessInFile(
   deployment: Deployment,
-  { tpmCustody, nextNumber }: History,
-): Standby | undefined {
+  { tpmCustody, nextNumber }: CeremonyHistory,
+): StandbyWitness | undefined {
   const { standby, thirdParties } = readPartners(deployment);
   if (standby === undefined) return undefined;
   const refuse = (why: string): never => fail('configuration', `${deployment.file}: logged.standby: ${why}`);

@@ -12,9 +12,9 @@ import {
   hasAttested,
   hasReplaced,
   isTakeoverOf,
-  requireStandby,
+  requireStandbyWitness,
   silenceFor,
-  standbyOf,
+  standbyWitnessOf,
 } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import type { Takeover } from '#transparency/witness';
@@ -43,12 +43,12 @@ function savedAfter(deployment: Deployment, before: Root): Takeover | undefined 
 /** The last root whose standby is the witness in the deployment file. */
 export function replacedRoot(deployment: Deployment): Root | undefined {
   const { rootKey } = readPartners(deployment).witness.log;
-  return signedRoots(deployment).findLast((root) => standbyOf(root)?.rootKey === rootKey);
+  return signedRoots(deployment).findLast((root) => standbyWitnessOf(root)?.rootKey === rootKey);
 }
 
 /** What the request for this root needs, if it is a takeover. */
 export function takeoverFor(deployment: Deployment, root: Root): Takeover | undefined {
-  const before = signedRoots(deployment).find((one) => isTakeoverOf(one, root));
+  const before = signedRoots(deployment).find((candidate) => isTakeoverOf(candidate, root));
   return before && savedAfter(deployment, before);
 }
 
@@ -73,7 +73,7 @@ export async function collectTakeover(
       known.findLast((text) => hasAttested(cosigner, silence, [text], nowMs)) ??
       [],
   );
-  const { threshold } = requireStandby(before);
+  const { threshold } = requireStandbyWitness(before);
   if (statements.length < threshold)
     fail(
       'not-allowed',

@@ -25,7 +25,7 @@ export async function inspectHosts(
 ): Promise<Hosts> {
   const { states, failures } = await askListeners(listeners);
   const whyNot = async ({ name, node, token, sealingKey }: PlannedSite): Promise<string | undefined> => {
-    const state = states.find((one) => one.node === node);
+    const state = states.find((state) => state.node === node);
     if (state === undefined) return 'does not answer at its metrics listener';
     if (!state.sealingKey || !equalBytes(state.sealingKey, sealingKey)) return `does not run on ${token}`;
     if (!isPinned(deployment)) return undefined;

@@ -7,7 +7,7 @@ import type { EntryNode } from '#protocol/fleet';
 import type { SnapshotFile } from '#protocol/fleet-snapshots';
 import { weakQuorum } from '#protocol/votes';
 import { planRestoreBy, type RestorePlan, type RunningToken } from '../../fleet-snapshots/proposal.ts';
-import type { History } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremony-history.ts';
 
 export type ScannedSnapshot = Omit<SnapshotFile, 'pages'>;
 
@@ -30,7 +30,7 @@ export interface PlannedSite extends RunningToken {
  * @throws `not-allowed` if no restore is needed or possible, and as `planRestoreBy`
  */
 export function planFromHistory(
-  history: History,
+  history: CeremonyHistory,
   snapshot: ScannedSnapshot,
   { dead, without }: Losses,
 ): { plan: RestorePlan; sites: PlannedSite[] } {
@@ -50,7 +50,7 @@ export function planFromHistory(
 }
 
 function planSite(
-  history: History,
+  history: CeremonyHistory,
   { recipients, takenMs }: ScannedSnapshot,
   node: EntryNode,
   isDead: boolean,
@@ -78,7 +78,7 @@ function planSite(
 }
 
 /** Sites whose spares open with the same cards share a ceremony. */
-export function groupByCards(history: History, sites: readonly PlannedSite[]): string[][] {
+export function groupByCards(history: CeremonyHistory, sites: readonly PlannedSite[]): string[][] {
   const groups = Map.groupBy(sites, ({ token }) => {
     const { role, threshold, shares } = history.custodyOf(token);
     return JSON.stringify([role, threshold, shares.map(({ recipient }) => recipient).sort()]);

@@ -224,7 +224,8 @@ input,button{box-sizing:border-box;width:100%;min-height:2.75rem;padding:.5rem .
 form{display:grid;gap:1rem}button{border:0;font-weight:600;cursor:pointer;background:light-dark(#0a5a69,#86cfdd);color:light-dark(#fff,#08262c)}`;
 
 const ESCAPES: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;', '"': '&quot;' };
-const escaped = (text: string): string => text.replace(/[&<>"]/g, (one) => ESCAPES[one] ?? one);
+const escaped = (text: string): string =>
+  text.replace(/[&<>"]/g, (character) => ESCAPES[character] ?? character);
 
 /** @param input the query that the form sends back, or what is wrong with it */
 function signInPage(input: { readonly query: URLSearchParams } | { readonly problem: string }): string {

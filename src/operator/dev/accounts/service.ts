@@ -108,14 +108,17 @@ export async function startAccounts(config: AccountsConfig): Promise<RunningAcco
   };
 }
 
-interface Parts {
+interface Dependencies {
   readonly config: AccountsConfig;
   readonly tokens: Tokens;
   readonly openId: OpenId;
   readonly notices: Notices;
 }
 
-async function handle(request: IncomingMessage, { config, tokens, openId, notices }: Parts): Promise<Reply> {
+async function handle(
+  request: IncomingMessage,
+  { config, tokens, openId, notices }: Dependencies,
+): Promise<Reply> {
   const { pathname, searchParams } = new URL(request.url ?? '/', config.issuer);
   switch (`${request.method} ${pathname}`) {
     case 'GET /.well-known/jwks.json':

@@ -195,7 +195,9 @@ async function writeHost(
   const inside = {
     entryFile: FLEET_FILES.entry,
     peers: Object.fromEntries(
-      params.nodes.filter((one) => one.name !== name).map((one) => [one.name, `${OUTSIDE}:${one.peerPort}`]),
+      params.nodes
+        .filter((node) => node.name !== name)
+        .map((node) => [node.name, `${OUTSIDE}:${node.peerPort}`]),
     ),
     tenants: [{ eventsUrl: null, accountServices: [{ jwksUrl: null, jwksFile: 'jwks.json' }] }],
     ...(params.overTheAir && { transparency: { rootFile: FLEET_FILES.root, intervalMs: 10_000 } }),

@@ -47,13 +47,13 @@ export function start(member: Member, ...more: readonly string[]): boolean {
   if (pidOf(member) !== undefined) return false;
   // SoftHSM and the store create their files with the umask of the process.
   const umask = process.umask(0o077);
-  const trace = openSync(logFile(member), 'a', 0o600);
+  const logFd = openSync(logFile(member), 'a', 0o600);
   try {
     const [program, ...before] = [...(member.launcher ?? []), process.execPath];
     const child = spawn(program, [...before, ...LOW_MEMORY_FLAGS, MAIN, ...member.command, ...more], {
       cwd: PROJECT,
       env: { ...inheritedEnvironment(), ...LOW_MEMORY_ENVIRONMENT, ...member.environment },
-      stdio: ['ignore', trace, trace],
+      stdio: ['ignore', logFd, logFd],
       detached: true,
     });
     if (child.pid === undefined)
@@ -62,7 +62,7 @@ export function start(member: Member, ...more: readonly string[]): boolean {
     child.unref();
     return true;
   } finally {
-    closeSync(trace);
+    closeSync(logFd);
     process.umask(umask);
   }
 }

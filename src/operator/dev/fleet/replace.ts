@@ -70,7 +70,8 @@ export function replaceNode(
 ): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
-    const [site, member] = [siteOf(folder, name), memberOf(layout, name)];
+    const site = siteOf(folder, name);
+    const member = memberOf(layout, name);
     if (site.spares === 0)
       fail('not-allowed', `${name} has no spare. While its token works: holdfast dev spare ${name}`);
     // Has the number of the spare that takes over, until that votes and its own spare is current.
@@ -94,7 +95,8 @@ export function startSpares(folder: string, names: readonly string[], output: Ou
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
     for (const name of new Set(names)) {
-      const [site, member] = [siteOf(folder, name), memberOf(layout, name)];
+      const site = siteOf(folder, name);
+      const member = memberOf(layout, name);
       if (site.spares === 0) fail('not-allowed', `${name} has no spare`);
       if (pidOf(member) !== undefined)
         fail('not-allowed', `${name} runs. To give up its token and store: holdfast dev stop ${name}`);
@@ -152,7 +154,7 @@ async function votersAmong(layout: FleetLayout, nodes: readonly Member[]): Promi
 function siteOf(folder: string, name: string): Site {
   const params = requireParameters(folder);
   const node =
-    params.nodes.find((one) => one.name === name) ?? fail('missing', `${name} is no node of this fleet`);
+    params.nodes.find((node) => node.name === name) ?? fail('missing', `${name} is no node of this fleet`);
   return new Site(folder, params, node);
 }
 
@@ -188,7 +190,8 @@ async function exportCopies({ config }: Member, site: string, folder: string): P
 
 function spareIsCurrent(layout: FleetLayout, name: string, spare: number, output: Output): Promise<void> {
   // A count reads every record of every node, and would slow those that make or learn the copies.
-  let [countFromMs, behindBefore] = [0, 0];
+  let countFromMs = 0;
+  let behindBefore = 0;
   const holds = async (isAtWork: boolean): Promise<boolean> => {
     const behind = (await fetchBehind(otherMetrics(layout, name), name)) ?? 0;
     const isLearning = behind > 0 && behind < behindBefore;
@@ -210,7 +213,11 @@ async function isCurrent(layout: FleetLayout, name: string, spare: number): Prom
   const url = new URL('/shares', otherMetrics(layout, name));
   const { spares = [] } = await fetchCounts([url.href]).catch(() => ({ spares: [] }));
   return spares.some(
-    (one) => one.name === name && one.incarnation === spare - 1 && one.hasSpare && one.lacking === 0,
+    (candidate) =>
+      candidate.name === name &&
+      candidate.incarnation === spare - 1 &&
+      candidate.hasSpare &&
+      candidate.lacking === 0,
   );
 }
 
@@ -226,7 +233,8 @@ async function waitFor(
   for (; ; await sleep(POLL_MS)) {
     const repairs = repairing?.metrics === undefined ? [] : await fetchRepairs(repairing.metrics);
     if (await holds(repairs.length > 0)) return;
-    const [atMs, percents] = [performance.now(), repairs.map(({ percent }) => percent).join()];
+    const atMs = performance.now();
+    const percents = repairs.map(({ percent }) => percent).join();
     if (percents !== shown.percents && atMs - shown.atMs >= PROGRESS_MS) {
       for (const repair of repairs) say(`  ${repair.step}: ${describeProgress(repair)}`);
       shown = { atMs, percents };

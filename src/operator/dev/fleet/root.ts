@@ -33,7 +33,8 @@ export async function signRoot(
       keys.push({ publicKey: await ensureKey(token, spec), sign: (bytes) => token.sign(spec, bytes) });
     return keys;
   };
-  const [ours, theirs] = [await keysIn(operator), await keysIn(witness)];
+  const ours = await keysIn(operator);
+  const theirs = await keysIn(witness);
   const release = makeVkey(`${namespace}/release`, NOTE_KEY, await ensureKey(operator, RELEASE_KEY));
   const cosigning = makeVkey(
     `${namespace}/operator`,

@@ -94,7 +94,8 @@ export class Site {
   }
 
   async #installSuccessor(recorded: RecordedFacts): Promise<void> {
-    const [fleet, { name, module }] = [this.#fleet, this.#node];
+    const fleet = this.#fleet;
+    const { name, module } = this.#node;
     const successor = tokenName(name, this.spares);
     this.erase();
     for (const file of ['pin', 'so-pin', 'tokens'])

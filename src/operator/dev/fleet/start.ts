@@ -105,17 +105,20 @@ export async function ready(
     requireRunning(awaited);
     const spentMs = systemClock() - beganMs;
     // A status costs each node a TLS handshake and a scrape, which slows the start of the others.
-    if (spentMs <= limitMs && (await Promise.all(awaited.map((one) => listens(one.ready)))).includes(false)) {
+    if (
+      spentMs <= limitMs &&
+      (await Promise.all(awaited.map((member) => listens(member.ready)))).includes(false)
+    ) {
       await sleep(pollMs);
       continue;
     }
     const status = await fleetStatus(layout);
-    const isSettled = (one: MemberStatus) =>
+    const isSettled = (member: MemberStatus) =>
       // A quarantined node answers but never votes.
-      one.ready ||
-      one.membership === 'quarantined' ||
-      one.membership === 'replaced' ||
-      (one.membership === 'starting' && spentMs > noQuorumMs && !canVote(layout, status, one));
+      member.ready ||
+      member.membership === 'quarantined' ||
+      member.membership === 'replaced' ||
+      (member.membership === 'starting' && spentMs > noQuorumMs && !canVote(layout, status, member));
     const waiting = status.members.find(
       (member) => awaited.some(({ name }) => name === member.name) && !isSettled(member),
     );

@@ -22,7 +22,8 @@ import { makeOffers, offerOf } from './partners.ts';
 import { OPERATOR, type ScriptedPeople } from './people.ts';
 
 const IMAGE_FOLDER = 'images/image-1';
-const [VENDOR, VENDORS_FILE] = ['tpm-vendor', 'tpm-makers.pem'];
+const VENDOR = 'tpm-vendor';
+const VENDORS_FILE = 'tpm-makers.pem';
 
 /** Writes the deployment file last, and does nothing once that is there. */
 export async function prepare(

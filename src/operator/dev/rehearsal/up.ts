@@ -57,10 +57,12 @@ export async function startRehearsal(folder: string, options: RehearsalOptions):
   return withFolderLock(folder, async () => {
     const rehearsal = readRehearsal(folder) ?? (await begin(folder, options));
     requireMatching(folder, rehearsal.fleet, options);
-    const [layout, people] = [requireLayout(folder), new ScriptedPeople(folder)];
+    const layout = requireLayout(folder);
+    const people = new ScriptedPeople(folder);
     await prepare(layout, rehearsal, people);
     const started: Member[] = [];
-    const startAll = (members: readonly Member[]) => started.push(...members.filter((one) => start(one)));
+    const startAll = (members: readonly Member[]) =>
+      started.push(...members.filter((member) => start(member)));
     try {
       return await bringUp(layout, people, startAll, options);
     } catch (error) {

@@ -6,7 +6,8 @@ import { IMAGE_PCRS } from '#protocol/attestation';
 import { fail } from '#protocol/base';
 
 const EVENT = { noAction: 3, separator: 4, application: 0x80000003, action: 0x80000007 };
-const [SHA1, SHA256] = [0x4, 0xb];
+const SHA1 = 0x4;
+const SHA256 = 0xb;
 const DIGEST_BYTES = new Map([
   [SHA1, 20],
   [SHA256, 32],
@@ -68,12 +69,12 @@ export function writeLog(
   const version = all(le(4, 0), Buffer.of(0, 2, 0, 2));
   const specId = all(Buffer.from('Spec ID Event03\0'), version, le(4, sizes.length), ...sizes, le(1, 0));
   const startup = event(0, EVENT.noAction, all(Buffer.from('StartupLocality\0'), Buffer.of(locality)));
-  const records = [...(locality > 0 ? [startup] : []), ...events].map((one) => {
+  const records = [...(locality > 0 ? [startup] : []), ...events].map((logged) => {
     const digests = algorithms.map((id) =>
-      all(le(2, id), id === SHA256 ? one.digest : Buffer.alloc(bytesOf(id), 7)),
+      all(le(2, id), id === SHA256 ? logged.digest : Buffer.alloc(bytesOf(id), 7)),
     );
-    const head = all(le(4, one.pcrIndex), le(4, one.eventType), le(4, digests.length));
-    return all(head, ...digests, le(4, one.event.length), one.event);
+    const head = all(le(4, logged.pcrIndex), le(4, logged.eventType), le(4, digests.length));
+    return all(head, ...digests, le(4, logged.event.length), logged.event);
   });
   return all(le(4, 0), le(4, EVENT.noAction), Buffer.alloc(20), le(4, specId.length), specId, ...records);
 }

@@ -96,7 +96,8 @@ class Boot {
   }
 
   #machine(): Machine {
-    const [facts, disk] = [readImage(this.#image), join(this.#folder, 'disk')];
+    const facts = readImage(this.#image);
+    const disk = join(this.#folder, 'disk');
     mkdirSync(disk, { recursive: true });
     const program = {
       command: [...LOW_MEMORY_FLAGS, MAIN],

@@ -11,10 +11,10 @@ const hex = (character: string, digits: number): string =>
 
 /** Escapes each such character, for example as `\x202e`. */
 export function escapeInvisible(text: string): string {
-  return text.replace(UNSEEN, (one) => `\\x${hex(one, 2)}`);
+  return text.replace(UNSEEN, (character) => `\\x${hex(character, 2)}`);
 }
 
 /** Does the same to the output of JSON.stringify, and keeps its value. */
 export function escapeInvisibleJson(json: string): string {
-  return json.replace(UNSEEN, (one) => one.replace(/./gs, (unit) => `\\u${hex(unit, 4)}`));
+  return json.replace(UNSEEN, (character) => character.replace(/./gs, (unit) => `\\u${hex(unit, 4)}`));
 }

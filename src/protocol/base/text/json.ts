@@ -31,7 +31,8 @@ function matchAt(pattern: RegExp, text: string, at: number): string {
 
 /** Yields each token with its offset. @throws `malformed`, `too-large` */
 function* tokensOf(text: string, name: string): Generator<readonly [token: string, at: number]> {
-  let [depth, last] = [0, ''];
+  let depth = 0;
+  let last = '';
   for (let at = matchAt(SPACE, text, 0).length; at < text.length; at += matchAt(SPACE, text, at).length) {
     const token = matchAt(TOKEN, text, at);
     const refuse = (why: string): never =>

@@ -70,7 +70,7 @@ export function* cancel(
     const { refused } = yield* perform('call', { call: { op: 'cancel', cancelled } });
     const { events } = yield* fetchEvents(client);
     const event = events.find(
-      (one) => one.kind === 'cancelled' && one.slot === slot && one.digest === digest,
+      (event) => event.kind === 'cancelled' && event.slot === slot && event.digest === digest,
     );
     const recordedBy = event?.seen.map(({ node }) => node) ?? [];
     if (recordedBy.length >= client.fleet.quorum) return { kind: 'cancelled', stands: recordedBy };

@@ -101,10 +101,10 @@ export function* deposit(
   // wait for ever for a node that is lost for good.)
   if (pending?.told) pending = undefined;
   // No member has taken the last registration: begin again with the tenant's new statements.
-  const hasNewAct = freed !== undefined && pending?.votes === undefined;
+  const hasNewOrder = freed !== undefined && pending?.votes === undefined;
   if (
     pending !== undefined &&
-    (hasNewAct || (authority !== undefined && isOverruled(client, pending, authority)))
+    (hasNewOrder || (authority !== undefined && isOverruled(client, pending, authority)))
   ) {
     yield* savePending(undefined);
     pending = undefined;
@@ -120,7 +120,7 @@ export function* deposit(
       owners ??= yield* perform('owners', {});
     const next = nextWithin(
       GENERATION_STEP,
-      reports.map((one) => Math.max(one.voted, one.generation)),
+      reports.map((report) => Math.max(report.voted, report.generation)),
       client.fleet,
     );
     const hasOwnerKey =

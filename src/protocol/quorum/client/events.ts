@@ -46,7 +46,7 @@ export function* fetchEvents(client: Client): ClientMachine<AccountEvents> {
     const { said, refused, nonce, feeds = [] } = yield* send(yield* signQuery(client, 'events'));
     refusals = [...refused, ...refusals];
     const statements = verifiedStatements(client, 'node/events', said, { account, nonce });
-    const signed = new Map(statements.map((one) => [one.signer, one.events]));
+    const signed = new Map(statements.map((statement) => [statement.signer, statement.events]));
     const byNode = new Map(
       feeds
         .filter(({ node, text }) => signed.get(node) === hash(utf8(text)))

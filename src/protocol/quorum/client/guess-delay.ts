@@ -14,7 +14,7 @@ type Wait = Message<'node/wait'>;
 
 /** Returns the time to wait in milliseconds. 0 if not more members report one than may lie. */
 export function credibleDelayMs({ fleet }: Client, waits: readonly Wait[]): number {
-  const reported = waits.map((one) => one.waitMs);
+  const reported = waits.map((wait) => wait.waitMs);
   return credibleMax(reported, fleet);
 }
 

@@ -21,9 +21,9 @@ export function* fetchOwners(client: Client): ClientMachine<readonly Signed[]> {
     if (reply === undefined) return [];
     const statements = verifiedStatements(client, 'node/owners', reply.said, { slot });
     const agreeing = statements
-      .map((one) => statements.filter((other) => haveSameOwners(one, other)))
+      .map((statement) => statements.filter((other) => haveSameOwners(statement, other)))
       .find(({ length }) => length >= enough);
-    if (agreeing !== undefined) return agreeing.slice(0, enough).map((one) => one.as);
+    if (agreeing !== undefined) return agreeing.slice(0, enough).map((answer) => answer.as);
     yield* switchCoordinator();
   }
   return [];

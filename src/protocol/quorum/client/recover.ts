@@ -341,8 +341,8 @@ function* finishAttempt(
     // A member may be silent now, or have another registration in force. Then its earlier status counts:
     // without it, the client would miss the last success, and tell the person that no guess is left.
     const status = yield* ifAnswered(fetchStatus(client));
-    const after = status?.reports.filter((one) => one.generation === generation) ?? [];
-    const latest = new Map([...before, ...after].map((one) => [one.signer, one]));
+    const after = status?.reports.filter((report) => report.generation === generation) ?? [];
+    const latest = new Map([...before, ...after].map((vote) => [vote.signer, vote]));
     const left = guessesLeft(client.fleet, registration, [...latest.values()], pending.attempt);
     return { kind: 'wrong', sure, guessesLeft: left, waitMs: yield* fetchGuessDelay(client), liars };
   }

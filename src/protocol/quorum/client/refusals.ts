@@ -63,9 +63,9 @@ export function mostCommonCause<T extends { readonly code: Code }>(
   causes: readonly T[],
   faultyMax: number,
 ): T | undefined {
-  const occurrences = ({ code }: T) => causes.filter((one) => one.code === code).length;
+  const occurrences = ({ code }: T) => causes.filter((cause) => cause.code === code).length;
   return causes
-    .filter((one) => !NEED_PROOF.has(one.code) && occurrences(one) > faultyMax)
+    .filter((cause) => !NEED_PROOF.has(cause.code) && occurrences(cause) > faultyMax)
     .sort((a, b) => occurrences(b) - occurrences(a))[0];
 }
 
@@ -77,7 +77,7 @@ export function mostCommonCause<T extends { readonly code: Code }>(
 export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: CallResult['refused']): Refusals {
   const refusals = received.filter(
     ({ node }, i) =>
-      nodeOf(fleet, node) !== undefined && received.findIndex((one) => one.node === node) === i,
+      nodeOf(fleet, node) !== undefined && received.findIndex((other) => other.node === node) === i,
   );
   const causes = refusals.map(({ refusal: { refused, evidence = {} } }) => ({ code: refused, evidence }));
   const cause = mostCommonCause(causes, maxFaulty(fleet));
@@ -86,7 +86,7 @@ export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: Call
   const evidence = Object.fromEntries(
     Object.entries(cause.evidence).filter(([name, value]) => typeof value === 'number' && NAME.test(name)),
   );
-  const count = causes.filter((one) => one.code === code).length;
+  const count = causes.filter((cause) => cause.code === code).length;
   const reason = code === 'not-allowed' && evidence['anonymous'] ? NO_NEW_GUESTS : REASONS[code];
   const what = cause.evidence['starting'] ? 'are still starting' : `refuse${reason ?? ''}`;
   return {

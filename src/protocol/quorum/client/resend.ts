@@ -58,7 +58,7 @@ export function* pushConfirmation(client: Client): ClientMachine<boolean> {
 function* isObsolete(client: Client, generation: number): ClientMachine<boolean> {
   const { reports, registration, locked } = yield* fetchStatus(client);
   if (locked && registration?.generation === generation) return true;
-  return reports.filter((one) => one.generation > generation).length > maxFaulty(client.fleet);
+  return reports.filter((report) => report.generation > generation).length > maxFaulty(client.fleet);
 }
 
 /**

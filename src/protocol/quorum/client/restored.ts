@@ -15,8 +15,8 @@ export interface Restore {
   readonly snapshot: FromSnapshot;
 }
 
-export const isSameRestore = (one: Pick<Restore, 'tokens'>, other: Pick<Restore, 'tokens'>): boolean =>
-  JSON.stringify(one.tokens) === JSON.stringify(other.tokens);
+export const isSameRestore = (first: Pick<Restore, 'tokens'>, other: Pick<Restore, 'tokens'>): boolean =>
+  JSON.stringify(first.tokens) === JSON.stringify(other.tokens);
 
 /** @returns undefined unless a member has signed it */
 export function readRestored({ fleet, verify }: Client, signed: Signed | undefined): Statement | undefined {

@@ -26,7 +26,9 @@ export function isSettled(
 ): boolean {
   if (first.some(({ generation }, i) => generation !== second[i]?.generation)) return false;
   const agrees = (member: Id, { generation, reports }: SlotReading): boolean =>
-    reports.some((one) => one.signer === member && one.generation === generation && one.voted <= generation);
+    reports.some(
+      (report) => report.signer === member && report.generation === generation && report.voted <= generation,
+    );
   const members = fleet.nodes.filter(({ id }) => [...first, ...second].every((slot) => agrees(id, slot)));
   return members.length >= fleet.quorum;
 }

@@ -153,7 +153,7 @@ function isLost(client: Client, { registration, reports }: SlotStatus): boolean 
 }
 
 function credibleGeneration({ fleet }: Pick<Client, 'fleet'>, reports: readonly Status[]): number {
-  const generations = reports.map((one) => one.generation);
+  const generations = reports.map((report) => report.generation);
   return credibleMax(generations, fleet);
 }
 
@@ -204,7 +204,7 @@ function isLocked(
   // If more members than may lie know of a later success, the certificate contains a liar's statement beside
   // an honest one that was given up.
   const later = reports.filter(
-    (one) => matches(one, { generation, digest }) && one.cleared > certified.cleared,
+    (report) => matches(report, { generation, digest }) && report.cleared > certified.cleared,
   );
   return later.length <= maxFaulty(client.fleet);
 }

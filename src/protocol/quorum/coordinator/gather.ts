@@ -113,7 +113,9 @@ export function* gather(
   const refused = new Map<Id, Refusal>();
   const caughtUp = new Set<Id>();
   let outstanding = members.length - unasked.length;
-  let [counted, successors, replacements] = [0, 0, 0];
+  let counted = 0;
+  let successors = 0;
+  let replacements = 0;
   const awaitsOthers = () => {
     const others = counted + successors - replacements;
     return others < enough && others + outstanding >= enough;

@@ -95,7 +95,7 @@ export function* rejoin(
     const answer = tryVerifyFrom('node/hello-answer', signed, node, fleet, verify);
     // Only nodes of release 0.2 sign the plain nonce.
     const nonces = [answerNonce(nonce, isHelloReply(signed) ? signed.memory : []), nonce];
-    if (answer?.subject !== self || !nonces.some((one) => equalBytes(answer.nonce, one))) return [];
+    if (answer?.subject !== self || !nonces.some((nonce) => equalBytes(answer.nonce, nonce))) return [];
     if (isHelloReply(signed)) helloReplies.push(signed);
     return [answer];
   });

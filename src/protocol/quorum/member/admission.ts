@@ -113,12 +113,16 @@ function ownersIn(
     .filter(({ bytes }) => decodeMessage('node/owners', bytes).fleet === fleet.id)
     // Attack: replaced tokens come back, and sign that an account from after their time has no owner.
     .filter(
-      (one) => incarnationOf(one) >= knownInForce(fleet, decodeMessage('node/owners', one.bytes).signer),
+      (owner) =>
+        incarnationOf(owner) >= knownInForce(fleet, decodeMessage('node/owners', owner.bytes).signer),
     )
-    .map((one) => verifyNodeStatement('node/owners', one, fleet, member.verify))
-    .filter((one) => one.slot === slot && Math.abs(nowSeconds - Number(one.time)) <= OWNERS_LIFETIME_SECONDS);
+    .map((owner) => verifyNodeStatement('node/owners', owner, fleet, member.verify))
+    .filter(
+      (statement) =>
+        statement.slot === slot && Math.abs(nowSeconds - Number(statement.time)) <= OWNERS_LIFETIME_SECONDS,
+    );
   const [first] = statements;
   const signers = new Set(statements.map(({ signer }) => signer));
   if (first === undefined || signers.size <= maxFaulty(fleet)) return undefined;
-  return statements.every((one) => haveSameOwners(one, first)) ? first.owners : undefined;
+  return statements.every((statement) => haveSameOwners(statement, first)) ? first.owners : undefined;
 }

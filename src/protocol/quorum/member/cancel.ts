@@ -48,7 +48,8 @@ export function* cancel(
   // objection and votes of members that it did not reach form a quorum for the registration.)
   // A recovery by contacts needs no such vote, so one for another registration must not protect it.
   const isRecovery =
-    address.way.kind === 'contacts' && record?.announcements?.some((one) => one.digest === digest);
+    address.way.kind === 'contacts' &&
+    record?.announcements?.some((announcement) => announcement.digest === digest);
   if (
     counters.voted >= generation &&
     !isRecovery &&
@@ -59,7 +60,8 @@ export function* cancel(
     });
   }
   const known = record?.cancels ?? [];
-  if (known.some((one) => decodeMessage('unlock/cancel', one.cancel.bytes).digest === digest)) return true;
+  if (known.some((earlier) => decodeMessage('unlock/cancel', earlier.cancel.bytes).digest === digest))
+    return true;
   const cancels = [...known, { by, cancel: signed }].slice(-CANCELS_MAX);
   const announcements = record?.announcements?.filter((waiting) => waiting.digest !== digest);
   yield* perform('save', {

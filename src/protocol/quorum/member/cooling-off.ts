@@ -45,7 +45,10 @@ function checkpoint(waited: WaitProgress, now: Moment): WaitProgress {
 /** @returns the record with the progress of all its waiting times; the same object if none had to be saved */
 export function withProgress(record: SlotRecord, now: Moment): SlotRecord {
   const { announcements = [], grace, freeing, heirs } = record;
-  const noted = announcements.map((one) => ({ ...one, waited: checkpoint(one.waited, now) }));
+  const noted = announcements.map((announcement) => ({
+    ...announcement,
+    waited: checkpoint(announcement.waited, now),
+  }));
   const graceNoted = grace && checkpoint(grace, now);
   const freeingNoted = freeing && checkpoint(freeing.waited, now);
   const heirsNoted = heirs && checkpoint(heirs.waited, now);

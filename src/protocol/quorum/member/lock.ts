@@ -64,7 +64,7 @@ export function* voteForLock(member: Member, address: SlotAddress, peersSynced: 
   const lockStatement = yield* signStatement(member, 'node/lock-statement', { ...lock, sequence });
   // A member that saw none of the guesses, or states its lock again, may be long after the others.
   const isLate =
-    counters.locked || !record?.history?.some((one) => one.kind === 'guess' && one.digest === digest);
+    counters.locked || !record?.history?.some((event) => event.kind === 'guess' && event.digest === digest);
   yield* perform('save', {
     slot,
     record: { place: address, ...record, lockStatement },

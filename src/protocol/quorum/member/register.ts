@@ -236,10 +236,12 @@ export function* checkCoolingOff(
     return leftMs > 0 ? coolingOff(leftMs) : undefined;
   }
   const later = announcements.filter(
-    (one) => one.generation > state.counters.active && one.digest !== digest,
+    (announcement) => announcement.generation > state.counters.active && announcement.digest !== digest,
   );
-  const isOverdue = (one: Announcement) => passedMs(one.waited, member.now) >= waitMs + OVERDUE_MS;
-  const waiting = later.length < ANNOUNCEMENTS_MAX ? later : later.filter((one) => !isOverdue(one));
+  const isOverdue = (announcement: Announcement) =>
+    passedMs(announcement.waited, member.now) >= waitMs + OVERDUE_MS;
+  const waiting =
+    later.length < ANNOUNCEMENTS_MAX ? later : later.filter((announcement) => !isOverdue(announcement));
   if (waiting.length >= ANNOUNCEMENTS_MAX)
     return refuse('overloaded', 'too many replacements wait in this slot: cancel some', {
       announcements: waiting.length,

@@ -74,7 +74,10 @@ export function* mergeEvidence(member: Member, statements: readonly Signed[]): M
 function hasForgottenReadmission(hello: Signed, memory: readonly Signed[]): boolean {
   const { signer, readmitted } = decodeMessage('node/hello', hello.bytes);
   return memory
-    .filter((one) => typeOf(one.bytes) === 'node/hello' && incarnationOf(one) === incarnationOf(hello))
+    .filter(
+      (statement) =>
+        typeOf(statement.bytes) === 'node/hello' && incarnationOf(statement) === incarnationOf(hello),
+    )
     .map(({ bytes }) => decodeMessage('node/hello', bytes))
     .some((earlier) => earlier.signer === signer && earlier.readmitted > readmitted);
 }

@@ -25,7 +25,7 @@ export function shareHolders(
   const voters = votersOf(standing);
 
   const canOpen = ({ node, incarnation }: SiteToken): boolean => {
-    const voter = voters.find((one) => one.node === node);
+    const voter = voters.find((voter) => voter.node === node);
     if (incarnation === 0 || voter?.incarnation === incarnation) return true;
     const own = copies.filter((copy) => copy.node === node);
     if (

@@ -61,11 +61,11 @@ export function appendEvent(
   way: WayKind,
 ): readonly SlotEvent[] {
   const linesMax = way === 'passcode' || way === 'recovery-code' ? LINES_KEPT : OTHER_LINES_KEPT;
-  const isSame = (one: SlotEvent) =>
-    one.attempt === event.attempt &&
-    one.kind === event.kind &&
-    one.generation === event.generation &&
-    one.digest === event.digest;
+  const isSame = (other: SlotEvent) =>
+    other.attempt === event.attempt &&
+    other.kind === event.kind &&
+    other.generation === event.generation &&
+    other.digest === event.digest;
   const before = history.find(isSame);
   if (isLate && before !== undefined && before.count >= count) return history;
   const line = {
@@ -75,10 +75,13 @@ export function appendEvent(
     time: isLate ? UNKNOWN_TIME : time,
   };
   const kept = new Map<string, number>();
-  return [line, ...history.filter((one) => !isSame(one))].filter(({ kind, digest }) => {
+  return [line, ...history.filter((other) => !isSame(other))].filter(({ kind, digest }) => {
     const lines = (kept.get(kind) ?? 0) + 1;
     kept.set(kind, lines);
-    return lines <= linesMax || (kind === 'announced' && waiting.some((one) => one.digest === digest));
+    return (
+      lines <= linesMax ||
+      (kind === 'announced' && waiting.some((announcement) => announcement.digest === digest))
+    );
   });
 }
 
@@ -87,7 +90,7 @@ export function appendEvent(
  * healed or replaced another has no line of its own for them.
  * @param wasReadmitted then some numbers were skipped, and are no guesses
  */
-export function countedHistory(
+export function countedEvents(
   { history = [], standing, announcements = [] }: SlotRecord,
   { active, tried, cleared, locked }: Counters,
   wasReadmitted: boolean,

@@ -42,11 +42,11 @@ export function* isFreed(
   const place = { ...caller.place, way: PASSCODE };
   const slot = slotId(place);
   const { record } = yield* perform('load', { slot });
-  const act = freed && verifyAct(member, slot, freed);
+  const order = freed && verifyOrder(member, slot, freed);
   const waitMs = member.coolingOff.maxSeconds * 1000;
   const passed = record?.freeing && passedMs(record.freeing.waited, member.now);
   const known = passed !== undefined && passed < 2 * waitMs ? record?.freeing : undefined;
-  if (act === undefined) {
+  if (order === undefined) {
     return (
       known !== undefined &&
       refuse(
@@ -55,29 +55,29 @@ export function* isFreed(
       )
     );
   }
-  if (!isApproved(member, [act.owner], registration, approval)) {
+  if (!isApproved(member, [order.owner], registration, approval)) {
     return refuse(
       'not-allowed',
       "the tenant's signed order is for another device: it must name a key of the one that shows it",
     );
   }
   const leftMs = waitMs - (passed ?? 0);
-  if (known?.digest === act.digest)
+  if (known?.digest === order.digest)
     return leftMs > 0 && !isEmpty
       ? refuseUntilOver(leftMs)
       : yield* checkOtherWaysDeleted(member, registration);
   if (isEmpty && known === undefined) return false;
   const { earliest, latest } = clockBoundsMs(member);
-  const untilMs = act.until * 1000;
+  const untilMs = order.until * 1000;
   if (untilMs <= latest || untilMs > earliest + waitMs) {
     return refuse(
       'request-expired',
       "the tenant's signed order must be announced within the longest waiting time from now",
-      { until: act.until },
+      { until: order.until },
     );
   }
-  const event = { kind: 'freeing', generation: 0, digest: act.digest, attempt: 0 } as const;
-  const freeing = { digest: act.digest, waited: startWaiting(member.now) };
+  const event = { kind: 'freeing', generation: 0, digest: order.digest, attempt: 0 } as const;
+  const freeing = { digest: order.digest, waited: startWaiting(member.now) };
   yield* perform('save', { slot, record: { place, ...record, freeing }, event });
   return refuseUntilOver(waitMs);
 }
@@ -113,7 +113,7 @@ function refuseUntilOver(leftMs: number): Refusal {
   });
 }
 
-interface Act {
+interface SignedOrder {
   readonly digest: Id;
   readonly owner: Uint8Array;
   readonly until: number;
@@ -123,22 +123,24 @@ interface Act {
  * @throws `not-allowed`, `not-signed`, `malformed`, `wrong-fleet` unless two people of the tenant signed for
  *   this account and the same key
  */
-function verifyAct(member: Member, slot: Id, signed: readonly Signed[]): Act {
+function verifyOrder(member: Member, slot: Id, signed: readonly Signed[]): SignedOrder {
   const keyOf = (signer: string) => member.tenantKeys.find((key) => keyId(key) === signer);
-  const acts = signed.map((one) => verifySigned('tenant/free', one, member.fleet.id, keyOf, member.verify));
-  const signers = new Set(acts.map(({ signer }) => signer));
-  const [first] = acts;
+  const orders = signed.map((statement) =>
+    verifySigned('tenant/free', statement, member.fleet.id, keyOf, member.verify),
+  );
+  const signers = new Set(orders.map(({ signer }) => signer));
+  const [first] = orders;
   if (
     first === undefined ||
     signers.size < SIGNERS_MIN ||
-    acts.some((one) => one.slot !== slot || !equalBytes(one.owner, first.owner))
+    orders.some((order) => order.slot !== slot || !equalBytes(order.owner, first.owner))
   )
     return fail(
       'not-allowed',
       `it takes ${SIGNERS_MIN} people of the tenant, who sign for this account and the same key`,
       { signed: signers.size },
     );
-  const until = Math.min(...acts.map((one) => Number(one.until)));
+  const until = Math.min(...orders.map((order) => Number(order.until)));
   // Sort and remove duplicates: another digest would restart the waiting time.
   const statements = [...new Set(signed.map(({ bytes }) => hash(bytes)))].sort();
   return { digest: hash(concatBytes(...statements.map(idToBytes))), owner: first.owner, until };

@@ -63,7 +63,12 @@ export function acceptWithdrawal(
     fail('not-allowed', 'a withdrawn spare cannot be the replacement');
   const isNumberUsed = certificates
     .map(readWithdrawal)
-    .some((one) => one.site === site && one.ordinal >= ordinal && !equalBytes(one.replacement, replacement));
+    .some(
+      (withdrawal) =>
+        withdrawal.site === site &&
+        withdrawal.ordinal >= ordinal &&
+        !equalBytes(withdrawal.replacement, replacement),
+    );
   if (isNumberUsed) fail('not-allowed', 'that site has withdrawn more spares than this request counts');
   if (!applyWithdrawal(fleet, withdrawal)) fail('not-allowed', TAKEN_OVER);
   return earlier ? known : [...known, request];

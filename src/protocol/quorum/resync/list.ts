@@ -98,10 +98,10 @@ export class ListWriter {
   }
 
   /** Call it in ascending order of slots. @param shown `SlotRecord.shown` */
-  add(one: Entry, shown: readonly Signed[] | undefined): void {
+  add(entry: Entry, shown: readonly Signed[] | undefined): void {
     if (this.#pending.length === PAGE_ENTRIES) this.#endPage();
-    this.#pending.push(one);
-    if (shown) this.#shown.set(one.slot, shown);
+    this.#pending.push(entry);
+    if (shown) this.#shown.set(entry.slot, shown);
   }
 
   /** @returns at least one page */
@@ -125,7 +125,7 @@ export class ListWriter {
 }
 
 export function encodeEntries(entries: readonly Entry[]): Uint8Array {
-  return concatBytes(...entries.map((one) => entry.write(one)));
+  return concatBytes(...entries.map((other) => entry.write(other)));
 }
 
 /**

@@ -10,7 +10,7 @@ import { print, say, stderrLogger } from '#platform/output';
 import { confirmed, Stopped } from '#platform/prompts';
 import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { fail, jsonText, toBase64url } from '#protocol/base';
-import { draftTakeover, rootKeyId, standbyOf } from '#protocol/publishing';
+import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { isoTime, type Root } from '#protocol/trust';
 import { type Config, readConfig } from '../../witness/config.ts';
 import {
@@ -30,7 +30,7 @@ type Options = InitOptions & { config: string; softhsm?: true; ca?: string; self
 
 export const configOption = (): Option =>
   new Option('--config <file>', 'its configuration; the other files are beside it').default('witness.json');
-const pinOptions = () => ({ trace: stderrLogger(), stop: new AbortController().signal });
+const pinOptions = () => ({ logger: stderrLogger(), stop: new AbortController().signal });
 
 export function partnerCommands(): Command[] {
   const init = new Command('init')
@@ -105,7 +105,8 @@ function startAfresh(config: string): void {
 
 async function initialise(options: Options): Promise<void> {
   const { config: file, softhsm, module, ca, selfSigned } = options;
-  const [folder, address] = [dirname(file), parseAddress(options.url)];
+  const folder = dirname(file);
+  const address = parseAddress(options.url);
   const given = ca && readConfiguredFile(ca, '--ca');
   if (!existsSync(file)) {
     if (!softhsm && module === undefined) fail('configuration', 'give --module, or --softhsm for a trial');
@@ -134,7 +135,8 @@ async function initialise(options: Options): Promise<void> {
         },
       }),
   });
-  const [offerFile, csrFile] = [join(folder, 'offer.json'), join(folder, 'tls.csr')];
+  const offerFile = join(folder, 'offer.json');
+  const csrFile = join(folder, 'tls.csr');
   writeFileSync(offerFile, jsonText(offer));
   const csr = selfSigned ? undefined : await certificateRequest(config, tls, address.origin);
   if (csr !== undefined) writeFileSync(csrFile, csr);
@@ -166,7 +168,7 @@ function showRoot(root: Root, digest: string): void {
   );
   say(`  entry signing:  ${release.threshold} of ${names(release.keys)}`);
   say(`  cosigners:      ${names(thirdParties)}`);
-  const standby = standbyOf(root);
+  const standby = standbyWitnessOf(root);
   if (standby !== undefined) {
     const days = +(standby.silenceSeconds / 86_400).toFixed(2);
     say(`  standby:        ${draftTakeover(root).witness.name}, with the root key ${rootKeyId(standby)}`);

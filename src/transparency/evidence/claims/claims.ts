@@ -47,7 +47,7 @@ function liveClaims({ about, entry }: Publication): readonly Claim[] {
   // A node has the entry that is in force, also after this one was replaced. Active fleets stay longest.
   const fleets = signingFleets(entry);
   const fleet = fleets.find(({ state }) => state === 'active') ?? fleets[0];
-  const node = fleet?.nodes.find((one) => !isAbsent(fleet, one));
+  const node = fleet?.nodes.find((node) => !isAbsent(fleet, node));
   const newest = node === undefined ? '' : ` --url ${quoted(node.url)}`;
   const trusting = `--root "$ROOT"${about.authorities === undefined ? '' : ` --ca ${about.authorities}`}`;
   return [

@@ -95,7 +95,8 @@ const HASH = 'openssl sha256 -binary';
 
 /** For each hash of the proof, its side of the running hash. */
 function sidesOf(index: number, size: number, length: number): readonly ('left' | 'right')[] {
-  let [at, last] = [index, size - 1];
+  let at = index;
+  let last = size - 1;
   const up = (): void => {
     [at, last] = [Math.floor(at / 2), Math.floor(last / 2)];
   };

@@ -14,7 +14,7 @@ export function logClaims(publication: Publication): readonly Claim[] {
   const { derived, bundle, root } = publication;
   const proof = parseProof(bundle.proof);
   const { size, root: hashOfTree } = openCheckpoint(proof.checkpoint, root.log);
-  const [log, ...cosigners] = derived.signers.filter((one) => !isRelease(one));
+  const [log, ...cosigners] = derived.signers.filter((signer) => !isRelease(signer));
   return [
     ...(log === undefined
       ? []
@@ -22,7 +22,7 @@ export function logClaims(publication: Publication): readonly Claim[] {
           keyClaim(publication, log, 'the log', 'log'),
           { what: 'The log signed its tree.', command: verifySignature(log), expect: [VERIFIED] },
         ]),
-    ...cosigners.flatMap((one) => cosignerClaims(publication, one)),
+    ...cosigners.flatMap((cosigner) => cosignerClaims(publication, cosigner)),
     {
       what: `That tree contains the entry at index ${proof.index} of ${size}: the inclusion proof (RFC 9162) leads to its root.`,
       command: inclusionCommand({ index: proof.index, size, hashes: proof.hashes }),
@@ -32,20 +32,20 @@ export function logClaims(publication: Publication): readonly Claim[] {
   ];
 }
 
-function cosignerClaims(publication: Publication, one: Signer): readonly Claim[] {
-  const { file, vkey, time = 0 } = one;
+function cosignerClaims(publication: Publication, cosigner: Signer): readonly Claim[] {
+  const { file, vkey, time = 0 } = cosigner;
   const member = file === 'witness' || file === 'operator' ? file : undefined;
   const who = member === undefined ? `a cosigner (${vkey.name})` : `the ${member} (${vkey.name})`;
   return [
-    keyClaim(publication, one, who, member),
+    keyClaim(publication, cosigner, who, member),
     {
       what: `${capitalised(who)} cosigned that tree.`,
-      command: `tail -n +3 ${one.text} | cmp - checkpoint.text && ${verifySignature(one)}`,
+      command: `tail -n +3 ${cosigner.text} | cmp - checkpoint.text && ${verifySignature(cosigner)}`,
       expect: [VERIFIED],
     },
     {
       what: 'The time of that cosignature, which is part of what was signed.',
-      command: `date -u -d "@$(sed -n 's/^time //p' ${one.text})" +%Y-%m-%dT%H:%M:%SZ`,
+      command: `date -u -d "@$(sed -n 's/^time //p' ${cosigner.text})" +%Y-%m-%dT%H:%M:%SZ`,
       expect: [isoTime(time * 1000)],
     },
   ];
@@ -69,11 +69,11 @@ export function entryClaims(publication: Publication): readonly Claim[] {
       command: `tr -d '\\n' < ${BUNDLE_FILE} | sha256sum | cut -c1-64`,
       expect: [bundle.digest],
     },
-    ...derived.signers.filter(isRelease).flatMap((one) => [
-      keyClaim(publication, one, `the signer of entries (${one.vkey.name})`),
+    ...derived.signers.filter(isRelease).flatMap((signer) => [
+      keyClaim(publication, signer, `the signer of entries (${signer.vkey.name})`),
       {
-        what: `${one.vkey.name} released the entry for the operator.`,
-        command: verifySignature(one),
+        what: `${signer.vkey.name} released the entry for the operator.`,
+        command: verifySignature(signer),
         expect: [VERIFIED],
       },
     ]),

@@ -19,7 +19,7 @@ import {
 export function nodeClaims(publication: Publication): readonly Claim[] {
   const { entry, about } = publication;
   const tokens = entry.fleets.flatMap(({ nodes, successions = [] }) =>
-    [...nodes, ...successions.flatMap((one) => one.tokens)].map(
+    [...nodes, ...successions.flatMap((succession) => succession.tokens)].map(
       ({ token: { model, class: kind, simulated } }) => JSON.stringify({ model, class: kind, simulated }),
     ),
   );
@@ -27,7 +27,7 @@ export function nodeClaims(publication: Publication): readonly Claim[] {
     {
       what: 'The tokens that the entry names, node by node: model, where its objects live ("host": files on the host), and whether it is simulated.',
       command: `grep -o '"token":{[^}]*}' entry.json`,
-      expect: tokens.map((one) => `"token":${one}`),
+      expect: tokens.map((token) => `"token":${token}`),
       ...(about.development && { note: 'SIMULATED TOKENS PROTECT NOTHING. This fleet is for development.' }),
     },
     ...signingFleets(entry).flatMap((fleet) =>
@@ -69,7 +69,7 @@ function certificateClaims(
   { name }: EntryNode,
 ): readonly Claim[] {
   const certificate = certificateFile(fleet.id, name);
-  const transcript = about.transcripts.find((one) => one.fleet === fleet.id);
+  const transcript = about.transcripts.find((transcript) => transcript.fleet === fleet.id);
   if (transcript === undefined || !about.certificates.includes(certificate)) return [];
   return [
     {

@@ -10,7 +10,7 @@ import { countKey, digestOf, quoted } from './commands.ts';
 export function transcriptClaims({ about, entry, files }: Publication): readonly Claim[] {
   return about.transcripts.flatMap(({ fleet, file }) => {
     const bytes = files.get(file);
-    const listed = entry.fleets.find((one) => one.fleet.id === fleet);
+    const listed = entry.fleets.find((candidate) => candidate.fleet.id === fleet);
     if (bytes === undefined || listed === undefined) return [];
     const lines = fromUtf8(bytes).split('\n');
     return [
@@ -50,7 +50,7 @@ function isNamed(file: string, bytes: Uint8Array, entry: string): Claim {
 
 export function codeClaims({ entry }: Publication): readonly Claim[] {
   const all = signingFleets(entry).flatMap(({ measurements }) => measurements);
-  const different = all.filter(({ digest }, i) => all.findIndex((one) => one.digest === digest) === i);
+  const different = all.filter(({ digest }, i) => all.findIndex((other) => other.digest === digest) === i);
   return different.map(({ digest, rebuild }) => ({
     what: `The code ${digest}, which nodes may run, is built from the sources that you can read.`,
     command: rebuild,

@@ -53,7 +53,7 @@ export function whyNotAttested(
   nowMs: number,
 ): string | undefined {
   const all = readCertificates(file);
-  const leaf = all.find((one) => certifiesKey(one, sealingKey));
+  const leaf = all.find((certificate) => certifiesKey(certificate, sealingKey));
   if (leaf === undefined) return 'no certificate in it is for this key';
   return leadsToRoot(leaf, all, roots, nowMs)
     ? undefined
@@ -76,10 +76,10 @@ function leadsToRoot(
     const below: X509Certificate = at;
     seen.add(below);
     if (!isValidAt(below, nowMs)) return false;
-    const issues = (one: X509Certificate): boolean =>
-      one.ca && below.checkIssued(one) && below.verify(one.publicKey);
+    const issues = (issuer: X509Certificate): boolean =>
+      issuer.ca && below.checkIssued(issuer) && below.verify(issuer.publicKey);
     if (roots.some((root) => isValidAt(root, nowMs) && issues(root))) return true;
-    at = all.find((one) => one !== below && issues(one));
+    at = all.find((issuer) => issuer !== below && issues(issuer));
   }
   return false;
 }

@@ -209,7 +209,9 @@ const items: readonly PolicyRule[] = [
       checkFirmwares(entry, admitted.at(-1)) ??
       checkPolicies(entry, admitted.at(-1)) ??
       firstOf(entry.fleets, ({ fleet, policy }) => {
-        const isFirst = !admitted.at(-1)?.fleets.some((one) => one.fleet.id === fleet.id && one.policy);
+        const isFirst = !admitted
+          .at(-1)
+          ?.fleets.some((candidate) => candidate.fleet.id === fleet.id && candidate.policy);
         return policy && isFirst && !isPolicyOf(root, policy)
           ? violation(
               'the sealed policy names another standby, another log or other cosigners than the root',
@@ -221,7 +223,7 @@ const items: readonly PolicyRule[] = [
       }) ??
       firstOf(entry.fleets, ({ fleet, policy }) => {
         const successor = policy?.successors?.at(-1);
-        const before = admitted.at(-1)?.fleets.find((one) => one.fleet.id === fleet.id)?.policy;
+        const before = admitted.at(-1)?.fleets.find((candidate) => candidate.fleet.id === fleet.id)?.policy;
         return successor && successor !== before?.successors?.at(-1) && !hasWitness(root, successor)
           ? violation('the sealed policy says that a standby has replaced this witness', { fleet: fleet.id })
           : undefined;

@@ -58,10 +58,10 @@ export class Cosigner {
   readonly #options: CosignerOptions;
   readonly #logs: ReadonlyMap<string, { readonly log: WitnessedLog; readonly inTurn: Mutex }>;
 
-  constructor(parts: CosignerOptions) {
-    this.vkey = parts.vkey;
-    this.#options = parts;
-    this.#logs = new Map(parts.logs.map((log) => [log.origin, { log, inTurn: oneAtATime() }]));
+  constructor(options: CosignerOptions) {
+    this.vkey = options.vkey;
+    this.#options = options;
+    this.#logs = new Map(options.logs.map((log) => [log.origin, { log, inTurn: oneAtATime() }]));
   }
 
   /**

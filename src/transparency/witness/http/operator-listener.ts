@@ -27,10 +27,10 @@ import type { admitted, notAdmitted } from '../admission/responses.ts';
 import type { SubmitPort } from './ports.ts';
 
 export interface OperatorListenerOptions extends KnownClientsOptions {
-  readonly trace: Diagnostics;
+  readonly logger: Diagnostics;
 }
 
-function routes(log: SubmitPort, { clients, trace }: OperatorListenerOptions): Express {
+function routes(log: SubmitPort, { clients, logger }: OperatorListenerOptions): Express {
   const app = express();
   app.disable('x-powered-by');
   app.disable('etag');
@@ -39,11 +39,11 @@ function routes(log: SubmitPort, { clients, trace }: OperatorListenerOptions): E
     const submitted = await log.submit(body as string);
     if ('index' in submitted) {
       const { index, checkpoint, items } = submitted;
-      trace.info({ index }, 'an entry was admitted');
+      logger.info({ index }, 'an entry was admitted');
       return void response.json({ index, checkpoint, items: [...items] } satisfies Input<typeof admitted>);
     }
     const { failed, items } = submitted;
-    trace.info({ item: failed.item, why: failed.words, ...failed.evidence }, 'an entry was refused');
+    logger.info({ item: failed.item, why: failed.words, ...failed.evidence }, 'an entry was refused');
     const error = {
       code: 'not-admitted' as const,
       message: `${failed.item}: ${failed.words}`,
@@ -58,7 +58,7 @@ function routes(log: SubmitPort, { clients, trace }: OperatorListenerOptions): E
     response.type('text/plain; charset=utf-8').send(await log.countersign(body as string));
   });
   app.use(notFoundHandler);
-  app.use(errorHandler(trace));
+  app.use(errorHandler(logger));
   return app;
 }
 

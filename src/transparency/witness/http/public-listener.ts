@@ -150,6 +150,6 @@ export function startWitnessListener(
   if (log !== undefined) addLogRoutes(app, log);
   addWitnessRoutes(app, witness);
   app.use(notFoundHandler);
-  app.use(errorHandler(options.trace));
+  app.use(errorHandler(options.logger));
   return serveHttps(app, options);
 }

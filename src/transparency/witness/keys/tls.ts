@@ -49,7 +49,8 @@ export function makeKeyFile(file: string): Uint8Array {
   const { x, y, crv } = createPublicKey(parseOrFail(file)).export({ format: 'jwk' });
   if (crv !== 'P-256' || x === undefined || y === undefined)
     return fail('configuration', `public.tlsKeyFile: ${file} does not contain a P-256 key`);
-  const [abscissa, ordinate] = [Buffer.from(x, 'base64url'), Buffer.from(y, 'base64url')];
+  const abscissa = Buffer.from(x, 'base64url');
+  const ordinate = Buffer.from(y, 'base64url');
   return Uint8Array.from([2 + ((ordinate.at(-1) as number) & 1), ...abscissa]);
 }
 

@@ -69,11 +69,11 @@ const HEADERS = {
 export class ThirdParties {
   readonly #connections: readonly Connection[];
   readonly #limitMs: number;
-  readonly #trace: Diagnostics;
+  readonly #logger: Diagnostics;
 
-  constructor(parties: readonly ThirdParty[], limitMs: number, trace: Diagnostics) {
+  constructor(parties: readonly ThirdParty[], limitMs: number, logger: Diagnostics) {
     this.#limitMs = limitMs;
-    this.#trace = trace;
+    this.#logger = logger;
     this.#connections = parties.map((party) => {
       const client = new HttpClient({ tls: { ca: party.authority }, bytesMax: ANSWER_BYTES_MAX });
       return { party, client, size: 0 };
@@ -103,17 +103,17 @@ export class ThirdParties {
       if (status === 200) return cosignatureOf(text, tree.text, connection.party.vkey);
       if (size > tree.size) {
         // Either the cosigner lies, or this log was rolled back.
-        this.#trace.error(
+        this.#logger.error(
           { thirdParty: name, cosigned: size, size: tree.size },
           'a cosigner signed a larger tree of this log',
         );
       } else {
-        this.#trace.warn({ thirdParty: name, status, said: text.slice(0, 200) }, 'a cosigner did not sign');
+        this.#logger.warn({ thirdParty: name, status, said: text.slice(0, 200) }, 'a cosigner did not sign');
       }
     } catch (error) {
       const { code, message } = error as { code?: string; message?: string };
       const why = error instanceof HoldfastError ? message : (code ?? message);
-      this.#trace.warn({ thirdParty: name, why }, 'a cosigner did not sign');
+      this.#logger.warn({ thirdParty: name, why }, 'a cosigner did not sign');
     } finally {
       clearTimeout(timer);
     }

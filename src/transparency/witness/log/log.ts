@@ -93,10 +93,10 @@ export class TransparencyLog implements LogPort, SubmitPort {
   #failed: unknown;
 
   private constructor(
-    parts: LogOptions,
+    options: LogOptions,
     { tree, leaves, entries, published }: Awaited<ReturnType<typeof recoverLog>>,
   ) {
-    this.#options = parts;
+    this.#options = options;
     this.#tree = tree;
     this.#leaves = [...leaves];
     this.#entries = [...entries];
@@ -106,10 +106,10 @@ export class TransparencyLog implements LogPort, SubmitPort {
   /**
    * Opens the log and finishes what a crash interrupted. @throws `alarm` if it is not the log that was signed
    */
-  static async open(parts: LogOptions): Promise<TransparencyLog> {
-    const { files, vkey, cosigner, roots } = parts;
+  static async open(options: LogOptions): Promise<TransparencyLog> {
+    const { files, vkey, cosigner, roots } = options;
     const recovered = await recoverLog(files, roots.logKeys, await cosigner.latest(vkey.name));
-    const log = new TransparencyLog(parts, recovered);
+    const log = new TransparencyLog(options, recovered);
     await log.#exclusive(() => removePartialTiles(files, 0, log.#tree.size));
     return log;
   }

@@ -18,7 +18,7 @@ export interface LogDependencies {
   readonly cosigner: Cosigner;
   readonly files: Files;
   readonly clock: Clock;
-  readonly trace: Logger;
+  readonly logger: Logger;
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -26,22 +26,22 @@ export interface LogDependencies {
 export async function openLog(
   config: LogConfig,
   dependencies: LogDependencies,
-  parts: Closers,
+  closers: Closers,
 ): Promise<TransparencyLog> {
-  const { token, cosigner, files, clock, trace, onFailure } = dependencies;
+  const { token, cosigner, files, clock, logger, onFailure } = dependencies;
   const { keys } = token;
   const vkey = keys.log ?? fail('configuration', 'log: the token has no key for it');
   const roots = new LogRoots(config.rootsDir, keys, (why) =>
-    trace.error({ why }, 'a root that was put there is not followed'),
+    logger.error({ why }, 'a root that was put there is not followed'),
   );
   if (roots.newest.expires <= clock())
-    trace.warn({ version: roots.newest.version }, 'the roots have expired: clients register nothing');
+    logger.warn({ version: roots.newest.version }, 'the roots have expired: clients register nothing');
   for (const { name, text } of roots.newest.thirdParties)
-    if (!config.witnesses.some((one) => one.vkey === text))
-      trace.warn({ name }, 'the root names a cosigner that log.witnesses lacks: it is not asked to cosign');
-  const thirdParties = parts.add(
-    new ThirdParties(config.witnesses.map(thirdParty), config.cosigningLimitMs, trace),
-    (it) => it.close(),
+    if (!config.witnesses.some((witness) => witness.vkey === text))
+      logger.warn({ name }, 'the root names a cosigner that log.witnesses lacks: it is not asked to cosign');
+  const thirdParties = closers.add(
+    new ThirdParties(config.witnesses.map(thirdParty), config.cosigningLimitMs, logger),
+    (connections) => connections.close(),
   );
   const authority =
     config.evidenceAuthorityFile &&
@@ -56,7 +56,7 @@ export async function openLog(
   const attestationRoots = new Map(
     config.attestationRoots.map(({ format, file }) => [format, rootsIn(file)]),
   );
-  const log = parts.add(
+  const log = closers.add(
     await TransparencyLog.open({
       vkey,
       sign: token.signAsLog,
@@ -71,21 +71,21 @@ export async function openLog(
       evidence,
       onFailure,
     }),
-    (it) => it.idle(),
+    (opened) => opened.idle(),
   );
   const refresh = () =>
     log
       .refresh()
       .catch((error: unknown) =>
-        trace.warn(
+        logger.warn(
           { why: error instanceof Error ? error.message : 'unknown' },
           'could not renew the cosignature',
         ),
       );
   void refresh();
-  parts.add(
+  closers.add(
     setInterval(() => void refresh(), config.cosignIntervalMs),
-    (it) => clearInterval(it),
+    (timer) => clearInterval(timer),
   );
   return log;
 }

@@ -5,10 +5,10 @@ import { parseVkey } from '#protocol/notes';
 import {
   hasAttested,
   hasWitness,
-  requireStandby,
+  requireStandbyWitness,
   type Silence,
   silenceFor,
-  standbyOf,
+  standbyWitnessOf,
 } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
 import { type Observation, witnessUrlOf } from '../../rules/heartbeat.ts';
@@ -42,7 +42,7 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
   const watch = watchOf(state, root);
   if (watch !== undefined && !hasWitness(root, watch.witness)) {
     if (takeover) return replaceWitness(state, watch, rootBeforeTakeover(takeover, root), takeover);
-    if (state.observation && standbyOf(state.observation.root))
+    if (state.observation && standbyWitnessOf(state.observation.root))
       fail('not-allowed', 'the request has another witness: join with the request for the takeover first');
   }
   const others = state.witnessed.filter(({ vkey }) => vkey !== root.log.text);
@@ -55,15 +55,15 @@ export function followRoot(state: CosignerState, root: Root, takeover: Takeover 
       'the request has another log key than the standby that took over. Only if that standby confirms the key, add it to "witnessed"',
     );
   // Attack: have it watch a made-up witness, whose "standby" has the old log key, and let that witness fall silent.
-  if (successor !== undefined && standbyOf(root) && !hasWitness(root, watch?.witness ?? successor))
+  if (successor !== undefined && standbyWitnessOf(root) && !hasWitness(root, watch?.witness ?? successor))
     fail(
       'not-allowed',
       'the request has another witness than the standby that took over. Only if that standby confirms the new root key, add it to "watched"',
     );
   return {
     witnessed: [...others, { vkey: root.log.text }],
-    watched: standbyOf(root)
-      ? [...state.watched.filter((one) => one !== watch), watchFor(root)]
+    watched: standbyWitnessOf(root)
+      ? [...state.watched.filter((other) => other !== watch), watchFor(root)]
       : state.watched,
   };
 }
@@ -84,8 +84,10 @@ function replaceWitness(
   const { origin, standby, seconds } = requireSilence(state, before, statements);
   const others = state.witnessed.filter((log) => (log.origin ?? parseVkey(log.vkey).name) !== origin);
   return {
-    witnessed: [...others, { vkey: requireStandby(before).log }],
-    watched: state.watched.map((one) => (one === watch ? { ...one, replacedBy: { standby, seconds } } : one)),
+    witnessed: [...others, { vkey: requireStandbyWitness(before).log }],
+    watched: state.watched.map((other) =>
+      other === watch ? { ...other, replacedBy: { standby, seconds } } : other,
+    ),
   };
 }
 
@@ -94,14 +96,14 @@ function requireSilence(state: CosignerState, before: Root, statements: readonly
   const { root } =
     state.observation ??
     fail('not-allowed', 'this cosigner never heard the witness, so it cannot attest its silence');
-  const standby = standbyOf(root);
-  const asked = requireStandby(before);
+  const standby = standbyWitnessOf(root);
+  const asked = requireStandbyWitness(before);
   if (standby?.rootKey !== asked.rootKey || standby.log !== asked.log)
     return fail('not-allowed', `the witness's root ${root.version} does not name this standby`);
   const silence = silenceFor(root);
   if (!hasWitness(before, silence.witness)) fail('not-allowed', 'the request replaces another witness');
 
-  const attesters = root.thirdParties.filter((one) => hasAttested(one, silence, statements, state.nowMs));
+  const attesters = root.thirdParties.filter((party) => hasAttested(party, silence, statements, state.nowMs));
   const again =
     'When the witness has been silent for long enough, the operator runs "holdfast deploy root" again';
   if (!attesters.some(({ text }) => state.keys.includes(text)))

@@ -2,7 +2,7 @@
 
 import { equalBytes, fail, utf8 } from '#protocol/base';
 import { formatNote, signaturesOf } from '#protocol/notes';
-import { hasReplaced, requireStandby, silenceFor } from '#protocol/publishing';
+import { hasReplaced, requireStandbyWitness, silenceFor } from '#protocol/publishing';
 import { tryVerify } from '#protocol/statements';
 import {
   leafHash,
@@ -21,9 +21,10 @@ import { type CosignerReport, statementsIn, summariseReports } from './reports.t
 
 /** @param before the witness's last root @throws `not-allowed` */
 export function requireReplaced(before: Root, reports: readonly CosignerReport[]): void {
-  const [silence, statements] = [silenceFor(before), statementsIn(reports)];
-  const got = before.thirdParties.filter((one) => hasReplaced(one, silence, statements)).length;
-  const expected = requireStandby(before).threshold;
+  const silence = silenceFor(before);
+  const statements = statementsIn(reports);
+  const got = before.thirdParties.filter((party) => hasReplaced(party, silence, statements)).length;
+  const expected = requireStandbyWitness(before).threshold;
   if (got < expected)
     fail(
       'not-allowed',

@@ -9,7 +9,7 @@ import { HEARTBEAT_TIMEOUT_MS, readObservation, Watcher, type WatcherPorts } fro
 export async function startWatchers(
   watched: readonly Watched[],
   given: Omit<WatcherPorts, 'get' | 'monotonicMs'>,
-  parts: Closers,
+  closers: Closers,
 ): Promise<Watcher[]> {
   // A heartbeat is signed and public. A certificate could add nothing but a way to make a live witness look silent.
   const client = new HttpClient({
@@ -27,7 +27,7 @@ export async function startWatchers(
 
   const stop = new AbortController();
   const running = watchers.map((watcher) => watcher.run(stop.signal));
-  return parts.add(watchers, async () => {
+  return closers.add(watchers, async () => {
     stop.abort();
     await Promise.all([client.close(), ...running]);
   });

@@ -31,7 +31,7 @@ export interface WatcherPorts {
   readonly monotonicMs: () => number;
   /** @returns the body of the answer; undefined if there is none */
   readonly get: (url: string) => Promise<string | undefined>;
-  readonly trace: Diagnostics;
+  readonly logger: Diagnostics;
 }
 
 export const HEARTBEAT_TIMEOUT_MS = 10_000;
@@ -76,26 +76,26 @@ export class Watcher {
     const { intervalMs, replacedBy } = this.#watched;
     while (!signal.aborted && replacedBy === undefined) {
       await this.poll().catch(({ message }: Error) =>
-        this.#ports.trace.error({ why: message }, 'the heartbeat of a witness cannot be recorded'),
+        this.#ports.logger.error({ why: message }, 'the heartbeat of a witness cannot be recorded'),
       );
       await sleep(intervalMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
   async poll(): Promise<void> {
-    const { files, monotonicMs, trace } = this.#ports;
+    const { files, monotonicMs, logger } = this.#ports;
     const { url, origin, intervalMs } = this.#watched;
     const before = this.#observation;
     // The configured address came from the operator, so it never displaces the one that has answered.
     const urls = new Set([url, ...(before ? [witnessUrlOf(before.root)] : [])]);
-    const roots = await Promise.all([...urls].map((one) => this.#hear(one)));
+    const roots = await Promise.all([...urls].map((url) => this.#hear(url)));
     const [heard] = roots.flatMap((root) => root ?? []).sort((a, b) => b.version - a.version);
 
     // Time in which this process was down or suspended is not the witness's silence.
     const nowMs = Math.floor(monotonicMs());
     const watchedMs = Math.min(nowMs - (this.#polledMs ?? nowMs), intervalMs + HEARTBEAT_TIMEOUT_MS);
     if (heard === undefined && (this.#polledMs === undefined || before?.silentMs === 0))
-      trace.warn({ origin, url }, 'a witness gives no heartbeat');
+      logger.warn({ origin, url }, 'a witness gives no heartbeat');
     this.#polledMs = nowMs;
     this.#observation = observe(before, heard, watchedMs);
     if (this.#observation === undefined) return;

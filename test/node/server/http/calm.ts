@@ -6,7 +6,7 @@ export const calm = {
   deaf: () => undefined,
   clocks: { aheadMs: new Map() },
   names: new Map(),
-  trace: { dropped: 0 },
+  logOutput: { dropped: 0 },
   publication: { served: undefined },
   surroundings: {
     certificate: { endsMs: 4e12, lifeMs: 1, isShown: true },

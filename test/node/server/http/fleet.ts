@@ -126,8 +126,8 @@ export const unpublished: PublicationPort = {
   live: absent,
 };
 
-export function memoryTrace() {
+export function memoryLogger() {
   const lines: { readonly fields: object; readonly message: string }[] = [];
   const add = (fields: object, message: string) => void lines.push({ fields, message });
-  return { lines, trace: { debug: () => undefined, info: add, warn: add, error: add } };
+  return { lines, logger: { debug: () => undefined, info: add, warn: add, error: add } };
 }

@@ -140,7 +140,7 @@ const options = {
   connectionsMax: 20,
   connectionsPerAddressMax: 20,
   requestLimitMs: 60_000,
-  trace: logger,
+  logger,
 };
 
 const open: { close(deadlineMs: number): Promise<unknown> }[] = [];

@@ -19,7 +19,7 @@ import { hash } from '../../../../src/protocol/statements/signed.ts';
 import {
   credentialsOf,
   forwardTo,
-  memoryTrace,
+  memoryLogger,
   newFleet,
   newPair,
   type TestNode,
@@ -58,7 +58,7 @@ const bounds = {
 };
 
 async function serve(credentials: TlsCredentials, member = answering, publication = unpublished) {
-  const { lines, trace } = memoryTrace();
+  const { lines, logger } = memoryLogger();
   const vault = vaultOf(fleet, one, member);
   const address = { host: '127.0.0.1', port: 0 };
   const listener = await startPeerListener(vault, {
@@ -68,7 +68,7 @@ async function serve(credentials: TlsCredentials, member = answering, publicatio
     forward: forwardTo(vault, passes),
     publication,
     ...bounds,
-    trace,
+    logger,
   });
   open.push(listener);
   return { port: listener.address.port, lines };

@@ -23,7 +23,7 @@ import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import {
   credentialsOf,
   forwardTo,
-  memoryTrace,
+  memoryLogger,
   newFleet,
   type TestNode,
   unpublished,
@@ -82,7 +82,7 @@ const statementOf = (text: string) => ({ bytes: utf8(text), signature: new Uint8
 async function twoNodes(answer: (word: string) => string | Promise<string>) {
   const { fleet, nodes } = newFleet();
   const [one, two] = nodes as [TestNode, TestNode];
-  const { lines, trace } = memoryTrace();
+  const { lines, logger } = memoryLogger();
   const limits = {
     connectionsMax: 200,
     strangersPerAddressMax: 100,
@@ -93,7 +93,7 @@ async function twoNodes(answer: (word: string) => string | Promise<string>) {
     credentials: await credentialsOf(one),
     passes: passesWith((await newIssuer()).jwks, ''),
     publication: unpublished,
-    trace,
+    logger,
   };
   const member = {
     ask: async (ask: StatementRequest) =>

@@ -7,7 +7,7 @@ import { openPages } from '../../../../src/hsm/counters/pages/open-pages.ts';
 import { CounterLists } from '../../../../src/node/core/counters/counter-lists.ts';
 import type { Readmission } from '../../../../src/node/core/counters/readmission.ts';
 import { enterEpoch } from '../../../../src/node/core/fleet/incarnation.ts';
-import type { MemberParts } from '../../../../src/node/core/member/dependencies.ts';
+import type { MemberDependencies } from '../../../../src/node/core/member/dependencies.ts';
 import { Driver } from '../../../../src/node/core/member/driver.ts';
 import { MemberService } from '../../../../src/node/core/member/member.ts';
 import { openRecords } from '../../../../src/node/core/store/records.ts';
@@ -69,7 +69,7 @@ export async function memberOf(name: TokenName, entry: Entry = {}) {
   const counters = countersOf(() => bank);
   await enterEpoch(counters, own);
   const clock = { ms: 1_800_000_000_500 };
-  const token: MemberParts['token'] = {
+  const token: MemberDependencies['token'] = {
     counters,
     tag: tagOf(name),
     sign: vi.fn(async (bytes) => own.sign(bytes)),

@@ -7,7 +7,7 @@ type Kind<K extends Write['kind']> = Extract<Write, { kind: K }>;
 
 export function columnsOf(writes: readonly Write[]): readonly unknown[] {
   const ofKind = <K extends Write['kind']>(kind: K) =>
-    writes.filter((one): one is Kind<K> => one.kind === kind);
+    writes.filter((write): write is Kind<K> => write.kind === kind);
   const slots = latest(ofKind('slot'), ({ name }) => name);
   // Ascending, so that the highest sequence of each node stays.
   const seen = latest(

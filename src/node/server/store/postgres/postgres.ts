@@ -84,7 +84,8 @@ export async function postgresTables(
       (await owner.read<SlotRow>('names', after, limit)).map(({ name }) => name).toSorted(Buffer.compare),
     due: () => owner.read<Pick<SlotRow, 'name' | 'due'>>('due'),
     members: async () => {
-      const [seen, cursors] = [await owner.read<MemberRow>('seen'), await owner.read<MemberRow>('cursors')];
+      const seen = await owner.read<MemberRow>('seen');
+      const cursors = await owner.read<MemberRow>('cursors');
       const known = new Map(cursors.map(({ node, cursor }) => [nameOf(node), { node, cursor }]));
       const rows = seen.map(({ node, sequence, signed }) => ({
         node,

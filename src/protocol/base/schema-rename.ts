@@ -1,0 +1,30 @@
+/** Formats never change, so some JSON members have other names than the program uses for them. */
+import * as v from 'valibot';
+import { codec } from './schema-encode.ts';
+
+type Names = Readonly<Record<string, string>>;
+
+/** Each member of a union is renamed by itself. */
+type Renamed<T, N extends Names> = { [K in keyof T as K extends keyof N ? N[K] : K]: T[K] };
+
+/**
+ * Reads an object with `json`, and gives its members the program's names. `encode` restores those of the format.
+ * @param names the program's name for each name in the format that differs
+ */
+export function renamed<I, J extends object, const N extends Names>(
+  names: N,
+  json: v.GenericSchema<I, J>,
+): v.GenericSchema<I, Renamed<J, N>> {
+  const toProgram = new Map(Object.entries(names));
+  const toFormat = new Map([...toProgram].map(([inFormat, inProgram]) => [inProgram, inFormat]));
+  return codec(
+    json,
+    v.transform((read: J) => rename(read, toProgram) as Renamed<J, N>),
+    (value) => rename(value, toFormat) as J,
+  );
+}
+
+/** Keeps the order of the members. */
+function rename(value: object, names: ReadonlyMap<string, string>): object {
+  return Object.fromEntries(Object.entries(value).map(([name, member]) => [names.get(name) ?? name, member]));
+}
