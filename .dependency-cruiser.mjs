@@ -7,10 +7,11 @@ const PACKAGES = {
   hsm: ['protocol', 'platform'],
   client: ['protocol'],
   node: ['protocol', 'platform', 'hsm'],
+  appliance: ['protocol', 'platform', 'hsm', 'node'],
   transparency: ['protocol', 'platform', 'hsm', 'client'],
-  operator: ['protocol', 'platform', 'hsm', 'client', 'node', 'transparency'],
+  operator: ['protocol', 'platform', 'hsm', 'client', 'node', 'appliance', 'transparency'],
   backup: ['protocol', 'platform', 'client'],
-  cli: ['platform', 'node', 'transparency', 'operator', 'backup'],
+  cli: ['platform', 'node', 'appliance', 'transparency', 'operator', 'backup'],
 };
 
 /** The entry points of the client are those that apps get. */
@@ -35,7 +36,9 @@ const LAYERS = {
     codec: [...PRIMITIVES, 'registration', 'quorum'],
     trust: [...PRIMITIVES, 'tlog'],
   },
-  node: { core: [], server: ['core'], exchange: ['core/login'], release: [], appliance: ['core', 'release'] },
+  node: { core: [], server: ['core'], exchange: ['core/login'], release: [] },
+  // The counters run in the core's process, and all else in the agent's or the operator's.
+  appliance: { counters: [] },
 };
 
 /** The folders of src/operator, from the lowest up. Each may import those before it. */

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Process 1 of an appliance: mounts, starts the network, and runs the agent (src/node/appliance). When the agent ends,
+# Process 1 of an appliance: mounts, starts the network, and runs the agent (src/appliance). When the agent ends,
 # the machine restarts or powers off. There is no service manager, so nothing reads credentials, EFI variables
 # or the console.
 set -eu
@@ -27,7 +27,7 @@ ulimit -n 65536
 mount -t efivarfs efivarfs /sys/firmware/efi/efivars
 mount -t securityfs securityfs /sys/kernel/security
 
-# The partitions of the disk that has the root, by their numbers (src/operator/appliance/disk.ts).
+# The partitions of the disk that has the root, by their numbers (src/appliance/image-builder/disk.ts).
 disk=$(readlink -f "/sys/class/block/$1/..")
 mkdir -m 700 /run/disk
 ln -s "/dev/${disk##*/}" /run/disk/whole

@@ -12,6 +12,7 @@ import { type BuildOptions, buildSync } from 'esbuild';
 const PROGRAM = 'src/cli/program.ts';
 const COMMANDS = 'src/backup/bundled';
 const OPERATOR = 'src/operator/bundled';
+const APPLIANCE = 'src/appliance/bundled';
 const NODE = 'src/node/bundled';
 /** Matches where the list of commands loads a person's command. */
 const LOADED = /(?<=import\('\.\.\/)cli\/([\w-]+)(?=\.js'\))/g;
@@ -40,9 +41,10 @@ const BUILTIN_IMPORT = /^import (?:\{([^}]*)\}|(\w+)) from ("node:[\w/]+");$/gm;
 export function bundleProgram(project: string, folder: string): void {
   const { single, onDemand } = keptOut(project);
   bundleCommands(project, folder, [...single, ...onDemand]);
-  for (const file of globSync('src/{hsm,node,operator,platform}/**/*.ts', { cwd: project }))
+  for (const file of globSync('src/{appliance,hsm,node,operator,platform}/**/*.ts', { cwd: project }))
     writeFileSync(join(project, file), withPathsFromBundle(readFileSync(join(project, file), 'utf8'), file));
   bundleNode(project, folder, [...NATIVE, CHARSETS, ...onDemand]);
+  bundleApplianceCore(project, folder, [...NATIVE, CHARSETS, ...onDemand]);
   bundleOperator(project, folder, [...NATIVE, CHARSETS, ...single, ...onDemand]);
 }
 
@@ -76,6 +78,12 @@ function bundleNode(project: string, folder: string, external: string[]): void {
     part(name, `src/node/cli/${name}.ts`);
     replaceIn(join(folder, 'src/node/cli/run.js'), new RegExp(`\\./${name}\\.js`), `../bundled/${name}.js`);
   }
+}
+
+/** It has its own copy of the core, which would not recognise the errors of counters from another bundle. */
+function bundleApplianceCore(project: string, folder: string, external: string[]): void {
+  bundle(project, folder, { outdir: APPLIANCE, entryPoints: ['src/appliance/core.ts'], external });
+  replaceIn(join(folder, 'src/cli/main.js'), /appliance\/core\.js/, 'appliance/bundled/core.js');
 }
 
 const nameOf = (thread: string): string => `${basename(dirname(thread))}-${basename(thread, '.ts')}`;

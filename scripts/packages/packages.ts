@@ -96,7 +96,7 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
       './client/browser': 'src/client/browser/index.ts',
     },
     program: { main: 'src/cli/main.ts', bin: { holdfast: 'bin/holdfast.cjs' } },
-    others: ['src/node/appliance/main.ts'],
+    others: ['src/appliance/main.ts'],
     files: [
       'softhsm',
       'deploy',

@@ -9,6 +9,7 @@ import { createHash } from 'node:crypto';
 import {
   cpSync,
   globSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -17,6 +18,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { AGENT_FILE } from '../../src/appliance/image-builder/build.ts';
 import { CORE_FILE, formatCoreFiles } from '../../src/node/release/core-files.ts';
 import type { ReleaseFacts } from '../../src/node/release/manifest.ts';
 import { digestOf } from '../../src/node/release/tree.ts';
@@ -86,6 +88,7 @@ export async function stage(
   rmSync(join(root, 'src'), { recursive: true });
   cpSync(built.get(PROGRAM) as string, root, { recursive: true });
   for (const name of ONLY_FOR_DEVELOPMENT) rmSync(join(root, name), { recursive: true });
+  writeAgentEntry(root);
 
   say('pkcs11js, and the OpenSSL provider');
   const headers = join(root, runtime, 'include');
@@ -109,6 +112,13 @@ export async function stage(
     formatCoreFiles(core.map((path) => ({ path, ...digestOf(join(root, path)) }))),
   );
   return { root, facts };
+}
+
+/** deploy/appliance/init.sh starts the agent through this file. */
+function writeAgentEntry(root: string): void {
+  const file = join(root, AGENT_FILE);
+  mkdirSync(dirname(file));
+  writeFileSync(file, "import '../../appliance/main.js';\n");
 }
 
 /**

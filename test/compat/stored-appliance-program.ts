@@ -9,8 +9,8 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { parse } from 'yaml';
+import { withoutHosts } from '../../src/appliance/settings/settings.ts';
 import { NODE_KEYS } from '../../src/hsm/exports/config.ts';
-import { withoutHosts } from '../../src/node/appliance/settings.ts';
 import { runCeremony } from '../../src/operator/ceremony/run/run.ts';
 import { CeremonyHistory } from '../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../src/operator/deployment/first-ceremony.ts';
@@ -20,7 +20,7 @@ import { readRelease } from '../../src/operator/deployment/release.ts';
 import { template } from '../../src/operator/deployment/template.ts';
 import { MAIN } from '../../src/operator/local/layout.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
-import { makersIn, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
+import { makersIn, SoftwareHost, smallImage } from '../appliance/software-host.ts';
 import { ScriptedPrompter } from '../operator/ceremony/prompter.ts';
 import { example, save } from '../operator/deployment/example.ts';
 

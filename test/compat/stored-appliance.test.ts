@@ -2,8 +2,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { type SmallImage, SoftwareHost } from '../appliance/software-host.ts';
 import { holdfast } from '../cli/holdfast.ts';
-import { type SmallImage, SoftwareHost } from '../node/appliance/software-host.ts';
 import { releasesSince } from './releases.ts';
 import { unpack } from './stored-fixtures.ts';
 

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { callAgent } from '../../src/operator/appliance/client.ts';
+import { callAgent } from '../../src/appliance/operator-client/client.ts';
 import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
 import { manufactureTpm, vendorCertificatesIn } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';

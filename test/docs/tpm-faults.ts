@@ -1,6 +1,6 @@
 /** The steps of tpm-custody.ts that reach into a host: its firmware and its allowance. */
 import { expect, test } from 'vitest';
-import { FIRMWARES } from '../node/appliance/firmware.ts';
+import { FIRMWARES } from '../appliance/firmware.ts';
 import type { tpmFleet } from './tpm-fleet.ts';
 
 export function typeFaults(fleet: Awaited<ReturnType<typeof tpmFleet>>): void {

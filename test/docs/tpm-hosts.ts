@@ -10,15 +10,15 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
-import { IMAGE, readImage } from '../../src/operator/appliance/build.ts';
-import { serialOf } from '../../src/operator/appliance/rebuild.ts';
+import { IMAGE, readImage } from '../../src/appliance/image-builder/build.ts';
+import { serialOf } from '../../src/appliance/image-builder/rebuild.ts';
 import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
 import { NodeProcess } from '../../src/operator/dev/simulation/node-process.ts';
 import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
 import { toId } from '../../src/protocol/exports/base.ts';
+import { type SmallImage, SoftwareHost, smallImage } from '../appliance/software-host.ts';
 import { builtRelease } from '../built-release.ts';
 import { MAIN } from '../cli/holdfast.ts';
-import { type SmallImage, SoftwareHost, smallImage } from '../node/appliance/software-host.ts';
 import { QUICK_START } from '../quick-start.ts';
 import type { Machine } from './machines.ts';
 

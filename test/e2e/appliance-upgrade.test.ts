@@ -2,9 +2,9 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { CURRENT_KERNEL } from '../../src/node/appliance/boot-slots.ts';
-import { readImage } from '../../src/operator/appliance/build.ts';
-import { efiPartitionOf } from '../../src/operator/appliance/disk.ts';
+import { readImage } from '../../src/appliance/image-builder/build.ts';
+import { efiPartitionOf } from '../../src/appliance/image-builder/disk.ts';
+import { CURRENT_KERNEL } from '../../src/appliance/system/boot-slots.ts';
 import { signImage } from '../../src/operator/dev/fleet/appliance.ts';
 import { start } from '../../src/operator/dev/fleet/processes.ts';
 import { runOperator } from '../../src/operator/dev/fleet/publish.ts';

@@ -101,6 +101,7 @@ describe('after `dev up` has compiled its addons, the package', () => {
   it("has the token's thread and the addon among the files of the core measurement", () => {
     expect(coreFiles(installed, 'js')).toEqual(
       expect.arrayContaining([
+        'src/appliance/bundled/core.js',
         'src/node/bundled/pkcs11-process.js',
         'src/node/bundled/pkcs11-worker.js',
         'src/platform/openssl/proven.node',

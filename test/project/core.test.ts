@@ -3,7 +3,7 @@
  * `npm run core` prints the counts.
  */
 
-import { execFileSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import { readFileSync, rmSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -24,6 +24,8 @@ const PACKAGES = [
 
 /** A path that ends in a slash allows the files of that folder, but not its subfolders. */
 const OURS = [
+  'src/appliance/core.ts',
+  'src/appliance/counters/',
   'src/node/cli/core.ts',
   'src/node/cli/run.ts',
   'src/platform/terminal/error-codes.ts',
@@ -75,25 +77,36 @@ test('the core names no module and no thread by a computed path, which the lists
   expect(sources.filter((file) => computed.test(readFileSync(join(root, file), 'utf8')))).toEqual([]);
 });
 
-test('Node loads no other file for the core and its threads', () => {
+/** Starts a core as far as it gets without a configuration, by when it has loaded all its code. */
+function loadedByCore(env: NodeJS.ProcessEnv): string[] {
   const program = `
     import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });
-    await import('./src/node/cli/core.ts');
-    await import('./src/node/core/main.ts');
+    await import('./src/cli/main.ts');
     // It refuses to run outside of a thread, but only after its imports.
     await import('./src/hsm/pkcs11/worker.ts').catch(() => undefined);`;
-  const urls = execFileSync(
+  const command = ['holdfast', 'node', 'core', '--config', 'missing.json'];
+  const { stdout, stderr } = spawnSync(
     process.execPath,
-    ['--preserve-symlinks', '--input-type=module', '--eval', program],
-    {
-      cwd: root,
-      encoding: 'utf8',
-    },
+    ['--preserve-symlinks', '--input-type=module', '--eval', program, ...command],
+    { cwd: root, encoding: 'utf8', env: { ...process.env, ...env } },
   );
-  const loaded = (urls.match(/^file:.*/gm) ?? []).map((url) => relative(root, fileURLToPath(url)));
+  expect(stderr).toContain('missing.json');
+  const loaded = (stdout.match(/^file:.*/gm) ?? []).map((url) => relative(root, fileURLToPath(url)));
   expect(loaded).toEqual(
     expect.arrayContaining(['src/hsm/counters/open-counters.ts', 'node_modules/pkcs11js/index.js']),
   );
+  return loaded;
+}
+
+test('Node loads no other file for an ordinary core and its threads, and none of the appliance', () => {
+  const loaded = loadedByCore({});
+  expect(loaded.filter((file) => !files.includes(file))).toEqual([]);
+  expect(loaded.filter((file) => file.startsWith('src/appliance/'))).toEqual([]);
+});
+
+test('under an agent, Node loads the counters of the appliance, and no file that is not listed', () => {
+  const loaded = loadedByCore({ HOLDFAST_ANCHOR: join(root, 'anchor') });
+  expect(loaded).toContain('src/appliance/counters/anchored-counters.ts');
   expect(loaded.filter((file) => !files.includes(file))).toEqual([]);
 });

@@ -3,7 +3,7 @@
  * has the power switches, all old disks, and the account's login.
  */
 import { expect, test } from 'vitest';
-import type { AnchorPort } from '../../src/node/core/counters/anchored-counters.ts';
+import type { AnchorPort } from '../../src/appliance/counters/anchored-counters.ts';
 import { deposit } from '../../src/protocol/quorum/client/deposit.ts';
 import { plansOf } from './explore.ts';
 import { finish, wait } from './finish.ts';

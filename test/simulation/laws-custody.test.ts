@@ -3,7 +3,7 @@
  * login, all old disks and the spares, and keeps replaced hosts running.
  */
 import { expect, test } from 'vitest';
-import type { AnchorPort } from '../../src/node/core/counters/anchored-counters.ts';
+import type { AnchorPort } from '../../src/appliance/counters/anchored-counters.ts';
 import { deposit } from '../../src/protocol/quorum/client/deposit.ts';
 import type { Proof } from '../../src/protocol/quorum/record.ts';
 import { INCARNATION_SHIFT, linkStatement } from '../../src/protocol/statements/chain.ts';

@@ -4,9 +4,9 @@
  * token, store, peers and time are simulated.
  */
 
-import { Anchor, type AnchorState, NO_ANCHOR } from '../../src/node/appliance/anchor.ts';
+import { Anchor, type AnchorState, NO_ANCHOR } from '../../src/appliance/agent/anchor.ts';
+import { type AnchoredCounters, anchorCounters } from '../../src/appliance/counters/anchored-counters.ts';
 import type { Core } from '../../src/node/core/core.ts';
-import { type AnchoredCounters, anchorCounters } from '../../src/node/core/counters/anchored-counters.ts';
 import type { KnownWithdrawals } from '../../src/node/core/fleet/withdrawals.ts';
 import type { LogEvent } from '../../src/node/core/log.ts';
 import type { MemberPort } from '../../src/node/core/member/ports.ts';

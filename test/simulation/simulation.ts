@@ -3,7 +3,7 @@
  * everything, and checks the result.
  */
 
-import type { AnchorPort } from '../../src/node/core/counters/anchored-counters.ts';
+import type { AnchorPort } from '../../src/appliance/counters/anchored-counters.ts';
 import type { Readmission } from '../../src/node/core/counters/readmission.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';

@@ -36,7 +36,7 @@ export const applianceLocation = v.strictObject({
   provider: v.optional(v.nonEmptyText(255)),
   /** How the people in the room know that nobody can clone or restore the token in this HSM. */
   uncloneable: v.optional(v.nonEmptyText(1000)),
-  /** What the token is bound to for good, besides its fleet (node/appliance/custody/sealed-policy.ts). */
+  /** What the token is bound to for good, besides its fleet (appliance/custody/sealed-policy.ts). */
   terms: v.strictObject({
     witnessRootKey: v.string(),
     makers: v.list(v.string(), 1),

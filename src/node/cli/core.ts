@@ -1,6 +1,7 @@
 /**
  * `holdfast node start` and `holdfast node core`: the entry of a node's trusted process. run.ts comes here
  * without loading any other command, so the imports of this file are all that runs beside the PIN.
+ * In TPM custody, src/appliance/core.ts adds its own.
  */
 
 import { existsSync, rmSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { exitCodeOf, printError } from '#platform/output';
 import { useNativeBase64url } from '#platform/system';
 import { readConfig } from '../core/config/config.ts';
 import { ServerFailed } from '../core/socket/servers.ts';
+import type { HostAgent } from '../core/startup/host-agent.ts';
 
 export interface NodeOptions {
   readonly config: string;
@@ -24,6 +26,7 @@ export interface NodeOptions {
 export async function runCore(
   verb: 'start' | 'core',
   { config: file, heal = false, resync, standby }: NodeOptions,
+  agent?: HostAgent,
 ): Promise<void> {
   const server = (isFirst: boolean) => [
     ...process.execArgv,
@@ -47,7 +50,7 @@ export async function runCore(
     // A service cannot be given --resync for one start.
     const request = config.core && join(config.core.dataDir, 'resync');
     const isAsked = request !== undefined && existsSync(request);
-    const options = { heal, resync: resync || isAsked, ...(verb === 'start' && { server }) };
+    const options = { heal, resync: resync || isAsked, agent, ...(verb === 'start' && { server }) };
     await foreground(
       (stop) =>
         startCore(config, stop, options).then((core) => {

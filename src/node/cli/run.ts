@@ -1,6 +1,10 @@
 /** Starts a node's core or server. Neither loads commander, nor the other. */
 import type { NodeOptions } from './core.ts';
 
+export type RunCore = (verb: 'start' | 'core', options: NodeOptions) => Promise<void>;
+
+const runOrdinaryCore: RunCore = async (verb, options) => (await import('./core.ts')).runCore(verb, options);
+
 /** @returns undefined for `--help` and for wrong usage, which the whole program explains */
 function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[]): NodeOptions | undefined {
   const flag = { type: 'boolean' } as const;
@@ -29,11 +33,14 @@ function readOptions(verb: 'start' | 'core' | 'server', args: readonly string[])
 }
 
 /** @returns false, and has done nothing, if the arguments are for the whole program */
-export async function runNode([verb, ...args]: readonly string[]): Promise<boolean> {
+export async function runNode(
+  [verb, ...args]: readonly string[],
+  runCore: RunCore = runOrdinaryCore,
+): Promise<boolean> {
   if (verb !== 'start' && verb !== 'core' && verb !== 'server') return false;
   const options = readOptions(verb, args);
   if (options === undefined) return false;
   if (verb === 'server') await (await import('./server.ts')).runServer(options);
-  else await (await import('./core.ts')).runCore(verb, options);
+  else await runCore(verb, options);
   return true;
 }

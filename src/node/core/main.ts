@@ -18,6 +18,7 @@ import { type Serving, serve } from './socket/serve.ts';
 import { serverLink } from './socket/server-link.ts';
 import { acceptServers, type ServerCommand, spawnServers } from './socket/servers.ts';
 import { assemble, type Identity, type Setup, takeToken } from './startup/assemble.ts';
+import { type HostAgent, requireAgentIfNamed } from './startup/host-agent.ts';
 import { ownMeasurement } from './startup/measurement.ts';
 import { prepareUnlock } from './startup/unlock.ts';
 
@@ -31,6 +32,8 @@ export interface CoreOptions {
   readonly resync?: boolean | undefined;
   /** How to start the server as a child. Without it, the server connects to `core.socket`. */
   readonly server?: ServerCommand;
+  /** In TPM custody. */
+  readonly agent?: HostAgent | undefined;
 }
 
 export interface RunningCore {
@@ -44,8 +47,9 @@ export interface RunningCore {
 export async function startCore(
   config: Config,
   stop: AbortSignal,
-  { heal, resync = false, server }: CoreOptions,
+  { heal, resync = false, server, agent }: CoreOptions,
 ): Promise<RunningCore> {
+  requireAgentIfNamed(process.env, agent);
   const source =
     server ??
     config.core?.socket ??
@@ -80,6 +84,7 @@ export async function startCore(
     closers,
     resync,
     autoUnlock,
+    agent,
   };
   const { serving, identity, settled } = opener(setup, pin.promise, heal);
   const session = (stream: Parameters<typeof serve>[0]) => serve(stream, { ...serving, waits: unlock.waits });

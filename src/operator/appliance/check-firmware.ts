@@ -1,6 +1,6 @@
 /** Judges from the event log of any system whether an appliance could boot and attest there. Pure. */
+
 import {
-  AGENT_PCRS,
   describeEvent,
   EVENT_TYPES,
   type EventLog,
@@ -9,7 +9,8 @@ import {
   type LoggedEvent,
   programOf,
   variableOf,
-} from '#node/appliance';
+} from '#appliance/firmware';
+import { AGENT_PCRS } from '#appliance/tpm';
 import { BOOT_PCR } from '#protocol/attestation';
 import type { Report } from '../report.ts';
 

@@ -3,25 +3,27 @@ import { existsSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import {
-  certificatesInDer,
   EVENT_LOG_BYTES_MAX,
   EVENT_LOG_FILE,
   type EventLog,
+  parseEventLog,
+  replay,
+} from '#appliance/firmware';
+import { readVendorCertificates } from '#appliance/operator-client';
+import {
+  certificatesInDer,
   isEndorsed,
   parseCertificate,
-  parseEventLog,
   readEndorsement,
-  replay,
   runTool,
   type Tpm2,
-} from '#node/appliance';
+} from '#appliance/tpm';
 import { readBytes, readText } from '#platform/system';
 import { BOOT_PCR, FIRMWARE_PCRS } from '#protocol/attestation';
 import { fromBase64url } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { describe, Report } from '../report.ts';
 import { checkFirmware } from './check-firmware.ts';
-import { readVendorCertificates } from './vendor-certificates.ts';
 
 /** What Linux shows of 2 GiB. */
 const MEMORY_BYTES_MIN = 1.75 * 2 ** 30;

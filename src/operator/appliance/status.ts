@@ -1,8 +1,7 @@
 /** Says in words what an agent reports, and what helps. `appliance status` and `doctor` both use it. */
 import { createPublicKey } from 'node:crypto';
-import type { Cause } from '#node/appliance';
+import type { AgentStatus, Cause } from '#appliance/operator-client';
 import { keyObjectOf } from '../signer.ts';
-import type { AgentStatus } from './client.ts';
 
 /** What ceremonies gave a host's TPM: the token in force, the site's spare, or neither. */
 export type HostRole = 'token' | 'spare' | 'cards';

@@ -1,6 +1,6 @@
-/** Collects from the log what a host's gate needs to accept a change (node/appliance/custody/gate.ts). */
+/** Collects from the log what a host's gate needs to accept a change (appliance/custody/gate.ts). */
 
-import type { Approval, WaitProof } from '#node/appliance';
+import type { Approval, WaitProof } from '#appliance/custody';
 import { changeIdsIn, headPrefix } from '#protocol/attestation';
 import { fail, fromUtf8, type Id, toBase64url } from '#protocol/base';
 import { parseNote } from '#protocol/notes';

@@ -2,14 +2,13 @@
 
 import { join } from 'node:path';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { EVENT_LOG_FILE } from '#node/appliance';
+import { EVENT_LOG_FILE } from '#appliance/firmware';
+import { buildImage, DISK_GIB, DISK_GIB_MIN, readImage, writeDisk } from '#appliance/image';
+import { type AgentAccess, callAgent, fetchStatus } from '#appliance/operator-client';
 import { EXIT, print, printJson, say } from '#platform/output';
 import { toId } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { buildImage, readImage } from '../appliance/build.ts';
 import { checkEventLog, checkMachine, THIS_MACHINE } from '../appliance/check-machine.ts';
-import { type AgentAccess, callAgent, fetchStatus } from '../appliance/client.ts';
-import { DISK_GIB, DISK_GIB_MIN, writeDisk } from '../appliance/disk.ts';
 import {
   admitImage,
   asOperator,
@@ -19,7 +18,7 @@ import {
   install,
   showWaited,
   upgrade,
-} from '../appliance/host.ts';
+} from '../appliance/host-folder.ts';
 import { troublesOf } from '../appliance/status.ts';
 import { HOSTS, OPERATOR } from '../deployment/layout.ts';
 import { readLogAccess } from '../publish/log-access.ts';

@@ -104,7 +104,7 @@ async function give(options: Options, reader: LineReader): Promise<boolean> {
 
 /** Checks the appliance before the card is read. */
 async function giveRemotely(node: string, options: Options, reader: LineReader): Promise<void> {
-  const { checkForCustodian, describeStatus, findHost } = await import('../appliance/host.ts');
+  const { checkForCustodian, describeStatus, findHost } = await import('../appliance/host-folder.ts');
   const host = findHost(options.hosts, node);
   const { serial, measurement, waits, send } = await checkForCustodian(host);
   const { node: listed, cards, sealPin } = host.settings;

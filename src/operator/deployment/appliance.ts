@@ -1,12 +1,14 @@
 /** What a deployment of appliances has besides the files of every host (docs/operate/appliance.md). */
+
+import { readVendorCertificates, type VendorCertificates } from '#appliance/operator-client';
+import { APPLIANCE_FILE, type ApplianceFile } from '#appliance/settings';
+import { rootsOf } from '#appliance/tpm';
 import type { ApplianceLocation } from '#hsm/config';
-import { APPLIANCE_FILE, type ApplianceFile, rootsOf } from '#node/appliance';
 import { NOTE_FILE } from '#node/release';
 import { fail, jsonText, toId, utf8 } from '#protocol/base';
 import { parseVkey } from '#protocol/notes';
 import { rootKeyId } from '#protocol/publishing';
 import { hash } from '#protocol/statements';
-import { readVendorCertificates, type VendorCertificates } from '../appliance/vendor-certificates.ts';
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
 import type { TpmCustody } from '../ceremony/steps/tpm-custody.ts';

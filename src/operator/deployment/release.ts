@@ -1,6 +1,7 @@
 /** The release that a deployment file names, and its signature. */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, statSync } from 'node:fs';
+import { readImage } from '#appliance/image';
 import {
   checkEntries,
   measure,
@@ -14,7 +15,6 @@ import {
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
-import { readImage } from '../appliance/build.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
 

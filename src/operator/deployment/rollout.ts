@@ -1,9 +1,9 @@
 /** Brings settings or an image to all appliances of a deployment. The hosts' answers show how far an earlier run got. */
 import { cpSync, existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
+import { fetchStatus, isSwitchedOff } from '#appliance/operator-client';
 import { fail, HoldfastError, toId } from '#protocol/base';
-import { fetchStatus, isSwitchedOff } from '../appliance/client.ts';
-import { reachHost } from '../appliance/custody.ts';
+import { reachHost } from '../appliance/custody-calls.ts';
 import {
   admitImage,
   asOperator,
@@ -12,7 +12,7 @@ import {
   type Host,
   install,
   upgrade,
-} from '../appliance/host.ts';
+} from '../appliance/host-folder.ts';
 import { probeClient } from '../clients/readiness.ts';
 import { readLogAccess } from '../publish/log-access.ts';
 import { rollingRestart } from '../rolling-restart.ts';

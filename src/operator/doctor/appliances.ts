@@ -1,4 +1,4 @@
-import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '../appliance/client.ts';
+import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '#appliance/operator-client';
 import { type HostRole, refusesOperator, troublesOf } from '../appliance/status.ts';
 import { hostOf, isExample } from '../clients/https.ts';
 import type { CeremonyHistory } from '../deployment/ceremony-history.ts';

@@ -4,8 +4,8 @@
 
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { withoutHosts } from '#appliance/settings';
 import type { PinOptions } from '#hsm/config';
-import { withoutHosts } from '#node/appliance';
 import { Closers, readConfiguredFile } from '#platform/system';
 import { type FirmwareChange, firmwareId } from '#protocol/attestation';
 import { type Clock, fail, systemClock } from '#protocol/base';

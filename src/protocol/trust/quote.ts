@@ -88,7 +88,7 @@ const loginSettings = v.object({
 });
 export type LoginSettings = v.Output<typeof loginSettings>;
 
-/** What an agent says of the token whose PIN its TPM keeps (node/appliance/custody.ts). */
+/** What an agent says of the token whose PIN its TPM keeps (appliance/agent/custody-driver.ts). */
 export const heldToken = v.object({
   storage: tokenStorage,
   waysBack,

@@ -1,9 +1,9 @@
 /** The event logs of firmware. */
-import { describeEvent } from '../../../src/node/appliance/firmware/event-data.ts';
-import { parseEventLog } from '../../../src/node/appliance/firmware/event-log.ts';
+import { describeEvent } from '../../../src/appliance/firmware/event-data.ts';
+import { parseEventLog } from '../../../src/appliance/firmware/event-log.ts';
 import { checkFirmware } from '../../../src/operator/appliance/check-firmware.ts';
 import { Report } from '../../../src/operator/report.ts';
-import { FIRMWARES, LOADER, secureBoot, writeLog } from '../../node/appliance/firmware.ts';
+import { FIRMWARES, LOADER, secureBoot, writeLog } from '../../appliance/firmware.ts';
 import type { Parser } from '../parser.ts';
 
 const eventLog: Parser = {

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { holdfast } from '../../cli/holdfast.ts';
 import {
   CALLING,
   event,
@@ -15,7 +14,8 @@ import {
   SEPARATOR,
   secureBoot,
   writeLog,
-} from '../../node/appliance/firmware.ts';
+} from '../../appliance/firmware.ts';
+import { holdfast } from '../../cli/holdfast.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-check-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -18,8 +18,8 @@ import { spareParameters } from '../../../src/operator/deployment/later-ceremoni
 import { firstRootOf, rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
 import { proposedRoots } from '../../../src/operator/deployment/logged/roots.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
+import { makersIn, SoftwareHost, smallImage } from '../../appliance/software-host.ts';
 import { MAIN, ran } from '../../cli/holdfast.ts';
-import { makersIn, SoftwareHost, smallImage } from '../../node/appliance/software-host.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
 

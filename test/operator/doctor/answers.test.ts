@@ -4,7 +4,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { AgentStatus } from '../../../src/operator/appliance/client.ts';
+import type { AgentStatus } from '../../../src/appliance/operator-client/client.ts';
 import { troublesOf } from '../../../src/operator/appliance/status.ts';
 import { checkAppliances } from '../../../src/operator/doctor/appliances.ts';
 import { checkWitness } from '../../../src/operator/doctor/operator.ts';

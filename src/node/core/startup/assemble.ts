@@ -15,8 +15,6 @@ import { supportLookup } from '../accounts/support.ts';
 import type { Config } from '../config/config.ts';
 import { rulesOf } from '../config/tenants.ts';
 import { Core } from '../core.ts';
-import { anchorCounters } from '../counters/anchored-counters.ts';
-import { limitDevice } from '../counters/device-counters.ts';
 import { isAbsentIn, pinnedReadmissionIn, readmissionIn } from '../counters/readmission.ts';
 import { SlotIndex } from '../counters/slot-index.ts';
 import { syncTokens } from '../counters/token-sync.ts';
@@ -33,7 +31,7 @@ import type { OpenCore } from '../socket/serve.ts';
 import type { ServerLink } from '../socket/server-link.ts';
 import { openRecords, type StoreWithOutbox } from '../store/records.ts';
 import { issueLeaf, requireHandshake } from '../tls.ts';
-import { agentAt } from './agent-client.ts';
+import type { HostAgent } from './host-agent.ts';
 import { activeEntry, ownCode } from './measurement.ts';
 import { memberToken } from './member-token.ts';
 
@@ -49,6 +47,8 @@ export interface Setup {
   readonly pin: Secret<string>;
   /** If the host stores its PIN. */
   readonly autoUnlock?: AutoUnlock | undefined;
+  /** In TPM custody. */
+  readonly agent: HostAgent | undefined;
   readonly clock: Clock;
   readonly log: Log;
   readonly logEvent: LogEvent;
@@ -63,7 +63,7 @@ export interface Setup {
  * @throws `configuration` naming the key; errors of the token
  */
 export async function takeToken(setup: Setup, heal: boolean) {
-  const { config, entry, pin, autoUnlock, clock, log, logEvent, closers } = setup;
+  const { config, entry, pin, autoUnlock, agent, clock, log, logEvent, closers } = setup;
   const { module, label, serial, profile, initString } = config.token;
   const { countersDir, tokenSessions: workers, tenants } = config;
   const dataDir = config.core?.dataDir ?? config.dataDir;
@@ -72,8 +72,6 @@ export async function takeToken(setup: Setup, heal: boolean) {
     isDefault: countersDir === undefined,
     heal,
   };
-  const socket = process.env['HOLDFAST_ANCHOR'];
-  const agent = socket === undefined ? undefined : agentAt(socket);
   // Only a new core compares the counters with the anchor. (Attack: swap them while the token is away.)
   let mayReconnect = agent === undefined;
   const watch = {
@@ -111,20 +109,10 @@ export async function takeToken(setup: Setup, heal: boolean) {
   // Earlier releases wrote class `device` for HA groups into entries that are still in force.
   const tokenClass = isHaGroup(description) ? 'host' : description.class;
   mayReconnect ||= tokenClass === 'device';
-  const anchored =
-    agent === undefined || tokenClass === 'device'
-      ? undefined
-      : closers.add(
-          await anchorCounters(
-            token.counters,
-            agent,
-            () => syncTokens(process.env),
-            () => performance.now(),
-          ),
-          (opened) => opened.stop(),
-        );
-  const counters = anchored ?? (agent ? await limitDevice(token.counters, agent) : token.counters);
-  return { token, tokenClass, counters, slotIndex, agent, anchored, services, own, succession, entryFleet };
+  const guarded = await agent?.guardCounters(token.counters, tokenClass);
+  const anchored = guarded?.anchored && closers.add(guarded.anchored, (opened) => opened.stop());
+  const counters = guarded?.counters ?? token.counters;
+  return { token, tokenClass, counters, slotIndex, anchored, services, own, succession, entryFleet };
 }
 
 export type Identity = Awaited<ReturnType<typeof takeToken>>;
@@ -222,13 +210,12 @@ export async function assemble(
 }
 
 function makeCore(
-  { config, entry, measurement, clock, log, logEvent, resync }: Setup,
+  { config, entry, measurement, clock, log, logEvent, resync, agent }: Setup,
   {
     token,
     tokenClass,
     counters,
     slotIndex,
-    agent,
     anchored,
     own: { self, successor },
     succession,
@@ -266,7 +253,7 @@ function makeCore(
     timing,
     resync: resync || successor !== undefined || anchored !== undefined,
     allowUnverified: anchored && (() => anchored.allowUnverified()),
-    takeover: successor && agent,
+    takeover: successor && agent?.takeover,
     rulesOf: rulesOf(config.tenants),
     getsNotices: (tenant) =>
       config.tenants.some(({ name, eventsUrl }) => name === tenant && eventsUrl !== undefined),

@@ -2,7 +2,7 @@
  * Makes a token on a new appliance, as the future spare of a site in TPM custody. It gets no share until it has waited in
  * the log, and the site has certified it (certify-spare.ts).
  */
-import { spareChangeOf } from '#node/appliance';
+import { spareChangeOf } from '#appliance/custody';
 import { fail, toId } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';

@@ -1,15 +1,14 @@
 /** Checks a ceremony's tokens and hosts before anybody is asked anything (docs/operate/ceremonies.md). */
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { type Enrolment, fetchStatus, requireApprovedPrograms } from '#appliance/operator-client';
+import { hasVendorRoot } from '#appliance/tpm';
 import { type ApplianceLocation, adoptedPinFile, resolveLocation, type TokenLocation } from '#hsm/config';
 import { chooseProfile, claimsOf, PAGES_MAX, RemoteToken } from '#hsm/provisioning';
-import { hasVendorRoot } from '#node/appliance';
 import { fail } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
-import { fetchStatus } from '../../appliance/client.ts';
-import { type Enrolment, requireApprovedPrograms } from '../../appliance/enrol.ts';
+import { requireHost } from '../../appliance/ceremony-token.ts';
 import { refusesOperator } from '../../appliance/status.ts';
-import { requireHost } from '../../appliance/token.ts';
 import type { Facts, Plan, RecordedFacts, Step } from '../plan.ts';
 import type { CeremonyKind } from '../plans/kind.ts';
 import { inspectStepId } from '../steps/common.ts';

@@ -15,7 +15,7 @@ import {
 import { type CeremonyToken, RemoteToken } from '#hsm/provisioning';
 import { readSecret } from '#platform/system';
 import { fail, Secret } from '#protocol/base';
-import { ApplianceToken } from '../../appliance/token.ts';
+import { ApplianceToken } from '../../appliance/ceremony-token.ts';
 import type { Signer } from '../../signer.ts';
 import type { Custody } from '../cards/custody.ts';
 import type { Facts } from '../plan.ts';

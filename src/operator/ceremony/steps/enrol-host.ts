@@ -1,14 +1,15 @@
 /** Enrols the hosts of nodes that are appliances. The fleet entry then names their TPMs. */
-import { MAKERS_BYTES_MAX } from '#hsm/config';
-import { hasVendorRoot } from '#node/appliance';
-import * as v from '#protocol/schema';
+
 import {
   enrol,
   enrolment,
   entryHost,
   requireApprovedPrograms,
   unapprovedPrograms,
-} from '../../appliance/enrol.ts';
+} from '#appliance/operator-client';
+import { hasVendorRoot } from '#appliance/tpm';
+import { MAKERS_BYTES_MAX } from '#hsm/config';
+import * as v from '#protocol/schema';
 import type { RecordedFacts, Step } from '../plan.ts';
 
 export const hostParameters = v.strictObject({

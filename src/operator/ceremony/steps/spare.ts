@@ -16,7 +16,7 @@ import {
 } from '#protocol/spares';
 import { verifyP256 } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
-import { ApplianceToken, type Wait } from '../../appliance/token.ts';
+import { ApplianceToken, type Wait } from '../../appliance/ceremony-token.ts';
 import type { Confirmation, RecordedFacts, Step } from '../plan.ts';
 import { type CounterRoom, pagesStepId } from './counters.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';

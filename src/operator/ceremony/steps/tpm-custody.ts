@@ -1,14 +1,15 @@
 /** The step that binds a token on an appliance to its fleet, and records what the host's TPM says of it. */
 import { isDeepStrictEqual } from 'node:util';
+import { digestOf, type Binding as Terms } from '#appliance/custody';
+import { enrolment, entryHost, unapprovedPrograms } from '#appliance/operator-client';
+import { withoutHosts } from '#appliance/settings';
 import type { ApplianceLocation, TokenLocation } from '#hsm/config';
-import { digestOf, type Binding as Terms, withoutHosts } from '#node/appliance';
 import { heldToken, policyDigest, type SpareChange } from '#protocol/attestation';
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
 import type { EntryNode, FleetEntry, PublishedCustody } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { tufKeyId } from '#protocol/trust';
-import { enrolment, entryHost, unapprovedPrograms } from '../../appliance/enrol.ts';
-import { ApplianceToken, isCertified } from '../../appliance/token.ts';
+import { ApplianceToken, isCertified } from '../../appliance/ceremony-token.ts';
 import type { RecordedFacts, Step } from '../plan.ts';
 import { asFacts } from '../plans/parameters.ts';
 import { requireToken, type TokenWorkspace } from './create-key.ts';

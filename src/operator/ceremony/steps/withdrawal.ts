@@ -13,7 +13,7 @@ import * as v from '#protocol/schema';
 import type { Incarnation } from '#protocol/spares';
 import { matches, verifyP256 } from '#protocol/statements';
 import { readWithdrawal, verifyWithdrawal } from '#protocol/votes';
-import { ApplianceToken } from '../../appliance/token.ts';
+import { ApplianceToken } from '../../appliance/ceremony-token.ts';
 import { collectVotes, type Voters } from '../../clients/withdrawal.ts';
 import type { Facts, RecordedFacts, Step } from '../plan.ts';
 import { requireToken, type TokenFolder } from './create-key.ts';

@@ -1,12 +1,10 @@
 /** `holdfast deploy build` and `observe`: the operator builds the first image, and an observer builds it again. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { Command } from 'commander';
+import { type BuildOptions, DISK_GIB, ensureImage, reproduceImage, writeDisk } from '#appliance/image';
 import { withFolderLock } from '#platform/deployment';
 import { print, say } from '#platform/output';
 import { fail, type Id, toId } from '#protocol/base';
-import type { BuildOptions } from '../../appliance/build.ts';
-import { DISK_GIB, writeDisk } from '../../appliance/disk.ts';
-import { ensureImage, reproduceImage } from '../../appliance/rebuild.ts';
 import { programDigest } from '../../ceremony/run/program-digest.ts';
 import { wordRows } from '../../ceremony/transcript/transcript.ts';
 import { readKey } from '../../deployment/edit.ts';

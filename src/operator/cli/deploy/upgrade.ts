@@ -7,11 +7,17 @@
  */
 import { basename, dirname, join } from 'node:path';
 import type { Command } from 'commander';
+import {
+  type BuildOptions,
+  ensureImage,
+  hasImage,
+  IMAGE,
+  requireAdditions,
+  serialOf,
+} from '#appliance/image';
 import { say } from '#platform/output';
 import { readBytes } from '#platform/system';
 import { equalBytes, fail } from '#protocol/base';
-import { type BuildOptions, IMAGE } from '../../appliance/build.ts';
-import { ensureImage, hasImage, requireAdditions, serialOf } from '../../appliance/rebuild.ts';
 import { Web } from '../../clients/https.ts';
 import { writeKeys } from '../../deployment/edit.ts';
 import { type Context, signParameters } from '../../deployment/later-ceremonies.ts';

@@ -1,9 +1,9 @@
 /** `holdfast appliance drill`: sends a snapshot to the host of a spare, whose agent drills it. */
 import { open } from 'node:fs/promises';
+import { fetchStatus } from '#appliance/operator-client';
 import type { SnapshotDrill } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
-import { fetchStatus } from '../../appliance/client.ts';
-import { askHost, reachHost } from '../../appliance/custody.ts';
+import { askHost, reachHost } from '../../appliance/custody-calls.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
 import type { Signer } from '../../signer.ts';
 import type { CeremonyHistory } from '../ceremony-history.ts';

@@ -3,19 +3,20 @@
  * because it asks the host how far that is.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { describeDifference } from '#node/appliance';
-import { type FirmwareChange, firmwareId } from '#protocol/attestation';
-import { fail, HoldfastError, type Id } from '#protocol/base';
-import * as v from '#protocol/schema';
+import { describeDifference } from '#appliance/firmware';
 import {
   type AgentStatus,
   callAgent,
+  enrol,
   fetchFirmware,
   fetchStatus,
   isSwitchedOff,
-} from '../../appliance/client.ts';
-import { askHost, type ReachedHost, reachHost, waitProofFor } from '../../appliance/custody.ts';
-import { enrol, requireApprovedPrograms } from '../../appliance/enrol.ts';
+  requireApprovedPrograms,
+} from '#appliance/operator-client';
+import { type FirmwareChange, firmwareId } from '#protocol/attestation';
+import { fail, HoldfastError, type Id } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { askHost, type ReachedHost, reachHost, waitProofFor } from '../../appliance/custody-calls.ts';
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';

@@ -3,13 +3,13 @@
  * says. It adopts tokens of release 0.4, shows the hosts that the standby has replaced the witness, proposes a new
  * policy, or shows the hosts one that has waited.
  */
-import { adoptedPolicy, requireUsable } from '#node/appliance';
+import { adoptedPolicy, requireUsable } from '#appliance/custody';
+import type { AgentAccess } from '#appliance/operator-client';
 import { type CustodyPolicy, policyDigest, withSuccessor } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, systemClock } from '#protocol/base';
 import { rootKeyId, standbyWitnessOf, witnessIdOf } from '#protocol/publishing';
 import type { Root } from '#protocol/trust';
-import type { AgentAccess } from '../../appliance/client.ts';
-import { askHost, reachHost, waitProofFor } from '../../appliance/custody.ts';
+import { askHost, reachHost, waitProofFor } from '../../appliance/custody-calls.ts';
 import { type TpmCustody, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';

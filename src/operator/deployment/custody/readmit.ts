@@ -1,9 +1,10 @@
 /** `holdfast appliance readmit`: gets hosts that have used their allowance of starts one more from the witness. */
+
+import { fetchStatus } from '#appliance/operator-client';
 import { writeAtomically } from '#platform/system';
 import type { Change, Proposal } from '#protocol/attestation';
 import { fail, HoldfastError, jsonText } from '#protocol/base';
-import { fetchStatus } from '../../appliance/client.ts';
-import { askHost, reachHost } from '../../appliance/custody.ts';
+import { askHost, reachHost } from '../../appliance/custody-calls.ts';
 import { type Challenge, fetchApproval } from '../../appliance/wait-proof.ts';
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';

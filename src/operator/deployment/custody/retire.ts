@@ -1,9 +1,9 @@
 /** `holdfast appliance retire`: shows a replaced host its successor's takeover, and keeps its proof of destruction. */
-import type { Takeover } from '#node/appliance';
+import type { Takeover } from '#appliance/custody';
 import { fail, fromBase64url } from '#protocol/base';
 import { destroyedStatement, LACKING_UNKNOWN } from '#protocol/spares';
 import { verifyP256 } from '#protocol/statements';
-import { askHost, reachHost } from '../../appliance/custody.ts';
+import { askHost, reachHost } from '../../appliance/custody-calls.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import type { Signer } from '../../signer.ts';
 import type { CeremonyHistory } from '../ceremony-history.ts';

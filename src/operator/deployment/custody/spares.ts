@@ -1,8 +1,8 @@
 /** The parameters of the ceremonies by which a site in TPM custody gets a spare. */
-import { passGate } from '#node/appliance';
+import { passGate } from '#appliance/custody';
+import { type AgentStatus, fetchStatus } from '#appliance/operator-client';
 import { fail, idFromBytes, propertiesOf, systemRandom, toBase64url } from '#protocol/base';
 import { INCARNATION_MAX } from '#protocol/statements';
-import { type AgentStatus, fetchStatus } from '../../appliance/client.ts';
 import { fetchWaitProof } from '../../appliance/wait-proof.ts';
 import { CERTIFY_SPARE } from '../../ceremony/plans/certify-spare.ts';
 import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';

@@ -17,16 +17,24 @@ import {
 import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import {
+  buildImage,
+  DISK_GIB_MIN,
+  IMAGE,
+  type ImageFacts,
+  PORTS,
+  readImage,
+  writeDisk,
+} from '#appliance/image';
+import { type AgentStatus, agentStatus, callAgent } from '#appliance/operator-client';
+import { APPLIANCE_FILE, type ApplianceFile } from '#appliance/settings';
+import { runTool } from '#appliance/tpm';
 import { readPin } from '#hsm/config';
-import { APPLIANCE_FILE, type ApplianceFile, PORTS, runTool } from '#node/appliance';
 import { NOTE_FILE, noteText } from '#node/release';
 import { HttpClient } from '#platform/http';
 import { readJson, readText, writeAtomically } from '#platform/system';
 import { fail, jsonText, systemRandom } from '#protocol/base';
 import { formatNote, makeVkey, NOTE_KEY, signNote } from '#protocol/notes';
-import { buildImage, IMAGE, type ImageFacts, readImage } from '../../appliance/build.ts';
-import { type AgentStatus, agentStatus, callAgent } from '../../appliance/client.ts';
-import { DISK_GIB_MIN, writeDisk } from '../../appliance/disk.ts';
 import { cardOf } from '../../ceremony/cards/print.ts';
 import { splitPin } from '../../ceremony/cards/split.ts';
 import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';

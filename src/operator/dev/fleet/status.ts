@@ -1,9 +1,9 @@
 /** Reports what a fleet on this machine is doing: which processes run, and what each says when asked. */
 
 import { join } from 'node:path';
+import { fetchStatus } from '#appliance/operator-client';
 import type { HttpClient } from '#platform/http';
 import { withStanding } from '#protocol/registration';
-import { fetchStatus } from '../../appliance/client.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
 import { type FleetLayout, type Member, membersOf } from '../../local/layout.ts';

@@ -1,7 +1,7 @@
 /** The firmware of a simulated host: what it measures, and its event log (TCG PC Client Platform Firmware Profile). */
 import { createHash } from 'node:crypto';
-import { eventsOf } from '#node/agent';
-import type { LoggedEvent } from '#node/appliance';
+import { eventsOf } from '#appliance/agent';
+import type { LoggedEvent } from '#appliance/firmware';
 import { IMAGE_PCRS } from '#protocol/attestation';
 import { fail } from '#protocol/base';
 

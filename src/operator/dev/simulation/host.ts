@@ -7,15 +7,14 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { Agent, createListener, type Machine, Tpm } from '#node/agent';
+import { Agent, createListener, type Machine, Tpm } from '#appliance/agent';
+import { IMAGE, readImage, serialOf } from '#appliance/image';
 import { LOW_MEMORY_FLAGS } from '#node/release';
 import { listen } from '#platform/http';
 import { say } from '#platform/output';
 import { port, readBytes, readConfiguration } from '#platform/system';
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
-import { IMAGE, readImage } from '../../appliance/build.ts';
-import { serialOf } from '../../appliance/rebuild.ts';
 import { MAIN } from '../../local/layout.ts';
 import { extendCommand, imageEvents, PLAIN_FIRMWARE, writeLog } from './firmware.ts';
 import { NodeProcess } from './node-process.ts';

@@ -5,8 +5,9 @@ import { rmSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { confinedConfig, type NodeEvent, watchReadiness } from '#node/agent';
-import type { Image, Settings } from '#node/appliance';
+import { confinedConfig, type NodeEvent, watchReadiness } from '#appliance/agent';
+import type { Image } from '#appliance/image';
+import type { Settings } from '#appliance/settings';
 import { writeAtomically } from '#platform/system';
 import { jsonText, type Secret } from '#protocol/base';
 

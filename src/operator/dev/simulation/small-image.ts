@@ -2,7 +2,7 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { imagePcrsOf, measurementOf, platformOf } from '#node/appliance';
+import { imagePcrsOf, measurementOf, platformOf } from '#appliance/image';
 import { readJson } from '#platform/system';
 import type { Id } from '#protocol/base';
 import { propertiesOf } from '#protocol/base';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { runTool, type Tpm2 } from '#node/appliance';
+import { runTool, type Tpm2 } from '#appliance/tpm';
 import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 

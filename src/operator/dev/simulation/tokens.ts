@@ -1,10 +1,11 @@
 /** The tokens of a simulated host. They are SoftHSMs, and the encrypted partition is a plain folder. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Machine, tokenIn } from '#appliance/agent';
+import type { Slot } from '#appliance/custody';
+import type { Image } from '#appliance/image';
 import { resolveLocation } from '#hsm/config';
 import type { CeremonyToken } from '#hsm/provisioning';
-import { type Machine, tokenIn } from '#node/agent';
-import type { Image, Slot } from '#node/appliance';
 
 export class HostTokens {
   /** The folder of the SoftHSM that plays an HSM on the network. */

@@ -1,0 +1,63 @@
+/** Makes the secrets of a token that an appliance takes. Pure, given the source of randomness. */
+import { generatePin } from '#hsm/config';
+import { fail, type Random, toHex } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { NO_ANCHOR } from '../agent/anchor.ts';
+import { bindingSchema } from './sealed-policy.ts';
+import { type CustodyState, type Slot, slotSchema } from './state.ts';
+
+export const takingSchema = v.strictObject({
+  slot: slotSchema,
+  /** The PINs of a token that is not blank. */
+  old: v.optional(v.strictObject({ user: v.string(), officer: v.optional(v.string()) })),
+  /** For a token that has its keys. */
+  terms: v.optional(bindingSchema),
+});
+export type Taking = v.Output<typeof takingSchema>;
+
+export interface NewToken extends Taking {
+  readonly approval: string;
+  /** Whether the HSM has C_SetPIN. */
+  readonly changesPins: boolean;
+  readonly random: Random;
+}
+
+/** Fewer than this can be guessed, if the HSM does not lock itself. */
+const PIN_BITS_MIN = 64;
+/** A long PIN of few characters would be weak in an HSM that reads only its beginning. */
+const CHARACTERS_MIN = 10;
+/** AES-256-XTS and HMAC-SHA-256. */
+const DISK_KEY_BYTES = 96;
+
+/**
+ * Removes duplicates from the PIN's alphabet. The operator chooses it, and could make the PIN predictable by
+ * repeating one character many times.
+ */
+function pinFormatOf({ storage, pins }: Slot): Slot['pins'] {
+  if (storage === 'disk' || pins === undefined) return undefined;
+  return { length: pins.length, characters: [...new Set(pins.characters)].join('') };
+}
+
+function isGuessable({ length, characters }: NonNullable<Slot['pins']>): boolean {
+  return characters.length < CHARACTERS_MIN || length * Math.log2(characters.length) < PIN_BITS_MIN;
+}
+
+export function firstState({ slot, old, terms, approval, changesPins, random }: NewToken): CustodyState {
+  if (slot.storage === 'disk' && old) fail('not-allowed', 'a token on the disk is always made here');
+  const format = pinFormatOf(slot);
+  const kept = changesPins ? undefined : old;
+  const waysBack: CustodyState['waysBack'] = [];
+  if (kept || (format && isGuessable(format))) waysBack.push('pin');
+  if (kept || (old && old.officer === undefined)) waysBack.push('officer');
+  return {
+    slot,
+    pin: kept ? kept.user : generatePin(random, format),
+    diskKey: toHex(random(DISK_KEY_BYTES)),
+    approval,
+    pending: { old: kept ? { user: kept.user } : old, terms, officer: generatePin(random, format) },
+    isOwn: true,
+    isHandedOver: old !== undefined,
+    waysBack,
+    counters: NO_ANCHOR,
+  };
+}

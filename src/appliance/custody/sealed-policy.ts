@@ -1,0 +1,99 @@
+/** What a token in TPM custody is bound to, and which settings stay within that. Pure. */
+
+import { parseReleaseKey } from '#node/release';
+import type { CustodyPolicy } from '#protocol/attestation';
+import { fail, type Id, toHex, toId, utf8 } from '#protocol/base';
+import { custodyPolicy, type Fleet, parseEntry } from '#protocol/fleet';
+import { NOTE_KEY, parseVkey } from '#protocol/notes';
+import { hasWitness } from '#protocol/publishing';
+import * as v from '#protocol/schema';
+import { hash } from '#protocol/statements';
+import { openRoot, type Root, tufKeyId } from '#protocol/trust';
+import { type Settings, withoutHosts } from '../settings/settings.ts';
+import { refuseUnless } from './refusals.ts';
+
+const termsSchema = v.strictObject({
+  /** The line of the fleet's first entry, `withoutHosts`. */
+  entry: v.string(),
+  /** In base64url. */
+  witnessRootKey: v.string(),
+  waitSeconds: v.int(0),
+  /** As at the first ceremony. These two only go into an adopted policy, which then takes their place. */
+  releaseKey: v.string(),
+  makers: v.array(v.string()),
+});
+export type Terms = v.Output<typeof termsSchema>;
+
+/** What a ceremony binds a token to. One of release 0.4 sends only the terms. */
+export const bindingSchema = v.strictObject({
+  ...termsSchema.entries,
+  policy: v.optional(custodyPolicy),
+  awaitsFirstSpare: v.optional(v.boolean()),
+});
+export type Binding = v.Output<typeof bindingSchema>;
+
+export const digestOf = ({ entry, witnessRootKey, releaseKey, makers, waitSeconds }: Terms): Id =>
+  hash(utf8(JSON.stringify([entry, witnessRootKey, releaseKey, makers, waitSeconds])));
+
+export const fleetOf = ({ entry }: Terms): Fleet =>
+  parseEntry(entry).fleets[0]?.fleet ?? fail('alarm', 'an entry without a fleet');
+
+export const witnessOf = ({ witnessRootKey }: Terms): Id =>
+  tufKeyId(Buffer.from(witnessRootKey, 'base64url'));
+
+export const witnessInForce = (terms: Terms, policy?: CustodyPolicy): Id =>
+  policy?.successors?.at(-1) ?? witnessOf(terms);
+
+/** @param policy without it, the root must be one of the first witness */
+export function openWitnessedRoot(text: string, terms: Terms, policy?: CustodyPolicy): Root {
+  const root = openRoot(text);
+  refuseUnless(hasWitness(root, witnessInForce(terms, policy)), 'otherWitness');
+  return root;
+}
+
+/**
+ * The policy for a token that release 0.4 bound without one. That release demanded one cosigner, so the threshold
+ * is 1.
+ */
+export function adoptedPolicy({ makers, releaseKey }: Terms, { log, thirdParties }: Root): CustodyPolicy {
+  return {
+    version: 1,
+    origin: log.name,
+    cosigners: thirdParties.map(({ text }) => text),
+    threshold: 1,
+    vendorRoots: makers.map(toId),
+    releaseKey: releaseKey.trim(),
+    isAdopted: true,
+  };
+}
+
+/**
+ * Refuses a policy that nothing can satisfy, because no later policy could pass the gate to replace it. Also
+ * refuses one cosigner's key under two names, which would count twice.
+ */
+export function requireUsable({
+  cosigners,
+  threshold,
+  releaseKey,
+  standby,
+  successors = [],
+}: CustodyPolicy): void {
+  // A standby witness takes over only once. Otherwise the operator could replay the cosigners' statements from its
+  // first takeover, and so replace a witness that still runs.
+  refuseUnless(standby === undefined || !successors.includes(standby), 'formerWitness');
+  parseReleaseKey(releaseKey);
+  const keys = cosigners.map(parseVkey).flatMap(({ type, key }) => (type === NOTE_KEY ? [] : toHex(key)));
+  refuseUnless(new Set(keys).size === cosigners.length && threshold <= cosigners.length, 'unusablePolicy');
+}
+
+/**
+ * @throws `not-allowed` if these settings would make the node trust another witness or fleet than the sealed ones,
+ *   or need no cosigner
+ */
+export function requireWithin({ files, config, entry }: Settings, terms: Terms): void {
+  const { rootFile, thirdParties = 1 } =
+    config.transparency ?? fail('not-allowed', 'TPM custody needs a logged fleet: holdfast deploy root');
+  openWitnessedRoot(files[rootFile] ?? '', terms);
+  refuseUnless(thirdParties >= 1, 'noCosigner');
+  refuseUnless(withoutHosts(entry) === terms.entry, 'otherEntry');
+}

@@ -1,0 +1,57 @@
+/** Divides the state into what rarely changes, and the anchor of the counters (docs/spec/seals.md). Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import type { AnchorState } from '../agent/anchor.ts';
+import type { CustodyState } from './state.ts';
+
+export type AnchorPart = Pick<AnchorState, 'anchor' | 'stopped' | 'ranMs'>;
+
+/** With `anchorKey`, its `counters.anchor` is a ceiling that the true anchor has never passed. */
+export interface SecretsPart extends CustodyState {
+  readonly anchorKey?: string | undefined;
+}
+
+/** 256 starts of the core: a commit sequence counts starts above its low 32 bits. */
+const CEILING_STEP = 256n << 32n;
+/** The secrets are sealed again after this much running time. So a lost anchor file sets that time back by no more. */
+const RUNNING_STEP_MS = 30 * 86_400_000;
+
+export const anchorPartOf = ({ counters: { anchor, stopped, ranMs } }: CustodyState): AnchorPart => ({
+  anchor,
+  stopped,
+  ranMs,
+});
+
+/**
+ * @param newKey the key for the anchor file, used if `before` has none
+ * @returns `before` itself if the secrets need no new seal
+ */
+export function secretsPartOf(
+  state: CustodyState,
+  before: SecretsPart | undefined,
+  newKey: string,
+): SecretsPart {
+  // During an upgrade the anchor stays in the secrets, because the other image may not know the anchor file.
+  // Otherwise the operator could let that image count guesses, and then boot this one with old counters, which the
+  // unchanged file would show as current.
+  if (state.images !== undefined) return state;
+  const { anchor, stopped: _, ranMs, ...allowances } = state.counters;
+  const ceiling = BigInt(before?.anchorKey ? before.counters.anchor : 0);
+  const nextCeiling = BigInt(anchor) > ceiling ? BigInt(anchor) + CEILING_STEP : ceiling;
+  const at = (timeMs: number): SecretsPart => ({
+    ...state,
+    anchorKey: before?.anchorKey ?? newKey,
+    counters: { ...allowances, anchor: `${nextCeiling}`, ranMs: timeMs },
+  });
+  const isRecent = before !== undefined && ranMs - before.counters.ranMs < RUNNING_STEP_MS;
+  return isRecent && isDeepStrictEqual(at(before.counters.ranMs), before) ? before : at(ranMs);
+}
+
+/** Without a fresh anchor, the ceiling takes its place. Every copy of the token is below that. */
+export function joinParts(
+  { anchorKey: _, ...state }: SecretsPart,
+  fresh: AnchorPart | undefined,
+): CustodyState {
+  if (fresh === undefined) return state;
+  const ranMs = Math.max(fresh.ranMs, state.counters.ranMs);
+  return { ...state, counters: { ...state.counters, ...fresh, ranMs } };
+}

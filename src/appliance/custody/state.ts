@@ -1,0 +1,147 @@
+/**
+ * The sealed state of a host in TPM custody, and what its quotes say of it (docs/spec/custody.md). An image of
+ * release 0.4 reads it too while an upgrade is on trial, so members are only added. Pure.
+ */
+import { hsmLocation } from '#hsm/config';
+import {
+  type CustodyPolicy,
+  type Firmware,
+  firmwareId,
+  type HeldToken,
+  policyDigest,
+} from '#protocol/attestation';
+import { fail, fromBase64url, type Id, toBase64url } from '#protocol/base';
+import * as v from '#protocol/schema';
+import type { AnchorState } from '../agent/anchor.ts';
+import type { BootTarget } from '../firmware/boot.ts';
+import { measurementOf } from '../image/measure.ts';
+import type { LogPosition } from './gate.ts';
+import { type Binding, digestOf, type Terms, witnessOf } from './sealed-policy.ts';
+
+const { slot, serial, hardware, pins } = hsmLocation.entries;
+/** Where the token is. The image decides on the module. */
+export const slotSchema = v.strictObject({
+  storage: v.picklist(['hsm', 'disk']),
+  label: v.nonEmptyText(32),
+  slot,
+  serial,
+  hardware,
+  pins,
+});
+export type Slot = v.Output<typeof slotSchema>;
+
+/** In base64url. */
+export interface PublicKeys {
+  readonly identityKey: string;
+  readonly sealingKey: string;
+}
+
+export interface OldPins {
+  readonly user: string;
+  readonly officer?: string | undefined;
+}
+
+export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver' | 'isOwn'> {
+  readonly slot: Slot;
+  /** Both are empty once they are erased. */
+  readonly pin: string;
+  readonly diskKey: string;
+  /**
+   * What the custodians' cards hold in place of the PIN. It does not open the token, and only shows that they agree
+   * to a call.
+   */
+  readonly approval: string;
+  /** Set until the token has its new PINs. Removing it discards the security officer's PIN for good. */
+  readonly pending?:
+    | { readonly officer: string; readonly old?: OldPins | undefined; readonly terms?: Binding | undefined }
+    | undefined;
+  readonly bound?: PublicKeys & { readonly terms: Terms };
+  readonly policy?: CustodyPolicy | undefined;
+  readonly position?: LogPosition;
+  readonly awaitsFirstSpare?: boolean | undefined;
+  /** The identity key and the sealing key of the token's only spare, in base64url. */
+  readonly spare?: string | undefined;
+  /** The same keys of a spare that has passed the gate to replace `spare`, and of the withdrawn spares. */
+  readonly replacement?: string | undefined;
+  readonly withdrawn?: readonly string[];
+  /** During an upgrade: the PCRs of both images, in base64url. */
+  readonly images?: readonly string[] | undefined;
+  /** What each of the two adds to PCR 4. Release 0.4 kept none, and a firmware with the standard events needs none. */
+  readonly programs?: readonly (readonly Id[])[] | undefined;
+  /** During a firmware update: the old and the new one. */
+  readonly firmwares?: readonly Firmware[] | undefined;
+  readonly formerImages?: readonly Id[];
+  readonly login?: { readonly digest: Id; readonly changes: number; readonly since: string };
+  readonly counters: AnchorState;
+  /** For a successor that votes: how many shares of earlier tokens it cannot open. */
+  readonly lacking?: number;
+  readonly isStopped?: boolean;
+  /** Whether the ceremony that retires its fleet has begun to destroy its keys. */
+  readonly isRetired?: boolean;
+  /** Whether a successor has proven that it opens every share. */
+  readonly isRedundant?: boolean;
+  /** The signature over `node/destroyed`, in base64url. */
+  readonly destroyed?: string;
+}
+
+export const isErased = ({ pin }: CustodyState): boolean => pin === '';
+
+/** PKCS#11 does not report a token's class. So it is `device` only if the token's ceremony said so. */
+export const classOf = ({ slot: where }: CustodyState): 'device' | 'host' => where.hardware?.class ?? 'host';
+
+/** @throws `not-allowed` */
+export const boundOf = ({ bound }: CustodyState): NonNullable<CustodyState['bound']> =>
+  bound ?? fail('not-allowed', 'this token belongs to no fleet yet');
+
+/** @throws `not-allowed` */
+export const policyOf = ({ policy }: CustodyState): CustodyPolicy =>
+  policy ?? fail('not-allowed', 'this token has no sealed policy yet: holdfast appliance policy');
+
+const POINT_BYTES = 33;
+
+/** The only keys for which the token signs a link. @throws `not-allowed` */
+export function spareOf({ spare }: Pick<CustodyState, 'spare'>): {
+  identityKey: Uint8Array;
+  sealingKey: Uint8Array;
+} {
+  const keys = fromBase64url(spare ?? fail('not-allowed', 'no spare was accepted'));
+  return { identityKey: keys.subarray(0, POINT_BYTES), sealingKey: keys.subarray(POINT_BYTES) };
+}
+
+/** Every combination of firmware and image that may unseal the state. */
+export function readersOf({ images, programs, firmwares }: CustodyState, running: BootTarget): BootTarget[] {
+  if (firmwares !== undefined) return firmwares.map((firmware) => ({ ...running, firmware }));
+  return (
+    images?.map((pcrs, i) => ({ ...running, imagePcrs: fromBase64url(pcrs), programs: programs?.[i] })) ?? [
+      running,
+    ]
+  );
+}
+
+export function statementOf(state: CustodyState): HeldToken {
+  const { bound, policy, counters, login, images = [] } = state;
+  const phase = state.isStopped ? 'stopped' : 'active';
+  return {
+    storage: state.slot.storage,
+    waysBack: state.waysBack,
+    isHandedOver: state.isHandedOver,
+    isOwn: state.isOwn,
+    bound: bound && { ...bound, terms: digestOf(bound.terms), waitSeconds: bound.terms.waitSeconds },
+    unverifiedStarts: counters.unverifiedStarts,
+    unverifiedAt: counters.unverified.map(({ at }) => at),
+    gate: {
+      phase: isErased(state) ? 'erased' : phase,
+      tokenClass: classOf(state),
+      witness: bound && witnessOf(bound.terms),
+      successor: policy?.successors?.at(-1),
+      policy: policy && policyDigest(policy),
+      awaitsFirstSpare: state.awaitsFirstSpare === true,
+      spare: state.spare && toBase64url(spareOf(state).sealingKey),
+      images: images.map((pcrs) => measurementOf(fromBase64url(pcrs))),
+      firmwares: state.firmwares?.map(firmwareId),
+      extraStarts: counters.extra?.length,
+      resets: counters.resets?.length ?? 0,
+      login: login && { changes: login.changes, since: login.since },
+    },
+  };
+}

@@ -1,0 +1,9 @@
+/** The agent of an appliance, for hosts that are simulated. */
+
+export { Agent, type Machine, type NodeEvent } from '../agent/agent.ts';
+export { tokenIn } from '../agent/custody-driver.ts';
+export { createListener } from '../agent/listener.ts';
+export { watchReadiness } from '../agent/readiness.ts';
+export { eventsOf } from '../image/measure.ts';
+export { confinedConfig } from '../settings/settings.ts';
+export { Tpm } from '../tpm/tpm.ts';

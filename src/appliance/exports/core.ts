@@ -1,0 +1,2 @@
+/** Starts a node's core in TPM custody. */
+export * from '../core.ts';

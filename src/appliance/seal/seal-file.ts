@@ -1,0 +1,72 @@
+/**
+ * The text of one seal. Release 0.4 writes and reads the first five fields. All but the limit are in base64. Pure.
+ *
+ *   limit  TPM2B_PUBLIC  TPM2B_PRIVATE  ciphertext  tag  label
+ */
+import { createCipheriv, createDecipheriv } from 'node:crypto';
+import { firmwareDigests } from '#protocol/attestation';
+import { fail, type Id, parseJsonText, Secret } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { tryVerify } from '#protocol/statements';
+import { firmwareEvents } from '../firmware/boot.ts';
+import type { Sealed } from '../tpm/tpm.ts';
+
+export interface HeldPin {
+  readonly pin: Secret<string>;
+  /** With `custody`, `pin` is the sealed state of custody-store.ts. */
+  readonly terms: Id | 'custody';
+}
+
+/** The label is not authenticated. It only helps to tell an honest operator why a seal does not open. */
+const labelSchema = v.object({ isCustody: v.boolean(), firmware: firmwareDigests, events: firmwareEvents });
+export type Label = v.Output<typeof labelSchema>;
+
+export interface SealFile extends Sealed {
+  readonly ciphertext: Buffer;
+  readonly tag: Buffer;
+  readonly label: Label | undefined;
+}
+
+/** A TPM seals 128 bytes at most. So it seals a key, which encrypts one text only. */
+const CIPHER = 'aes-256-gcm';
+const NONCE = Buffer.alloc(12);
+const DAMAGED = 'the seal is damaged';
+
+/** @param sealed the key, as the TPM has sealed it */
+export function encodeSeal({ pin, terms }: HeldPin, key: Buffer, sealed: Sealed, label: Label): string {
+  const cipher = createCipheriv(CIPHER, key, NONCE);
+  const ciphertext = Buffer.concat([cipher.update(JSON.stringify([terms, pin.reveal()])), cipher.final()]);
+  const fields = [
+    sealed.public,
+    sealed.private,
+    ciphertext,
+    cipher.getAuthTag(),
+    Buffer.from(JSON.stringify(label)),
+  ];
+  return [sealed.limit, ...fields.map((field) => field.toString('base64'))].join(' ');
+}
+
+/** @throws `malformed` */
+export function parseSeal(text: string): SealFile {
+  const [limit = '', ...fields] = text.split(' ');
+  const [publicArea, privateArea, ciphertext, tag, json] = fields.map((field) =>
+    Buffer.from(field, 'base64'),
+  );
+  if (!(/^\d+$/.test(limit) && publicArea && privateArea && ciphertext && tag))
+    return fail('malformed', DAMAGED);
+  const label =
+    json && tryVerify(() => v.decodeJson(labelSchema, parseJsonText(String(json), 'a label'), 'a label'));
+  return { limit: BigInt(limit), public: publicArea, private: privateArea, ciphertext, tag, label };
+}
+
+/** @throws `malformed` */
+export function decryptSeal({ ciphertext, tag }: SealFile, key: Buffer): HeldPin {
+  try {
+    const cipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: 16 }).setAuthTag(tag);
+    const [terms, pin] = JSON.parse(String(Buffer.concat([cipher.update(ciphertext), cipher.final()])));
+    return { terms, pin: new Secret(pin) };
+  } catch {
+    // Leave out the original error, because a JSON parser's message can quote the secret.
+    return fail('malformed', DAMAGED);
+  }
+}

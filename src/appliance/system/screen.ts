@@ -1,0 +1,35 @@
+/** What somebody sees who stands at an appliance, or at its remote console. Pure. */
+import type { NetworkInterfaceInfo } from 'node:os';
+import type { Agent } from '../agent/agent.ts';
+import { PORTS } from '../image/image.ts';
+
+type Status = Pick<Agent['status'], 'image' | 'serial' | 'state' | 'problem' | 'custody'>;
+
+const STATES: Readonly<Record<Status['state'], string>> = {
+  unconfigured: 'blank, waiting for a ceremony or for its settings',
+  custodians: 'waiting for custodians',
+  starting: 'starting its node',
+  running: 'running its node',
+  lost: 'cannot open its token; do not overwrite this disk',
+};
+
+/** @returns lines without any text that the operator or the disk chose */
+export function screenLines(
+  { image, serial, state, problem, custody }: Status,
+  cards: NodeJS.Dict<readonly Pick<NetworkInterfaceInfo, 'address' | 'internal' | 'mac'>[]>,
+): string[] {
+  const addresses = Object.entries(cards).flatMap(([card, all = []]) =>
+    all
+      .filter(({ internal, address }) => !internal && !address.startsWith('fe80:'))
+      .map(({ address, mac }) => `${address}, port ${PORTS.agent} (${card}, ${mac})`),
+  );
+  if (addresses.length === 0) addresses.push('none yet: check the cable and DHCP');
+  const isIdle = state === 'unconfigured' && custody !== undefined;
+  const words = isIdle ? 'in TPM custody, without a running node' : STATES[state];
+  return [
+    `Holdfast appliance, image ${serial}`,
+    image,
+    `State: ${words}${problem ? ` (${problem.cause})` : ''}`,
+    ...addresses.map((address) => `Address: ${address}`),
+  ];
+}

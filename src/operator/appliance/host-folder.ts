@@ -1,0 +1,150 @@
+/** What custodians and the operator do with an appliance, from their copy of its host's folder. */
+import { createReadStream, existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { IMAGE, signedImage } from '#appliance/image';
+import {
+  type AgentAccess,
+  type AgentStatus,
+  agentStatus,
+  callAgent,
+  fetchQuote,
+} from '#appliance/operator-client';
+import { APPLIANCE_FILE, parseSettings, type Settings } from '#appliance/settings';
+import { NOTE_FILE } from '#node/release';
+import { readJson, readText } from '#platform/system';
+import { type Attested, changeId, verifyHost } from '#protocol/attestation';
+import { fail, HoldfastError, type Id, propertiesOf, type Secret } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { verifyP256 } from '#protocol/statements';
+import type { Signer } from '../signer.ts';
+import { askHost, operatorAccess, waitProofFor } from './custody-calls.ts';
+import type { LogAccess } from './wait-proof.ts';
+
+export interface Host {
+  readonly folder: string;
+  readonly settings: Settings;
+}
+
+/** @param node the node's name, or the address of its agent @throws `missing`, `configuration` */
+export function findHost(hosts: string, node: string): Host {
+  const isMeant = (file: string) =>
+    file === join(hosts, node, 'etc', APPLIANCE_FILE) ||
+    propertiesOf(readJson(file))['url'] === node.replace(/\/$/, '');
+  const file =
+    globSync(`*/etc/${APPLIANCE_FILE}`, { cwd: hosts })
+      .map((path) => join(hosts, path))
+      .find(isMeant) ??
+    fail('missing', `${hosts} has no appliance with the name or address ${node}: give --hosts`);
+  const etc = dirname(file);
+  const folder = dirname(dirname(file));
+  const files = Object.fromEntries(readdirSync(etc).map((name) => [name, readText(join(etc, name))]));
+  if (existsSync(join(folder, 'tls.pem'))) files['tls.pem'] = readText(join(folder, 'tls.pem'));
+  return { folder, settings: parseSettings(files) };
+}
+
+/** @throws `not-signed` unless the enrolled TPM of this node answers */
+async function attest({ url, node, fleet }: Settings): Promise<Attested> {
+  const { quote, nonce } = await fetchQuote(url);
+  return verifyHost(quote, node, fleet.nodes, nonce, verifyP256);
+}
+
+/**
+ * Checks all that a custodian must know before giving a share.
+ * @returns a function that gives it, to this boot of this host only
+ * @throws `not-signed` or `not-allowed`, saying what answered
+ */
+export async function checkForCustodian({ folder, settings }: Host) {
+  const { url, node, ticket, releaseKeys, custody } = settings;
+  if (custody) fail('not-allowed', `the TPM of ${node.name} keeps its PIN: it needs no custodian`);
+  const signed = signedImage(readText(join(folder, NOTE_FILE)), releaseKeys);
+  const { image, firmware, terms, state, certificate } = await attest(settings);
+  const refuse = (what: string, got: string, expected: string | undefined) =>
+    got === expected ||
+    fail('not-allowed', `${node.name} ${what}: it gets no share`, { got, expected: `${expected}` });
+  refuse('runs another image than the signed one', image, signed.measurement);
+  refuse('has other firmware or boot drivers than at its enrolment', firmware, node.host?.firmware);
+  refuse(`has other settings than ${folder}`, terms ?? 'none', settings.terms);
+  const send = (share: Secret<string>): Promise<AgentStatus> =>
+    callAgent({ url, certificate, authorization: ticket }, '/v1/share', agentStatus, {
+      text: share.reveal(),
+    });
+  return { ...signed, waits: state === 'custodians', send };
+}
+
+/** Any image will do, so that the operator can look at a host that runs a wrong one. */
+export async function asOperator({ settings }: Host, signer: Signer): Promise<AgentAccess> {
+  const { certificate } = await attest(settings);
+  return operatorAccess(settings.url, certificate, signer);
+}
+
+export function install({ folder, settings }: Host, access: AgentAccess): Promise<AgentStatus> {
+  const { files, custody } = settings;
+  if (files['tls.pem'] === undefined && !custody?.isSpare)
+    fail('missing', `${folder}/tls.pem is missing: have tls.csr certified, and put the chain there`);
+  const cwd = join(folder, 'softhsm/tokens');
+  const tokens = globSync('*/*', { cwd }).map((path) => [path, readFileSync(join(cwd, path), 'base64')]);
+  return callAgent(access, '/v1/settings', agentStatus, { files, tokens: Object.fromEntries(tokens) });
+}
+
+/** Takes the image through the gate of a host in TPM custody. */
+export async function admitImage(
+  { settings }: Host,
+  access: AgentAccess,
+  image: Id,
+  log: LogAccess,
+): Promise<void> {
+  const change = changeId(settings.fleet.fleet.id, { kind: 'image', image });
+  await askHost(access, 'admitImage', { image, proof: await waitProofFor(access, log, change) });
+}
+
+/**
+ * The same for a host of release 0.4, which takes two bundles.
+ * @throws `missing`; what the host says of the newest entry, if it accepts none
+ */
+export async function showWaited(
+  { settings }: Host,
+  access: AgentAccess,
+  image: string,
+  state: { readonly folder: string; readonly waiting: readonly object[] },
+) {
+  const root = settings.files[settings.config.transparency?.rootFile ?? ''];
+  const refusals: unknown[] = [];
+  for (const bundles of state.waiting)
+    try {
+      return await callAgent(access, `/v1/waited?image=${image}`, v.unknown(), { root, ...bundles });
+    } catch (error) {
+      refusals.push(error);
+    }
+  throw (
+    refusals[0] ??
+    new HoldfastError('missing', `${state.folder} has no entry with a waiting image: publish it first`)
+  );
+}
+
+/** The host then restarts, and tries the new image. */
+export async function upgrade({ folder }: Host, access: AgentAccess, image: string): Promise<void> {
+  const note = new URLSearchParams({ note: readText(join(folder, NOTE_FILE)) });
+  await callAgent(access, '/v1/kernel', v.unknown(), createReadStream(join(image, IMAGE.kernel)));
+  await callAgent(access, `/v1/root?${note}`, v.unknown(), createReadStream(join(image, IMAGE.root)));
+  await callAgent(access, '/v1/restart', v.unknown(), {});
+}
+
+export function describeStatus(
+  { settings }: Host,
+  { image, serial, state, settled, given, needed, custody }: AgentStatus,
+): string {
+  const states: Readonly<Record<string, string>> = {
+    unconfigured:
+      custody && settings.custody?.isSpare
+        ? 'has its spare on this host'
+        : 'has no settings: holdfast appliance install',
+    lost: 'cannot open its token',
+    custodians: `waits for custodians${needed > 0 ? `: ${given.length} of ${needed} have come` : ''}`,
+    starting: 'has its PIN, and starts',
+    running: settled ? 'runs' : 'runs, and has not been ready yet',
+    stopped: 'has stopped for good on this host, which keeps its keys',
+    erased: 'has retired on this host, and its keys are destroyed',
+  };
+  const words = states[custody?.gate?.phase ?? ''] ?? states[state] ?? state;
+  return `${settings.node.name} ${words} (image ${serial}, ${image})`;
+}

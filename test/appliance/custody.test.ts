@@ -1,0 +1,136 @@
+/** A token's PIN in the custody of a real swtpm: the handover under power cuts, and what the operator may still ask. */
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { tokenIn } from '../../src/appliance/agent/custody-driver.ts';
+import { imagePcrsOf } from '../../src/appliance/image/measure.ts';
+import { SealedPin } from '../../src/appliance/seal/sealed-pin.ts';
+import { NODE_KEYS } from '../../src/hsm/exports/config.ts';
+import { toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
+import { Secret } from '../../src/protocol/base/secret.ts';
+import { refused } from '../refusal.ts';
+import { SoftwareHost, smallImage } from './software-host.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-custody-'));
+const host = new SoftwareHost(join(folder, 'host'), 0);
+const [image, operators] = [smallImage(join(folder, 'ours'), 1), smallImage(join(folder, 'theirs'), 1, 'x')];
+const slot = { storage: 'hsm', label: 'site' } as const;
+const old = { user: 'the PIN on the cards', officer: 'that of the security officer' };
+const terms = { entry: 'e', witnessRootKey: 'w', releaseKey: 'r', makers: [], waitSeconds: 1 };
+
+const call = (name: string, argument?: unknown, approval = old.user) =>
+  host.agent.call(name, argument, approval);
+const handOver = () => call('take', { slot, old, terms });
+
+async function opens(whose: 'user' | 'security officer', pin: string): Promise<boolean> {
+  const token = tokenIn(host.moduleOf('hsm'), slot, pin);
+  return token
+    .changePin(whose, new Secret(pin))
+    .then(
+      () => true,
+      (error) => (error.code === 'pin-refused' ? false : Promise.reject(error)),
+    )
+    .finally(() => token.close());
+}
+
+/** The token as the first ceremony left it, beside an appliance with an empty disk. */
+async function reset(): Promise<void> {
+  await host.powerOff();
+  for (const one of [host.hsm, host.disk]) rmSync(one, { recursive: true, force: true });
+  cpSync(join(folder, 'first'), host.hsm, { recursive: true });
+  await host.boot(image);
+}
+
+beforeAll(async () => {
+  await host.manufacture(join(folder, 'maker'));
+  const token = tokenIn(host.moduleOf('hsm'), slot, old.user);
+  await token.initialise({ pin: old.officer }, { pin: old.user });
+  for (const spec of Object.values(NODE_KEYS)) await token.createKey(spec);
+  token.close();
+  cpSync(host.hsm, join(folder, 'first'), { recursive: true });
+});
+afterAll(async () => {
+  await host.powerOff();
+  rmSync(folder, { recursive: true });
+});
+
+test('after a power cut at any step one side can use the token, and the handover can be finished', async () => {
+  const sides = new Set<string>();
+  for (let cut = 0; ; cut += 1) {
+    await reset();
+    let left = cut;
+    // Each write of the disk comes before one of these. seal-laws.test.ts cuts between the writes too.
+    host.beforeCommand = (name) => {
+      if (/^(nvincrement|sync)$/.test(name)) left -= 1;
+      if (left < 0) throw new Error('power cut');
+    };
+    await handOver().catch(() => undefined);
+    if (left >= 0) break;
+    await host.boot(image);
+    const isHeld = host.agent.statement.custody !== undefined;
+    sides.add(isHeld ? 'the TPM' : 'the cards');
+    expect(await opens('user', old.user), `cut ${cut}`).toBe(!isHeld);
+    await handOver();
+    expect(await call('readKey', NODE_KEYS.sealing.label)).toHaveProperty('publicKey');
+    expect(await opens('security officer', old.officer)).toBe(false);
+  }
+  expect(sides).toEqual(new Set(['the cards', 'the TPM']));
+}, 900_000);
+
+test('a wrong PIN of either kind changes nothing', async () => {
+  await reset();
+  for (const wrong of [{ user: 'wrong PIN' }, { officer: 'wrong PIN' }])
+    await expect(call('take', { slot, old: { ...old, ...wrong }, terms })).rejects.toEqual(
+      refused('pin-refused'),
+    );
+  expect(host.agent.statement.custody).toBeUndefined();
+  expect(await opens('user', old.user)).toBe(true);
+});
+
+test('a security officer who stays is a way back, and the quote says so', async () => {
+  await reset();
+  await call('take', { slot, old: { user: old.user }, terms });
+  expect(host.agent.statement.custody).toMatchObject({
+    ...{ isOwn: true, isHandedOver: true },
+    waysBack: ['officer', 'copies'],
+  });
+});
+
+test('with all cards, the operator can neither sign as the node nor give it new counters or terms', async () => {
+  await reset();
+  await handOver();
+  for (const [name, argument] of [
+    ['sign', 'anything'],
+    ['constructor', 'anything'],
+    ['signRequest', toBase64url(utf8(' '.repeat(64)))],
+    ['createPages', 4],
+    ['createKey', NODE_KEYS.identity.label],
+    ['bind', { ...terms, waitSeconds: 0 }],
+    ['certifySpare', { sealing: 'x963', token: { model: 'any', class: 'host', simulated: true } }],
+  ] as const)
+    await expect(call(name, argument), name).rejects.toEqual(refused('not-allowed'));
+  await expect(call('describe', undefined, 'other cards')).rejects.toEqual(refused('not-allowed', 'cards'));
+});
+
+test('an older disk opens nothing', async () => {
+  await reset();
+  await handOver();
+  cpSync(host.disk, join(folder, 'older'), { recursive: true });
+  await call('approve', 'new cards');
+  await host.powerOff();
+  cpSync(join(folder, 'older'), host.disk, { recursive: true });
+  await host.boot(image);
+  expect(host.agent.statement.custody).toBeUndefined();
+});
+
+test('a PIN that another system has sealed for the image is not called its own', async () => {
+  await reset();
+  await host.boot(operators);
+  await handOver();
+  await host.powerOn(operators);
+  const sealed = new SealedPin(host.tpm, host.disk);
+  await sealed.keep(await sealed.open(), imagePcrsOf(image.kernel));
+  await host.boot(image);
+  expect(host.agent.statement.custody).toMatchObject({ isOwn: false });
+});

@@ -1,0 +1,68 @@
+/** Each certificate of a vendor is either read or named, whatever happens to its neighbours. */
+import { X509Certificate } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, expect, test } from 'vitest';
+import { readVendorCertificates } from '../../src/appliance/operator-client/vendor-certificates.ts';
+import { rootsOf } from '../../src/appliance/tpm/endorsement.ts';
+import { vendor } from './model/vendor.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-vendors-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const PEMS = await Promise.all([1, 2, 3, 4].map(async (n) => `${(await vendor(`Vendor ${n}`)).pem}\n`));
+const [FIRST = '', SECOND = '', THIRD = ''] = PEMS;
+const der = (pem: string) => new X509Certificate(pem).raw;
+
+/** One file, or a folder of several. */
+function read(...contents: (string | Buffer)[]) {
+  const own = mkdtempSync(join(folder, 'set-'));
+  for (const [i, content] of contents.entries()) writeFileSync(join(own, `${i}.crt`), content);
+  const { pem, unreadable } = readVendorCertificates(
+    contents.length > 1 ? own : join(own, '0.crt'),
+    'makers',
+  );
+  return { roots: rootsOf(pem), unreadable };
+}
+
+test('in a bundle as people save it, with any line lost', () => {
+  const saved = fc.constantFrom<(text: string) => string | Buffer>(
+    (text) => text,
+    (text) => text.replaceAll('\n', '\r\n'),
+    (text) => text.replaceAll('\n', '\r'),
+    (text) => text.replaceAll('\n', ' \n\n  '),
+    (text) => text.replaceAll('-\n-', '--'),
+    (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
+    (text) => Buffer.from(`# München\n${text}`, 'latin1'),
+  );
+  fc.assert(
+    fc.property(saved, fc.nat(PEMS.length), fc.nat(), (save, damaged, lost) => {
+      const texts = PEMS.map((pem, i) => {
+        const lines = pem.split('\n');
+        return i === damaged ? lines.toSpliced(lost % (lines.length - 1), 1).join('\n') : pem;
+      });
+      expect(read(save(texts.join('')))).toEqual({
+        roots: rootsOf(PEMS.toSpliced(damaged, 1).join('')),
+        unreadable: damaged < PEMS.length ? [expect.stringMatching(/at line \d+ of .*0.crt/)] : [],
+      });
+    }),
+  );
+});
+
+test('in DER, and in a folder', () => {
+  const padded = Buffer.concat([der(FIRST), der(SECOND), Buffer.alloc(9, 0xff)]);
+  expect(read(padded, THIRD, der(THIRD).subarray(0, 99), 'a note')).toEqual({
+    roots: rootsOf(FIRST + SECOND + THIRD),
+    unreadable: [
+      expect.stringContaining('2.crt is damaged'),
+      expect.stringContaining('3.crt has no certificate'),
+    ],
+  });
+});
+
+test('a file without any, with a private key, or of more than a mebibyte is refused', () => {
+  expect(() => read('')).toThrow('no certificate');
+  expect(() => read(`${FIRST}-----BEGIN PRIVATE KEY-----`)).toThrow('has a private key');
+  expect(() => read(FIRST.padEnd(2 << 20))).toThrow('keep only your vendors');
+});

@@ -1,0 +1,68 @@
+/** A withdrawal in TPM custody: what the log must say of it, and what a power cut leaves. */
+import './model/faults.ts';
+import { expect, test } from 'vitest';
+import { requireKnownWithdrawals } from '../../src/node/core/fleet/entry-check.ts';
+import { type FleetEntry, parseEntry } from '../../src/protocol/fleet/entry.ts';
+import { guessBound } from '../../src/transparency/audit/guess-bound.ts';
+import { checkChanges } from '../../src/transparency/rules/changes.ts';
+import { checkKeys, checkSuccessions } from '../../src/transparency/rules/entry-history.ts';
+import { ModelFleet, offerSpare, spareChange } from './model/fleet.ts';
+
+const without = ({ line }: FleetEntry, member: string): FleetEntry =>
+  parseEntry(JSON.stringify(JSON.parse(line), (key, value) => (key === member ? undefined : value)));
+
+test('the bound counts a replacement from its proposal on, and no entry drops it', async () => {
+  const fleet = await ModelFleet.make();
+  const [, site] = fleet.sites;
+  const spare = await fleet.admitReplacement(site);
+  await fleet.list();
+  await fleet.certify(site, spare, await fleet.votesFor(site));
+  await fleet.list();
+  const { entries } = fleet.log;
+  const [, proposed, dropped, done] = entries as [FleetEntry, FleetEntry, FleetEntry, FleetEntry];
+  expect(entries.map(({ fleets }) => guessBound(fleets[0]!).now)).toEqual([30, 35, 35, 35]);
+  for (const [i, entry] of entries.entries())
+    expect(
+      checkSuccessions(entry, entries[i - 1]) ?? checkChanges(entry.fleets[0]!) ?? checkKeys(entry, entries),
+    ).toBeUndefined();
+  expect(checkChanges(without(proposed, 'replaceable').fleets[0]!)).toBeDefined();
+  expect(checkSuccessions(without(dropped, 'replaceable'), proposed)).toBeDefined();
+  for (const before of [dropped, done])
+    expect(checkSuccessions(without(done, 'withdrawn'), before)).toBeDefined();
+  expect(() => requireKnownWithdrawals(done.fleets[0]!, { ...fleet.fleet })).toThrow(/has not seen/);
+});
+
+test('the log admits no withdrawal of a token that it lists as in force', async () => {
+  const fleet = await ModelFleet.make();
+  const [, site] = fleet.sites;
+  site.published = { ...site.published!, takenOver: {} };
+  await fleet.replaceSpare(site);
+  const proposed = fleet.log.entries.at(-1)!;
+  expect(checkChanges(proposed.fleets[0]!)).toBeDefined();
+  site.published = { ...site.published, takenOver: {} };
+  expect(checkSuccessions(fleet.entry([]), proposed)).toBeDefined();
+});
+
+test('a spare that waited as a first one replaces none', async () => {
+  const fleet = await ModelFleet.make();
+  const [own, spare] = [fleet.sites[1].hosts[0]!, await fleet.newSpare()];
+  const proof = await fleet.waited(spareChange(own, spare), own);
+  await expect(offerSpare(own, spare, proof, own.held!.gate!.spare)).rejects.toThrow(/another change/);
+});
+
+test('after a power cut at any write, the same certificate finishes it', async () => {
+  for (let writes = 0, wasCut = true; wasCut; writes += 1) {
+    const fleet = await ModelFleet.make();
+    const [, site] = fleet.sites;
+    const own = site.hosts[0]!;
+    const spare = await fleet.admitReplacement(site);
+    const votes = await fleet.votesFor(site);
+    own.cutAfter = writes;
+    await own.call('withdrawSpare', { succession: site.succession, votes }).catch(() => undefined);
+    wasCut = own.cutAfter < 0;
+    own.cutAfter = Number.POSITIVE_INFINITY;
+    await own.boot();
+    await fleet.certify(site, spare, votes);
+    expect(own.held?.gate?.spare).toBe(spare.held?.bound?.sealingKey);
+  }
+});
