@@ -15,7 +15,7 @@ export interface Account {
   readonly user: string;
   readonly clientKey: ClientKey;
   /** Returns an access token that is valid for some minutes more. */
-  pass(): Promise<Secret<string>>;
+  accessToken(): Promise<Secret<string>>;
 }
 
 /** A client of one account. It makes one call at a time. */
@@ -41,21 +41,28 @@ const RENEW_MS = 10 * 60_000;
 /** @param accounts URL of the account service */
 export async function logIn(accounts: string, user: string): Promise<Account> {
   const clientKey = await generateClientKey();
-  const fresh = async () => ({ atMs: performance.now(), pass: await fetchPass(accounts, user, clientKey) });
+  const fresh = async () => ({
+    atMs: performance.now(),
+    accessToken: await fetchAccessToken(accounts, user, clientKey),
+  });
   let latest = await fresh();
-  const pass = async () => {
+  const accessToken = async () => {
     if (performance.now() - latest.atMs > RENEW_MS) latest = await fresh();
-    return latest.pass;
+    return latest.accessToken;
   };
-  return { user, clientKey, pass };
+  return { user, clientKey, accessToken };
 }
 
-async function fetchPass(accounts: string, user: string, clientKey: ClientKey): Promise<Secret<string>> {
+async function fetchAccessToken(
+  accounts: string,
+  user: string,
+  clientKey: ClientKey,
+): Promise<Secret<string>> {
   const response = await fetch(`${accounts}/login`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user, clientKey: clientKeyJwk(clientKey.publicKey) }),
   });
-  const { pass } = (await response.json()) as { pass: string };
-  return new Secret(pass);
+  const { pass: accessToken } = (await response.json()) as { pass: string };
+  return new Secret(accessToken);
 }

@@ -33,7 +33,7 @@ export interface Voted {
 export type Floor = Readonly<Record<'heal' | 'replace', number>>;
 
 interface Filled {
-  readonly standing: ProvenRegistration;
+  readonly activeRegistration: ProvenRegistration;
   readonly copies: readonly Signed[];
 }
 
@@ -109,12 +109,14 @@ async function vote(bytes: Uint8Array): Promise<Voted> {
 }
 
 async function keep(proof: Filled): Promise<void> {
-  const registration = registrationOf(proof.standing, node.fleet);
+  const registration = registrationOf(proof.activeRegistration, node.fleet);
   const { slot, generation, digest, core } = registration;
   await store.save(slot, {
     ...proof,
     place: core.place,
-    registerVote: proof.standing.votes[node.fleet.nodes.findIndex(({ id }) => id === node.self)] as Signed,
+    registerVote: proof.activeRegistration.votes[
+      node.fleet.nodes.findIndex(({ id }) => id === node.self)
+    ] as Signed,
     activationAck: await acknowledge(registration),
     history: appendEvent(
       [],
@@ -128,8 +130,8 @@ async function keep(proof: Filled): Promise<void> {
 
 async function floorMs(isSuccessor: boolean): Promise<number> {
   const verifier = { fleet: node.fleet, verify: fastVerify() };
-  const tasks = latest.map(({ standing }) => async () => {
-    const registration = verifyProvenRegistration(verifier, standing);
+  const tasks = latest.map(({ activeRegistration }) => async () => {
+    const registration = verifyProvenRegistration(verifier, activeRegistration);
     if (isSuccessor) await openShare(node, { registration });
     await acknowledge(registration);
     if (isSuccessor) await copy(registration);

@@ -54,7 +54,7 @@ export async function fillFleet(at: DevelopmentFleet, from: number, to: number):
       const partsOf = (i: number, part: keyof Voted): Signed[] =>
         voted.flatMap((all) => all[i]?.[part] ?? []);
       const proofs = deposits.map((deposit, i) => ({
-        standing: { ...deposit, votes: partsOf(i, 'vote') },
+        activeRegistration: { ...deposit, votes: partsOf(i, 'vote') },
         copies: partsOf(i, 'copy'),
       }));
       await atAll('keep', proofs);
@@ -73,7 +73,7 @@ async function dealer({
   const placeOf = (account: number) => ({
     tenant: profile.tenant,
     account: accountId(fleet.namespace, profile.accounts, `filled-${account}`),
-    way: PASSCODE,
+    method: PASSCODE,
   });
   const deposit = { secret: new Secret(systemRandom(32)), input: INPUT, policy: BENCH_POLICY, kdf: KDF_MIN };
   const tools = { random: systemRandom, argon2id: async () => systemRandom(32) };

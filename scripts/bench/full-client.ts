@@ -4,7 +4,14 @@
  */
 import { hash } from 'node:crypto';
 import { type Dispatcher, fetch as undiciFetch } from 'undici';
-import { KDF_MIN, memoryMemos, PASSCODE, parseEntry, Secret, VaultClient } from '../../src/client/index.ts';
+import {
+  KDF_MIN,
+  memoryPendingStore,
+  PASSCODE,
+  parseEntry,
+  Secret,
+  VaultClient,
+} from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
@@ -35,20 +42,20 @@ export function fullClients({
   const entry = parseEntry(entryLine);
   const origins = activeFleet(entry, { allowSimulated: true }).nodes.map(({ url }) => new URL(url).origin);
   const visit = visitsOver({ authority, connections });
-  return ({ clientKey, pass }, via) => {
+  return ({ clientKey, accessToken }, via) => {
     const through = (url: string): string => {
       const { origin, pathname } = new URL(url);
       return `${origins[(origins.indexOf(origin) + via) % origins.length]}${pathname}`;
     };
-    const memos = memoryMemos();
+    const pendingStore = memoryPendingStore();
     const client = async (dispatcher: Dispatcher) =>
       new VaultClient({
         entry,
         allowSimulated: true,
         tenant,
-        pass: await pass(),
+        accessToken: await accessToken(),
         clientKey,
-        memos,
+        pendingStore,
         verify,
         argon2id: skipsArgon2id ? (password) => hash('sha256', password, 'buffer') : nativeArgon2id,
         fetch: (url, init) =>

@@ -49,9 +49,13 @@ export function rawClients(
   const entry = parseEntry(reach.entryLine);
   const { fleet, nodes } = activeFleet(entry, { allowSimulated: true });
   const visit = visitsOver(reach);
-  return async ({ user, clientKey, pass }, via) => {
+  return async ({ user, clientKey, accessToken }, via) => {
     const { origin } = new URL(nodes[via % nodes.length]?.url ?? '');
-    const place = { tenant: reach.tenant, account: accountId(entry.namespace, issuer, user), way: PASSCODE };
+    const place = {
+      tenant: reach.tenant,
+      account: accountId(entry.namespace, issuer, user),
+      method: PASSCODE,
+    };
     const deposit = {
       secret: new Secret(systemRandom(32)),
       input: INPUT,
@@ -81,7 +85,10 @@ export function rawClients(
           origin,
           method: 'POST',
           path: `/v1/${operation}`,
-          headers: { authorization: `Bearer ${(await pass()).reveal()}`, 'content-type': 'application/json' },
+          headers: {
+            authorization: `Bearer ${(await accessToken()).reveal()}`,
+            'content-type': 'application/json',
+          },
           body: JSON.stringify({ ...caller, ...own }),
         })
         .catch((error: NodeJS.ErrnoException) => {
@@ -152,12 +159,12 @@ export function rawClients(
             'register',
             await post(dispatcher, 'register', { request: asked, registration: encoded }),
           );
-          const standing = {
+          const activeRegistration = {
             registration: encoded,
             votes: votes.map(({ signed, signature }) => ({ signed, signature })),
             activation,
           };
-          enough('activate', await post(dispatcher, 'activate', { standing }));
+          enough('activate', await post(dispatcher, 'activate', { standing: activeRegistration }));
         }),
       recover: (once = false) =>
         visit(async (dispatcher) => {

@@ -55,10 +55,10 @@ let store: Store;
 let share: DealtShare;
 
 /** Returns the place of the `i`th account, the same in every process. */
-const placeOf = (i: number) => ({ tenant: 'bench', account: hash(utf8(`person ${i}`)), way: PASSCODE });
+const placeOf = (i: number) => ({ tenant: 'bench', account: hash(utf8(`person ${i}`)), method: PASSCODE });
 const recordOf = (i: number): SlotRecord => ({
   place: placeOf(i),
-  standing: { registration: REGISTRATION, votes, activation: signed },
+  activeRegistration: { registration: REGISTRATION, votes, activation: signed },
 });
 
 async function fill(): Promise<void> {

@@ -106,7 +106,7 @@ async function workOf({
   const place = {
     tenant: profile.tenant,
     account: accountId(fleet.namespace, profile.accounts, 'ceiling'),
-    way: PASSCODE,
+    method: PASSCODE,
   };
   const input = normalisePasscode('271828');
   const deposit = { secret: new Secret(systemRandom(32)), input, policy: BENCH_POLICY, kdf: KDF_MIN };

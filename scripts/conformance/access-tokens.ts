@@ -1,6 +1,6 @@
 /** Passes as nodes check them, and the slots that they give access to. */
 import { createLocalJWKSet } from 'jose';
-import { makePasses } from '../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../src/node/core/login/access-token.ts';
 import { idToBytes, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { clientKeyId, clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
 import { slotId } from '../../src/protocol/registration/slot.ts';
@@ -20,7 +20,7 @@ function sign(claims: object): string {
   return `${signed}.${toBase64url(SERVICE.sign(utf8(signed)))}`;
 }
 
-export async function passes(): Promise<Vectors> {
+export async function accessTokens(): Promise<Vectors> {
   const jwks = { keys: [{ ...clientKeyJwk(SERVICE.publicKey), alg: 'ES256' }] };
   const keys = createLocalJWKSet(jwks);
   const service = {
@@ -31,7 +31,7 @@ export async function passes(): Promise<Vectors> {
     keys,
     lifeMaxMs: 86_400_000,
   };
-  const nodes = makePasses(NAMESPACE, [service], () => NOW_SECONDS * 1000);
+  const nodes = accessTokenVerifier(NAMESPACE, [service], () => NOW_SECONDS * 1000);
   const jkt = toBase64url(idToBytes(clientKeyId(CLIENT_KEY.publicKey)));
   const good = { iss: ISSUER, aud: AUDIENCE, sub: SUBJECT, exp: NOW_SECONDS + 900, cnf: { jkt } };
   const claims: readonly (readonly [string, object])[] = [
@@ -46,16 +46,16 @@ export async function passes(): Promise<Vectors> {
     namespace: NAMESPACE,
     tenant: PLACE.tenant,
     clientKey: CLIENT_KEY.publicKey,
-    way: PLACE.way,
+    method: PLACE.method,
     nowSeconds: NOW_SECONDS,
   };
   return {
     about: 'Passes, and the account and slot that they are for ("Account, slot and client key").',
     cases: await Promise.all(
       claims.map(([name, own]) => {
-        const pass = sign(own);
-        return run(name, { pass, ...given }, async () => {
-          const { place } = await nodes.check(pass, PLACE.way, CLIENT_KEY.publicKey);
+        const accessToken = sign(own);
+        return run(name, { accessToken, ...given }, async () => {
+          const { place } = await nodes.check(accessToken, PLACE.method, CLIENT_KEY.publicKey);
           return { account: place.account, slot: slotId(place) };
         });
       }),

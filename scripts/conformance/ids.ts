@@ -3,7 +3,7 @@ import type { Id } from '../../src/protocol/base/bytes.ts';
 import { makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import { type Choice, homeOf } from '../../src/protocol/fleet/home.ts';
 import { clientKeyId, clientKeyJwk } from '../../src/protocol/registration/client-key.ts';
-import { accountId, slotId, type WayIn } from '../../src/protocol/registration/slot.ts';
+import { accountId, type RecoveryMethodId, slotId } from '../../src/protocol/registration/slot.ts';
 import { run, type Vectors } from './cases.ts';
 import { ACCOUNT, CLIENT_KEY, FLEET_GIVEN, ISSUER, NAMESPACE, PLACE, SUBJECT } from './samples.ts';
 
@@ -28,8 +28,12 @@ export async function ids(): Promise<Vectors> {
     ['a subject that is not ASCII', '\u00c5sa'],
     ['a subject of 256 bytes', 'a'.repeat(256)],
   ] as const;
-  const passkey: WayIn = { kind: 'passkey', name: Uint8Array.of(7) };
-  const ways: readonly WayIn[] = [PLACE.way, { ...PLACE.way, kind: 'recovery-code' }, passkey];
+  const passkey: RecoveryMethodId = { kind: 'passkey', name: Uint8Array.of(7) };
+  const methods: readonly RecoveryMethodId[] = [
+    PLACE.method,
+    { ...PLACE.method, kind: 'recovery-code' },
+    passkey,
+  ];
   return {
     about: 'Ids ("Account, slot and client key", "Several fleets"; formats.md, "Ids").',
     cases: [
@@ -42,9 +46,9 @@ export async function ids(): Promise<Vectors> {
         ),
       )),
       ...(await Promise.all(
-        ways.map((way) =>
-          run(`the slot of a ${way.kind}`, { tenant: PLACE.tenant, account: ACCOUNT, way }, () => ({
-            slot: slotId({ ...PLACE, way }),
+        methods.map((method) =>
+          run(`the slot of a ${method.kind}`, { tenant: PLACE.tenant, account: ACCOUNT, method }, () => ({
+            slot: slotId({ ...PLACE, method }),
           })),
         ),
       )),

@@ -68,14 +68,14 @@ export async function standings(): Promise<Vectors> {
     about: 'Whether a registration is in force ("Status").',
     cases: await Promise.all(
       all.map(([name, changed]) => {
-        const standing = { ...good, ...changed };
-        const { registration, votes, activation } = standing;
+        const activeRegistration = { ...good, ...changed };
+        const { registration, votes, activation } = activeRegistration;
         const given = {
           fleet: FLEET_GIVEN,
           standing: { registration, votes: votes.map(spelled), activation: spelled(activation) },
         };
         return run(name, given, () => {
-          verifyProvenRegistration(READER, standing);
+          verifyProvenRegistration(READER, activeRegistration);
           return { slot, generation, digest };
         });
       }),

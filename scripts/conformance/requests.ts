@@ -18,7 +18,7 @@ import { SEQUENCE, sampleStanding, sayAs, spelled } from './proofs.ts';
 import { INPUT, sampleRegistration } from './registrations.ts';
 import { BACKUP_KEY, bytesOf, CLIENT_KEY, FLEET, PLACE } from './samples.ts';
 
-const CALLER = { way: PLACE.way, clientKey: CLIENT_KEY.publicKey };
+const CALLER = { method: PLACE.method, clientKey: CLIENT_KEY.publicKey };
 const bodyOf = (operation: PublicOperation, own: object) =>
   encodeJson<unknown>(bodies[operation] as Schema<unknown>, { ...CALLER, ...own });
 
@@ -45,7 +45,7 @@ export async function requests(): Promise<Vectors> {
     });
   };
 
-  const standing = await sampleStanding();
+  const activeRegistration = await sampleStanding();
   const vote = { slot, generation, digest, attempt: 1, element: hash(element), sequence: SEQUENCE };
   const votes = [1, 2, 3].map((i) => sayAs(i, 'node/attempt-vote', vote));
   const confirm = signMessage(
@@ -70,11 +70,11 @@ export async function requests(): Promise<Vectors> {
         {
           ...CALLER,
           registration,
-          votes: standing.votes.map(spelled),
-          activation: spelled(standing.activation),
+          votes: activeRegistration.votes.map(spelled),
+          activation: spelled(activeRegistration.activation),
         },
         () => ({
-          body: bodyOf('activate', { standing }),
+          body: bodyOf('activate', { activeRegistration }),
         }),
       ),
       await run('confirm', { ...CALLER, confirm: spelled(confirm), votes: votes.map(spelled) }, () => ({

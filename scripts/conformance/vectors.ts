@@ -3,7 +3,7 @@
  * them.
  */
 
-import { passes } from './access-tokens.ts';
+import { accessTokens } from './access-tokens.ts';
 import { answers } from './answers.ts';
 import { bundles } from './bundles.ts';
 import type { Vectors } from './cases.ts';
@@ -25,7 +25,7 @@ export const VECTORS: Readonly<Record<string, () => Promise<Vectors>>> = {
   'passcodes.json': passcodes,
   'recovery-codes.json': recoveryCodes,
   'ids.json': ids,
-  'passes.json': passes,
+  'passes.json': accessTokens,
   'scalars.json': scalars,
   'oprf.json': oprf,
   'elements.json': elements,

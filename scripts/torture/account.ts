@@ -2,10 +2,10 @@ import {
   type Deposited,
   generateRecoveryCode,
   type Id,
-  type MemoStore,
   normalisePasscode,
   PASSCODE,
   type PasskeyClient,
+  type PendingStore,
   RECOVERY_CODE,
   type Recovered,
   readRecoveryCode,
@@ -49,7 +49,7 @@ export class Account {
   readonly #code = newCode();
   readonly #devices = new Map<string, PasskeyClient>();
   /** What each device keeps from one login to the next. */
-  readonly #memos = new Map<string, MemoStore>();
+  readonly #pendingStore = new Map<string, PendingStore>();
   /** All devices of the person share this authenticator. */
   readonly #authenticators = new SoftwareAuthenticator();
   /**
@@ -88,15 +88,21 @@ export class Account {
     ];
     for (const [first, device] of devices.entries()) {
       const isNoted = (slot: Id) => device !== NEWER && slot === this.#client(device).slot(PASSCODE);
-      const memos =
-        this.#memos.get(device) ??
+      const pendingStore =
+        this.#pendingStore.get(device) ??
         recordingMemos(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
       const fetch = network.ofDevices(device === GREEDY ? hidingLocks(web.fetch) : web.fetch);
       const there = device === NEWER && { entry: both, fleet: idOf(newer) };
-      this.#memos.set(device, memos);
+      this.#pendingStore.set(device, pendingStore);
       this.#devices.set(
         device,
-        await fleet.device(this.name, first, { ...there, memos, fetch, verify, patienceMs: PATIENCE_MS }),
+        await fleet.device(this.name, first, {
+          ...there,
+          pendingStore,
+          fetch,
+          verify,
+          patienceMs: PATIENCE_MS,
+        }),
       );
     }
   }
@@ -118,13 +124,13 @@ export class Account {
   }
 
   recover(device: string, passcode: string, isForged = false): Promise<Recovered | undefined> {
-    const [client, memos, input] = [
+    const [client, pendingStore, input] = [
       this.#client(device),
-      this.#memos.get(device),
+      this.#pendingStore.get(device),
       normalisePasscode(passcode),
     ];
     const recover = async () => {
-      if (isForged && memos) await forge(client, memos, input);
+      if (isForged && pendingStore) await forge(client, pendingStore, input);
       return client.recover(PASSCODE, input);
     };
     const begun = { person: this.name, device, act: 'recover', passcode };

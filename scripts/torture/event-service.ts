@@ -74,10 +74,10 @@ export class EventService {
     if (!existsSync(this.#log)) return [];
     const lines = readFileSync(this.#log, 'utf8').split('\n').filter(Boolean);
     const all = lines.map((line) => JSON.parse(line) as Told);
-    return all.map(({ id, person, way, event, generation, attempt }) => ({
+    return all.map(({ id, person, way: method, event, generation, attempt }) => ({
       id,
       person,
-      way,
+      way: method,
       event,
       generation,
       attempt,

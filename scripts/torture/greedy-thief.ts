@@ -3,7 +3,7 @@
  * the limit, and at a lock. So only a client that was tampered with shows whether the nodes stop, too.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type MemoStore, PASSCODE, type PasskeyClient, type Recovered } from '../../src/client/index.ts';
+import { PASSCODE, type PasskeyClient, type PendingStore, type Recovered } from '../../src/client/index.ts';
 import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { blindInput, type Input } from '../../src/protocol/device/open-secret.ts';
@@ -47,14 +47,14 @@ function pauseMs(got: Recovered | undefined): number {
 }
 
 /** Writes a guess with the next number into the device's memo. The client takes it for an interrupted one. */
-export async function forge(client: PasskeyClient, memos: MemoStore, input: Input): Promise<void> {
+export async function forge(client: PasskeyClient, pendingStore: PendingStore, input: Input): Promise<void> {
   const { registration, reports } = await client.status(PASSCODE);
   if (registration === undefined) return;
   const { slot, generation, digest } = registration;
-  const memo = await memos.load(slot);
+  const memo = await pendingStore.load(slot);
   const attempt =
     1 + Math.max(0, ...reports.filter((report) => report.digest === digest).map(({ tried }) => tried));
-  await memos.save(slot, {
+  await pendingStore.save(slot, {
     ...memo,
     attempt: { generation, digest, attempt, ...blindInput(input, systemRandom) },
   });

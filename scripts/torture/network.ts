@@ -46,15 +46,15 @@ export class Network {
   /** Returns the addresses at which a node finds the others, instead of their own. */
   through(from: string, peers: Readonly<Record<string, string>>): Record<string, string> {
     const relayed = Object.entries(peers).map(([to, address]) => {
-      this.#targets.set(way(from, to), address);
-      return [to, `127.0.0.1:${this.#ports.get(way(from, to))}`];
+      this.#targets.set(direction(from, to), address);
+      return [to, `127.0.0.1:${this.#ports.get(direction(from, to))}`];
     });
     return Object.fromEntries(relayed);
   }
 
   /** Sets the conditions for everything that `from` sends to `to`, both requests and answers. */
   set(from: string, to: string, weather: Weather): void {
-    this.#weather.set(way(from, to), weather);
+    this.#weather.set(direction(from, to), weather);
   }
 
   clear(): void {
@@ -83,7 +83,7 @@ export class Network {
 
   async #open(from: string, to: string): Promise<void> {
     const relay = createServer((near) => {
-      const [host, port] = (this.#targets.get(way(from, to)) ?? '').split(':');
+      const [host, port] = (this.#targets.get(direction(from, to)) ?? '').split(':');
       const far = connect({ host, port: Number(port) });
       for (const socket of [near, far]) {
         socket.setNoDelay(true);
@@ -91,13 +91,13 @@ export class Network {
         // The errors arrive where the socket is read.
         socket.on('error', () => undefined).on('close', () => this.#sockets.delete(socket));
       }
-      void this.#carry(near, far, way(from, to));
-      void this.#carry(far, near, way(to, from));
+      void this.#carry(near, far, direction(from, to));
+      void this.#carry(far, near, direction(to, from));
     });
     relay.listen(0, '127.0.0.1');
     await once(relay, 'listening');
     this.#relays.push(relay);
-    this.#ports.set(way(from, to), (relay.address() as AddressInfo).port);
+    this.#ports.set(direction(from, to), (relay.address() as AddressInfo).port);
   }
 
   async #carry(source: Socket, target: Socket, along: string): Promise<void> {
@@ -129,4 +129,4 @@ export class Network {
   }
 }
 
-const way = (from: string, to: string): string => `${from}>${to}`;
+const direction = (from: string, to: string): string => `${from}>${to}`;

@@ -3,19 +3,19 @@
  * digest. A client saves both before it sends them, so its memos show them, also if the device never hears an
  * answer.
  */
-import { type Id, type MemoStore, memoryMemos } from '../../src/client/index.ts';
+import { type Id, memoryPendingStore, type PendingStore } from '../../src/client/index.ts';
 import { equalBytes } from '../../src/protocol/base/bytes.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Line } from './history.ts';
 
 /** @param isNoted tells the slot of the passcode from those of passkeys */
-export function recordingMemos(isNoted: (slot: Id) => boolean, note: (line: Line) => void): MemoStore {
-  const memos = memoryMemos();
+export function recordingMemos(isNoted: (slot: Id) => boolean, note: (line: Line) => void): PendingStore {
+  const pendingStore = memoryPendingStore();
   return {
-    load: memos.load,
+    load: pendingStore.load,
     save: async (slot, memo) => {
-      const before = await memos.load(slot);
-      await memos.save(slot, memo);
+      const before = await pendingStore.load(slot);
+      await pendingStore.save(slot, memo);
       if (!isNoted(slot)) return;
       const { attempt: guess, deposit } = memo;
       if (guess && !(before.attempt && equalBytes(before.attempt.element, guess.element))) {

@@ -14,13 +14,13 @@ export {
   type FromSnapshot,
   failWithCause,
   generateRecoveryCode,
-  type Memo,
   medianTimeMs,
   type Objected,
   type Owner,
   ownerFrom,
   ownerOf,
   ownerScalar,
+  type PendingOperations,
   type Recovered,
   type RecoveredByPasskey,
   type Refusals,
@@ -31,7 +31,7 @@ export {
 export { type FleetEntry, parseEntry } from '#protocol/fleet';
 export type { VaultPrimitives } from '#protocol/native';
 export {
-  ALL_WAYS,
+  ALL_METHODS,
   CONTACTS,
   claimOf,
   clientKeyJwk,
@@ -44,11 +44,11 @@ export {
   type Policy,
   parseResetOrder,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   type Registration,
   type ResetOrder,
   SECRETS,
   UNLIMITED_GUESSES,
-  type WayIn,
 } from '#protocol/registration';
 export type { Fork } from '#protocol/statements';
 export {
@@ -59,28 +59,41 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
-export { type MemoStore, memoryMemos, parseMemo, spellMemo } from './device-state/pending-store.ts';
-export type { Stores } from './device-state/stores.ts';
+export type { Stores } from './device-state/old-stores.ts';
 export {
-  type Known,
-  type KnownStore,
-  memoryKnown,
-  parseKnown,
-  spellKnown,
+  memoryPendingStore,
+  type PendingStore,
+  parsePending,
+  serialisePending,
+} from './device-state/pending-store.ts';
+export type { DeviceStores } from './device-state/stores.ts';
+export {
+  memoryTrustStore,
+  parseTrustState,
+  serialiseTrustState,
+  type TrustState,
+  type TrustStore,
 } from './device-state/trust-store.ts';
 export type { TextStorage } from './device-state/versioned-json.ts';
-export { LearnedFleet, type LearnOptions, learnFleet, type RefusedBundle } from './fleet-keys/learn.ts';
+export {
+  LearnedFleet,
+  type LearnFleetOptions,
+  type LearnOptions,
+  learnFleet,
+  type RefusedBundle,
+} from './fleet-keys/learn.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './fleet-keys/profile.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';
 export { countGuesses, type GuessCounts } from './low-level/count-guesses.ts';
 export { findFleet } from './low-level/find-fleet.ts';
+export type { ClientOptions, SessionOptions } from './low-level/old-options.ts';
 export {
-  type ClientOptions,
+  type ClientSessionOptions,
   DEFAULT_POLICY,
   type DepositOptions,
   type RecoverOptions,
   type RemoveOptions,
-  type SessionOptions,
+  type VaultClientOptions,
 } from './low-level/options.ts';
 export {
   type Cancellation,
@@ -89,6 +102,21 @@ export {
   pendingChanges,
 } from './low-level/pending-changes.ts';
 export { VaultClient } from './low-level/vault-client.ts';
+export {
+  type ActiveWay,
+  ALL_WAYS,
+  type Known,
+  type KnownStore,
+  type Memo,
+  type MemoStore,
+  memoryKnown,
+  memoryMemos,
+  parseKnown,
+  parseMemo,
+  spellKnown,
+  spellMemo,
+  type WayIn,
+} from './old-exports.ts';
 export { canonicalPasscode } from './passcode/canonical.ts';
 export { passcodeInputs } from './passcode/encoding.ts';
 export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
@@ -96,7 +124,7 @@ export { nextReminder, type Reminder } from './passcode/reminders.ts';
 export { guessesNeeded } from './passcode/strength.ts';
 export { type JsonAuthenticators, jsonAuthenticators } from './passkeys/json-authenticators.ts';
 export {
-  type ActiveWay,
+  type ActiveMethod,
   type NewPasskey,
   type Passkey,
   PasskeyClient,

@@ -1,7 +1,7 @@
 /** Arguments and results of `@holdfast/client` as earlier releases had them, and the answers of their nodes. */
-import { HoldfastError } from '#protocol/base';
+import { type AboutMethod, HoldfastError } from '#protocol/base';
 import type { Authority, Objector, SlotStatus, Status } from '#protocol/client';
-import type { WayIn } from '#protocol/registration';
+import type { RecoveryMethodId } from '#protocol/registration';
 
 /** `VaultClient.cancel` took the result of `recover` itself. */
 export function objectorOf(by: Objector | Authority): Objector {
@@ -22,10 +22,25 @@ export function withOldNames(status: SlotStatus): WithOldNames<SlotStatus> {
 
 /** Nodes of earlier releases call the slots of contacts, secrets and earlier keys malformed. */
 export const emptyIfUnknown =
-  ({ kind }: WayIn) =>
+  ({ kind }: RecoveryMethodId) =>
   (error: unknown): SlotStatus => {
     const isLater = kind === 'contacts' || kind === 'secrets' || kind === 'key-history';
     if (isLater && error instanceof HoldfastError && error.code === 'malformed')
       return { reports: [], locked: false };
     throw error;
   };
+
+/** An app that makes such a value itself gives its recovery method one of the two names. */
+export type WithEitherMethodName<T> = Omit<T, 'method'> | Omit<T, 'way'>;
+
+export function methodOf(given: WithEitherMethodName<AboutMethod<RecoveryMethodId>>): RecoveryMethodId {
+  // An earlier app that changes a copy of a result changes only `way`.
+  return 'way' in given ? given.way : given.method;
+}
+
+/** The option `resetOrder` was `freed`. */
+export function withResetOrder<T extends { readonly resetOrder?: unknown; readonly freed?: unknown }>(
+  options: T,
+): T {
+  return options.freed ? { ...options, resetOrder: options.resetOrder ?? options.freed } : options;
+}

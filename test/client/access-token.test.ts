@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import {
   generateClientKey,
-  memoryMemos,
+  memoryPendingStore,
   PASSCODE,
   parseEntry,
   Secret,
@@ -19,13 +19,14 @@ const options = {
   allowSimulated: true,
   tenant: 'example',
   clientKey: await generateClientKey(),
-  memos: memoryMemos(),
+  pendingStore: memoryPendingStore(),
 };
 
 test.each(['opaque', 'a.c2VjcmV0.c', 'a.!.c', 'a.e30.c'])(
   'the access token %s is refused as no JWT, before any request',
-  async (pass) => {
-    const status = async () => new VaultClient({ ...options, pass: new Secret(pass) }).status(PASSCODE);
+  async (accessToken) => {
+    const status = async () =>
+      new VaultClient({ ...options, accessToken: new Secret(accessToken) }).status(PASSCODE);
     await expect(status()).rejects.toEqual(refused('pass-refused', 'not a JWT'));
   },
 );

@@ -23,7 +23,7 @@ async function twoDeletions(lost?: number) {
   await vault.store(PIN, key);
   await vault.addRecoveryCode(key, { show: () => undefined });
   const stranger = await fleet.connect('alice');
-  for (const way of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(way);
+  for (const method of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(method);
   const by = { registration: (await vault.client.registration(PASSCODE))!, owner: ownerOf(new Secret(key)) };
   const waiting = await vault.announced();
   return { fleet, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };

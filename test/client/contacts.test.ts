@@ -33,7 +33,7 @@ it('two of three contacts bring the key back after the waiting time, on the devi
     kind: 'waiting',
     waitMs: WEEK_MS,
   });
-  expect(await owner.announced()).toMatchObject([{ way: CONTACTS }]);
+  expect(await owner.announced()).toMatchObject([{ method: CONTACTS }]);
   fleet.advance(WEEK_MS - 1000);
   expect(await asker.recoverWithContacts([bob, eve])).toEqual({ kind: 'waiting', waitMs: 1000 });
   fleet.advance(1000);

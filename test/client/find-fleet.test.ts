@@ -3,7 +3,7 @@
  * account. The test holds the nodes' keys, and answers for them.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { memoryMemos } from '../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore } from '../../src/client/device-state/pending-store.ts';
 import { generateClientKey } from '../../src/client/login/client-key.ts';
 import { findFleet } from '../../src/client/low-level/find-fleet.ts';
 import type { Fetch } from '../../src/client/transport/fleet-http.ts';
@@ -67,12 +67,12 @@ async function find(
     validUntil: '2027-01-01T00:00:00Z',
     fleets,
   });
-  const pass = new Secret(`.${toBase64url(utf8(JSON.stringify({ iss: 'issuer', sub: 'ada' })))}.`);
+  const accessToken = new Secret(`.${toBase64url(utf8(JSON.stringify({ iss: 'issuer', sub: 'ada' })))}.`);
   const session = {
     tenant: 'tenant',
-    pass,
+    accessToken,
     clientKey: await generateClientKey(),
-    memos: memoryMemos(),
+    pendingStore: memoryPendingStore(),
     fetch: fetchHere,
   };
   return findFleet({ entry, allowSimulated: true, ...session }, among);

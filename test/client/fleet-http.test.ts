@@ -10,9 +10,9 @@ import { PASSCODE } from '../../src/protocol/registration/slot.ts';
 
 const statement = { bytes: Uint8Array.of(1), signature: new Uint8Array(64) };
 const credentials = {
-  pass: new Secret('pass'),
+  accessToken: new Secret('pass'),
   clientKey: Uint8Array.of(2, ...new Uint8Array(32)),
-  way: PASSCODE,
+  method: PASSCODE,
 };
 const refusal = (code: string) =>
   Response.json({ error: { code, message: 'no', evidence: {}, next: 'nothing' } }, { status: 400 });

@@ -2,20 +2,26 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { saveKept } from '../../src/client/device-state/kept-registration.ts';
-import { type MemoStore, memoryMemos } from '../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore, type PendingStore } from '../../src/client/device-state/pending-store.ts';
 import { loadReconciled } from '../../src/client/fleet-restore/conflicts.ts';
 import { statusWithRepair } from '../../src/client/low-level/read-slot.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
 import { fetchStatus } from '../../src/protocol/quorum/client/status.ts';
 import { isRefusal } from '../../src/protocol/quorum/requests.ts';
-import { ALL_WAYS, KEY_HISTORY, PASSCODE, slotId, type WayIn } from '../../src/protocol/registration/slot.ts';
+import {
+  ALL_METHODS,
+  KEY_HISTORY,
+  PASSCODE,
+  type RecoveryMethodId,
+  slotId,
+} from '../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
 import type { Deal } from '../simulation/cryptography.ts';
 
 /** Asks for the status as a device with these memos does. Each node coordinates in turn. */
-function statusAt(bench: Bench, { registration }: Deal, memos: MemoStore) {
+function statusAt(bench: Bench, { registration }: Deal, pendingStore: PendingStore) {
   const client = { fleet: bench.fleet, place: registration.core.place, verify: bench.keys.verify };
   const asked = bench.request('status', { ...registration, generation: 0, digest: NO_ID }, 0, NO_ID);
   let via = 0;
@@ -29,14 +35,22 @@ function statusAt(bench: Bench, { registration }: Deal, memos: MemoStore) {
       const reply = member.handle(call.op === 'activate' ? call : { op: 'status', ...asked });
       return isRefusal(reply) ? [] : { node: member.key.id, signed: reply };
     });
-    return { said, refused: [], standing: bench.members[via]!.records.get(registration.slot)?.standing };
+    return {
+      said,
+      refused: [],
+      activeRegistration: bench.members[via]!.records.get(registration.slot)?.activeRegistration,
+    };
   };
-  return statusWithRepair(memos, client, async <T>(_: WayIn, start: (client: Client) => ClientMachine<T>) => {
-    const machine = start(client);
-    let step = machine.next();
-    while (!step.done) step = machine.next(perform(step.value));
-    return step.value;
-  });
+  return statusWithRepair(
+    pendingStore,
+    client,
+    async <T>(_: RecoveryMethodId, start: (client: Client) => ClientMachine<T>) => {
+      const machine = start(client);
+      let step = machine.next();
+      while (!step.done) step = machine.next(perform(step.value));
+      return step.value;
+    },
+  );
 }
 
 test('a key is called lost exactly if no store and not this device has its latest registration', async () => {
@@ -44,19 +58,19 @@ test('a key is called lost exactly if no store and not this device has its lates
   await fc.assert(
     fc.asyncProperty(fc.tuple(upTo, upTo, upTo), upTo, async (backTo, seenUpTo) => {
       const bench = new Bench();
-      const memos = memoryMemos();
+      const pendingStore = memoryPendingStore();
       const copies = [bench.members.map(({ records }) => new Map(records))];
       const deals = [1, 2, 3].map((generation) => bench.deal(generation));
       for (const [i, deal] of deals.entries()) {
         bench.activateEverywhere(deal, deals[i - 1] && bench.replacing(deal, deals[i - 1]!));
         copies.push(bench.members.map(({ records }) => new Map(records)));
-        if (i < seenUpTo) await statusAt(bench, deal, memos);
+        if (i < seenUpTo) await statusAt(bench, deal, pendingStore);
       }
       const last = deals[2]!;
       bench.guess(last, 1, Uint8Array.of(1), bench.members);
       for (const [i, member] of bench.members.entries()) member.records = copies[backTo[i]!]![i]!;
 
-      const { lost = false, registration, reports } = await statusAt(bench, last, memos);
+      const { lost = false, registration, reports } = await statusAt(bench, last, pendingStore);
       expect(lost).toBe(![...backTo, seenUpTo].includes(3));
       if (!lost) expect(registration?.digest).toBe(last.registration.digest);
       expect(reports.map(({ tried }) => tried)).toEqual([1, 1, 1]);
@@ -72,30 +86,31 @@ test('a device sends all its records exactly if successors are behind it, and th
   const bench = new Bench();
   const deal = bench.deal(1);
   bench.activateEverywhere(deal);
-  const status = await statusAt(bench, deal, memoryMemos());
+  const status = await statusAt(bench, deal, memoryPendingStore());
   const { place } = deal.registration.core;
-  const others = fc.subarray([KEY_HISTORY, ...ALL_WAYS.filter((way) => way !== PASSCODE)]);
+  const others = fc.subarray([KEY_HISTORY, ...ALL_METHODS.filter((method) => method !== PASSCODE)]);
   await fc.assert(
-    fc.asyncProperty(others, fc.nat(3), fc.boolean(), async (ways, behind, isReplaced) => {
-      const memos = memoryMemos();
-      for (const way of [PASSCODE, ...ways]) await saveKept(memos, slotId({ ...place, way }), status.proof);
+    fc.asyncProperty(others, fc.nat(3), fc.boolean(), async (methods, behind, isReplaced) => {
+      const pendingStore = memoryPendingStore();
+      for (const method of [PASSCODE, ...methods])
+        await saveKept(pendingStore, slotId({ ...place, method }), status.proof);
       const reports = status.reports.map((one, i) => ({
         ...one,
         generation: i < behind ? 0 : 1,
         as: { ...one.as, ...(isReplaced && { chain: new Uint8Array(97) }) },
       }));
-      const sent: WayIn[] = [];
+      const sent: RecoveryMethodId[] = [];
       await statusWithRepair(
-        memos,
+        pendingStore,
         { fleet: bench.fleet, place, verify: bench.keys.verify },
-        async (way, start: unknown) => {
-          if (start !== fetchStatus) sent.push(way);
+        async (method, start: unknown) => {
+          if (start !== fetchStatus) sent.push(method);
           return { reports, locked: false } as never;
         },
       );
       const isMissing = isReplaced && behind >= bench.fleet.quorum;
-      expect(sent).toEqual(isMissing ? [PASSCODE, ...ways] : []);
-      expect((await loadReconciled(memos, slotId(place))).conflicts.length > 0).toBe(isMissing);
+      expect(sent).toEqual(isMissing ? [PASSCODE, ...methods] : []);
+      expect((await loadReconciled(pendingStore, slotId(place))).conflicts.length > 0).toBe(isMissing);
     }),
   );
 });

@@ -3,9 +3,9 @@
  * the bundle.
  */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { Known, KnownStore } from '../../src/client/device-state/trust-store.ts';
-import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
-import { type LearnOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
+import type { TrustState, TrustStore } from '../../src/client/device-state/trust-store.ts';
+import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
+import { type LearnFleetOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
 import { fetchWith } from '../../src/client/node/index.ts';
 import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { DAY_MS, goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
@@ -13,7 +13,7 @@ import { type BundleServer, serveBundle } from './nodes.ts';
 
 let world: World;
 let nodes: BundleServer[];
-let known: KnownStore;
+let trustStore: TrustStore;
 let reported: RefusedBundle[];
 const web = fetchWith();
 /** The nodes in these entries do not exist, so the test answers for them. */
@@ -24,7 +24,7 @@ beforeEach(async () => {
   world = new World();
   await world.publish();
   nodes = [];
-  known = memoryKnown();
+  trustStore = memoryTrustStore();
   reported = [];
 });
 afterEach(() => {
@@ -39,12 +39,12 @@ async function serve(...bundles: readonly (string | undefined)[]): Promise<strin
 }
 
 const good = async (faults = {}) => (await world.bundle(faults)).line;
-const learn = (urls: readonly string[], changed: Partial<LearnOptions> = {}) =>
+const learn = (urls: readonly string[], changed: Partial<LearnFleetOptions> = {}) =>
   learnFleet({
     root: world.roots[0]!,
     urls,
     policy: { thirdParties: 1, allowSimulated: false },
-    known,
+    trustStore,
     purpose: { kind: 'register' },
     report: (one) => reported.push(one),
     fetch: fetchHere,
@@ -63,7 +63,7 @@ describe('a client that contacts the fleet for the first time', () => {
     expect(learned.trusted.entry.digest).toBe(world.leaves[0]!.entry.digest);
     expect(learned.stale).toEqual([]);
     expect(learned.requireRegistering().fleet.state).toBe('active');
-    expect((await known.load())?.seen.sequence).toBe(1);
+    expect((await trustStore.load())?.seen.sequence).toBe(1);
   });
 
   test('of an older release ignores unknown members of an entry if the entry allows that', async () => {
@@ -108,9 +108,9 @@ describe('a client that contacts the fleet for the first time', () => {
       [old, fresh],
       [fresh, old],
     ]) {
-      expect((await learn(await serve(...order), { purpose: active, known: memoryKnown() })).stale).toEqual(
-        [],
-      );
+      expect(
+        (await learn(await serve(...order), { purpose: active, trustStore: memoryTrustStore() })).stale,
+      ).toEqual([]);
     }
   });
 
@@ -144,7 +144,7 @@ describe('a client that contacts the fleet for the first time', () => {
       code: 'untrusted-bundle',
       message: expect.stringContaining('two fully signed bundles show conflicting histories'),
     });
-    expect(await known.load()).toBeUndefined();
+    expect(await trustStore.load()).toBeUndefined();
   });
 });
 
@@ -156,10 +156,10 @@ describe('a client that comes back', () => {
 
   test('refuses an older entry and a smaller log than it saw before', async () => {
     await expect(
-      learn(await serve(await good({ index: 0, size: 1 })), { known: onlySeen() }),
+      learn(await serve(await good({ index: 0, size: 1 })), { trustStore: onlySeen() }),
     ).rejects.toMatchObject(failsAt('sequence'));
     await expect(
-      learn(await serve(await good({ index: 1, size: 2, cosigners: [] })), { known: onlySeen() }),
+      learn(await serve(await good({ index: 1, size: 2, cosigners: [] })), { trustStore: onlySeen() }),
     ).rejects.toMatchObject(failsAt('witness'));
   });
 
@@ -187,7 +187,7 @@ describe('a client that comes back', () => {
     const learned = await learn(['http://127.0.0.1:1'], later);
     expect(learned.stale.map(({ name }) => name)).toEqual(['freshness']);
     expect(() => learned.requireRegistering()).toThrow(expect.objectContaining(failsAt('freshness')));
-    expect((await known.load())?.seen.sequence).toBe(2);
+    expect((await trustStore.load())?.seen.sequence).toBe(2);
   });
 
   test('does not follow an entry that drops the fleet of its backup, whoever signed it', async () => {
@@ -195,15 +195,15 @@ describe('a client that comes back', () => {
     await world.publish({ fleets: [goodFleet(3, 101)] });
     const dropped = await serve(await good());
     await expect(
-      learn(dropped, { purpose: { kind: 'recover', fleet }, known: onlySeen() }),
+      learn(dropped, { purpose: { kind: 'recover', fleet }, trustStore: onlySeen() }),
     ).rejects.toMatchObject(failsAt('fleet'));
   });
 
   /** A client that remembers what it saw, but has no bundle to fall back on. */
-  function onlySeen(): KnownStore {
+  function onlySeen(): TrustStore {
     return {
-      load: async () => ({ ...((await known.load()) as Known), bundle: '' }),
-      save: (value) => known.save(value),
+      load: async () => ({ ...((await trustStore.load()) as TrustState), bundle: '' }),
+      save: (value) => trustStore.save(value),
     };
   }
 });
@@ -239,13 +239,13 @@ describe('a bundle that comes with an answer', () => {
 
   test('is reported once if it is bad, and changes nothing', async () => {
     const learned = await learn(await serve(await good()));
-    const before = await known.load();
+    const before = await trustStore.load();
     await world.publish();
     const unsigned = await good({ cosigners: [world.witness, ...world.thirdParties] });
     await learned.hear(unsigned, 'node 1');
     await learned.hear(unsigned, 'node 1');
     expect(reported).toMatchObject([{ from: 'node 1', why: expect.stringContaining('countersign') }]);
-    expect(await known.load()).toEqual(before);
+    expect(await trustStore.load()).toEqual(before);
   });
 
   test('is reported if it shows a different history of the log, even if everybody signed it', async () => {
@@ -273,9 +273,9 @@ describe('a bundle that comes with an answer', () => {
     const second = await good();
     await world.publish();
     await learn(await serve(await good()));
-    const saved = await known.load();
+    const saved = await trustStore.load();
     await learned.hear(second, 'node 1');
-    expect(await known.load()).toEqual(saved);
+    expect(await trustStore.load()).toEqual(saved);
   });
 
   test('is not read any more after many', async () => {
@@ -290,6 +290,6 @@ describe('a bundle that comes with an answer', () => {
     const learned = await learn(await serve(await good()));
     await learned.hear(old, 'node 1');
     expect(reported).toEqual([]);
-    expect((await known.load())?.seen.sequence).toBe(2);
+    expect((await trustStore.load())?.seen.sequence).toBe(2);
   });
 });

@@ -1,7 +1,7 @@
 /** A client loads ML-DSA-44 only for a bundle that needs it, and believes no such cosignature without it. */
 import { generateKeyPairSync, sign } from 'node:crypto';
 import { afterEach, expect, test, vi } from 'vitest';
-import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
+import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { concatBytes, utf8 } from '../../src/protocol/base/bytes.ts';
 import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';
@@ -55,11 +55,11 @@ async function cosigned(signer = privateKey): Promise<string> {
 }
 
 /** Learns from one node for each bundle. */
-function learn(bundles: readonly string[], known = memoryKnown()) {
+function learn(bundles: readonly string[], trustStore = memoryTrustStore()) {
   const { roots: root, policy, purpose } = world.options();
   const urls = bundles.map((_, i) => `https://node-${i}.example`);
   const fetch = async (url: string) => new Response(bundles[urls.indexOf(new URL(url).origin)]);
-  return learnFleet({ root, urls, policy, purpose, known, fetch, clock: () => NOW_MS });
+  return learnFleet({ root, urls, policy, purpose, trustStore, fetch, clock: () => NOW_MS });
 }
 
 afterEach(() => {
@@ -74,9 +74,9 @@ test('a cosigner with ML-DSA-44 counts for clients as it does for nodes', async 
 });
 
 test('an ML-DSA-44 cosignature also counts in a bundle that a node sends later in the session', async () => {
-  const [bundle, known] = [await cosigned(), memoryKnown()];
-  await (await learn([classical], known)).hear(bundle, 'a node');
-  expect((await known.load())?.bundle).toBe(bundle);
+  const [bundle, trustStore] = [await cosigned(), memoryTrustStore()];
+  await (await learn([classical], trustStore)).hear(bundle, 'a node');
+  expect((await trustStore.load())?.bundle).toBe(bundle);
 });
 
 test('a cosignature by another key fails the bundle', async () => {

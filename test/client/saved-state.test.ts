@@ -7,11 +7,11 @@ import {
   saveKept,
 } from '../../src/client/device-state/kept-registration.ts';
 import {
-  type MemoStore,
-  memoryMemos,
-  memosIn,
-  parseMemo,
-  spellMemo,
+  memoryPendingStore,
+  type PendingStore,
+  parsePending,
+  pendingStoreIn,
+  serialisePending,
 } from '../../src/client/device-state/pending-store.ts';
 import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
 import { utf8 } from '../../src/protocol/base/bytes.ts';
@@ -42,11 +42,15 @@ interface Seen {
   readonly tombstone?: boolean;
 }
 
-function see(memos: MemoStore, { generation, shares = 2, locked, lost, tombstone }: Seen) {
+function see(pendingStore: PendingStore, { generation, shares = 2, locked, lost, tombstone }: Seen) {
   const all = [0, 1, 2].map((i) => (i < shares ? {} : { hash: other }));
   const registration = { slot, generation, shares: all, core: { tombstone } };
   const status = { registration, proof: depositOf(generation), locked, lost };
-  return keepSeen(memos, { threshold: 2 } as Fleet, status as unknown as Parameters<typeof keepSeen>[2]);
+  return keepSeen(
+    pendingStore,
+    { threshold: 2 } as Fleet,
+    status as unknown as Parameters<typeof keepSeen>[2],
+  );
 }
 
 test.each<[string, Seen, number | undefined]>([
@@ -60,42 +64,47 @@ test.each<[string, Seen, number | undefined]>([
   ['a newer one with too few shares removes it', { generation: 3, shares: 1 }, undefined],
   ['a newer one that is locked removes it', { generation: 3, locked: true }, undefined],
 ])('a device keeps registration 2, and %s', async (_, seen, expected) => {
-  const memos = memoryMemos();
-  await see(memos, { generation: 2 });
-  await see(memos, seen);
-  expect(await loadKept(memos, slot)).toEqual(expected && depositOf(expected));
+  const pendingStore = memoryPendingStore();
+  await see(pendingStore, { generation: 2 });
+  await see(pendingStore, seen);
+  expect(await loadKept(pendingStore, slot)).toEqual(expected && depositOf(expected));
 });
 
 test('a deposit is kept only with its votes, and apart from the memo of its slot', async () => {
-  const memos = memoryMemos();
+  const pendingStore = memoryPendingStore();
   const { votes: _, ...unvoted } = depositOf(1);
   for (const deposit of [undefined, unvoted, { ...depositOf(1), told: true as const }])
-    await keepDeposited(memos, slot, deposit);
-  expect(await loadKept(memos, slot)).toBeUndefined();
-  await keepDeposited(memos, slot, { ...depositOf(1), note: 'private' });
-  expect(await loadKept(memos, slot)).toEqual(depositOf(1));
-  expect([await memos.load(slot), await loadKept(memos, other)]).toEqual([{}, undefined]);
+    await keepDeposited(pendingStore, slot, deposit);
+  expect(await loadKept(pendingStore, slot)).toBeUndefined();
+  await keepDeposited(pendingStore, slot, { ...depositOf(1), note: 'private' });
+  expect(await loadKept(pendingStore, slot)).toEqual(depositOf(1));
+  expect([await pendingStore.load(slot), await loadKept(pendingStore, other)]).toEqual([{}, undefined]);
 });
 
 test('a store that fails does not fail the copy of a registration', async () => {
   const refuse = () => Promise.reject(new Error('the disk is full'));
-  const memos = { load: refuse, save: refuse };
-  await saveKept(memos, slot, depositOf(1));
-  expect(await loadKept(memos, slot)).toBeUndefined();
+  const pendingStore = { load: refuse, save: refuse };
+  await saveKept(pendingStore, slot, depositOf(1));
+  expect(await loadKept(pendingStore, slot)).toBeUndefined();
 });
 
 test('each slot and each prefix has its own memo', async () => {
   const texts = memoryTexts();
   const memo = { deposit: depositOf(1) };
-  await memosIn(texts, 'a.').save(slot, memo);
-  expect(await memosIn(texts, 'a.').load(slot)).toEqual(memo);
-  expect([await memosIn(texts, 'a.').load(other), await memosIn(texts, 'b.').load(slot)]).toEqual([{}, {}]);
+  await pendingStoreIn(texts, 'a.').save(slot, memo);
+  expect(await pendingStoreIn(texts, 'a.').load(slot)).toEqual(memo);
+  expect([
+    await pendingStoreIn(texts, 'a.').load(other),
+    await pendingStoreIn(texts, 'b.').load(slot),
+  ]).toEqual([{}, {}]);
 });
 
 test('of a memo of release 0.1, a deposit is left only if it has votes', () => {
   const read = (deposit: object) => {
-    const { version: _, ...record } = JSON.parse(spellMemo({ deposit } as Parameters<typeof spellMemo>[0]));
-    return parseMemo(JSON.stringify(record));
+    const { version: _, ...record } = JSON.parse(
+      serialisePending({ deposit } as Parameters<typeof serialisePending>[0]),
+    );
+    return parsePending(JSON.stringify(record));
   };
   const { votes: _, ...unvoted } = depositOf(1);
   expect(read(unvoted)).toEqual({});

@@ -80,9 +80,9 @@ it('secrets and contacts move with the key, can be read halfway, and are deleted
     refused('held-elsewhere', 'finish the move'),
   );
   await next.move(key);
-  expect([await old.client.activeWays(), (await next.secrets(key)).size]).toEqual([[], 1]);
+  expect([await old.client.activeMethods(), (await next.secrets(key)).size]).toEqual([[], 1]);
   expect(await next.recoverWithContacts(codes)).toMatchObject({ kind: 'waiting' });
   await expect(next.delete(generateKey())).rejects.toEqual(refused('not-allowed'));
   await old.delete(key);
-  expect(await next.client.activeWays()).toEqual([]);
+  expect(await next.client.activeMethods()).toEqual([]);
 });

@@ -3,7 +3,7 @@ import { argon2Sync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import { type Argon2id, connect, HoldfastError, type LoginRequest, Secret } from '../../src/client/index.ts';
-import { RenewedPass } from '../../src/client/login/access-token.ts';
+import { RenewingAccessToken } from '../../src/client/login/access-token.ts';
 import { refused } from '../refusal.ts';
 
 const entry = readFileSync(new URL('../protocol/fleet/golden/entry.golden.json', import.meta.url), 'utf8');
@@ -73,32 +73,35 @@ test('a key or a passcode of another form is refused', async () => {
 
 const first = new Secret(jwt({ exp: 1000 }));
 const second = new Secret(jwt({ exp: 2000 }));
-const refusingFirst = async (pass: Secret<string>) => {
-  if (pass === first) throw new HoldfastError('pass-refused', 'expired');
+const refusingFirst = async (accessToken: Secret<string>) => {
+  if (accessToken === first) throw new HoldfastError('pass-refused', 'expired');
 };
 
 test('calls that are refused at the same time share one renewal', async () => {
   const renew = vi.fn(async () => second);
-  const pass = new RenewedPass({ pass: first, renewPass: renew }, () => 0);
-  await Promise.all([pass.use(refusingFirst), pass.use(refusingFirst)]);
+  const accessToken = new RenewingAccessToken({ accessToken: first, renewAccessToken: renew }, () => 0);
+  await Promise.all([accessToken.use(refusingFirst), accessToken.use(refusingFirst)]);
   expect(renew).toHaveBeenCalledOnce();
 });
 
 test('an access token is renewed before it expires, and a fast clock does not renew it for each call', async () => {
   const renew = vi.fn(async () => second);
   let nowMs = 0;
-  const pass = new RenewedPass({ pass: first, renewPass: renew }, () => nowMs);
-  expect(await pass.use(async (used) => used)).toBe(first);
+  const accessToken = new RenewingAccessToken({ accessToken: first, renewAccessToken: renew }, () => nowMs);
+  expect(await accessToken.use(async (used) => used)).toBe(first);
   nowMs = 5_000_000;
-  for (const _ of [1, 2]) expect(await pass.use(async (used) => used)).toBe(second);
+  for (const _ of [1, 2]) expect(await accessToken.use(async (used) => used)).toBe(second);
   expect(renew).toHaveBeenCalledOnce();
 });
 
 test("a renewal that fails, or brings somebody else's access token, is a refused access token", async () => {
   const cause = new Error('signed out');
-  const failing = new RenewedPass({ pass: first, renewPass: () => Promise.reject(cause) }, Date.now);
+  const failing = new RenewingAccessToken(
+    { accessToken: first, renewAccessToken: () => Promise.reject(cause) },
+    Date.now,
+  );
   await expect(failing.use(refusingFirst)).rejects.toMatchObject({ code: 'pass-refused', cause });
-  const renewPass = async () => new Secret(jwt({ sub: 'bob' }));
-  const other = new RenewedPass({ pass: first, renewPass }, Date.now);
+  const renewAccessToken = async () => new Secret(jwt({ sub: 'bob' }));
+  const other = new RenewingAccessToken({ accessToken: first, renewAccessToken }, Date.now);
   await expect(other.use(refusingFirst)).rejects.toEqual(refused('pass-refused', 'somebody else'));
 });

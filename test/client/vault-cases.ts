@@ -1,8 +1,8 @@
 /** A call of every method of `Vault` and `Vault.account`, and what holds after it, for vault-faults.test.ts. */
 import './fast-signatures.ts';
 import { expect } from 'vitest';
-import { memosIn } from '../../src/client/device-state/pending-store.ts';
-import { reconciledMemoOf } from '../../src/client/fleet-restore/conflicts.ts';
+import { pendingStoreIn } from '../../src/client/device-state/pending-store.ts';
+import { reconciledKeyOf } from '../../src/client/fleet-restore/conflicts.ts';
 import { type AccountManager, generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
@@ -54,9 +54,9 @@ const withRequest: Case['before'] = async (vault, person) => {
 
 /** The fleet in memory cannot be restored, so this saves what a device would have found. */
 function withConflict({ account, client }: Vault, { device }: Person): Promise<void> {
-  const memos = memosIn(device.options.storage, `holdfast.memo.${client.fleet}.`);
+  const pendingStore = pendingStoreIn(device.options.storage, `holdfast.memo.${client.fleet}.`);
   const conflicts = [{ slot: account.id, kind: 'passcode', state: 'missing' }] as const;
-  return memos.save(reconciledMemoOf(account.id), { reconciled: { tokens: [], conflicts } });
+  return pendingStore.save(reconciledKeyOf(account.id), { reconciled: { tokens: [], conflicts } });
 }
 
 export const CASES: readonly Case[] = [
@@ -237,7 +237,7 @@ export const CASES: readonly Case[] = [
     method: 'delete',
     before: withSeed,
     call: (vault, { key }, options) => vault.delete(key, options),
-    after: async (_, { other }) => expect(await other.client.activeWays()).toEqual([]),
+    after: async (_, { other }) => expect(await other.client.activeMethods()).toEqual([]),
   },
   {
     method: 'account.overview',
@@ -248,7 +248,7 @@ export const CASES: readonly Case[] = [
   {
     method: 'account.methods',
     call: ({ account }, _, options) => account.methods(options),
-    after: (got) => expect(got).toMatchObject([{ way: PASSCODE }]),
+    after: (got) => expect(got).toMatchObject([{ method: PASSCODE }]),
   },
   {
     method: 'account.registration',
@@ -317,7 +317,7 @@ export const CASES: readonly Case[] = [
   {
     method: 'account.delete',
     call: ({ account }, { owner }, options) => account.delete({ ...options, owners: [owner] }),
-    after: async (_, { other }) => expect(await other.client.activeWays()).toEqual([]),
+    after: async (_, { other }) => expect(await other.client.activeMethods()).toEqual([]),
   },
   {
     method: 'account.resume',
@@ -330,7 +330,7 @@ export const CASES: readonly Case[] = [
     // It reports a failure in its result, and the next call goes on.
     after: async (_, { device, other }) => {
       await (await device.connect()).account.resume();
-      expect(await other.client.activeWays()).toEqual([]);
+      expect(await other.client.activeMethods()).toEqual([]);
     },
   },
 ];

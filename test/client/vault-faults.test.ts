@@ -21,7 +21,9 @@ async function begin({ isNew, before }: Case): Promise<[Person, Vault]> {
 
 /** The passcode and the recovery code that are in force. */
 const inForce = ({ other }: Person) =>
-  Promise.all([PASSCODE, RECOVERY_CODE].map(async (way) => (await other.client.registration(way))?.digest));
+  Promise.all(
+    [PASSCODE, RECOVERY_CODE].map(async (method) => (await other.client.registration(method))?.digest),
+  );
 
 async function expectDone(one: Case, result: unknown, person: Person): Promise<void> {
   const status = await person.other.status();

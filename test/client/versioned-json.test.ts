@@ -6,9 +6,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
-import { parseMemo, spellMemo } from '../../src/client/device-state/pending-store.ts';
-import { parseKnown, spellKnown } from '../../src/client/device-state/trust-store.ts';
-import { memoFiles } from '../../src/client/node/index.ts';
+import { parsePending, serialisePending } from '../../src/client/device-state/pending-store.ts';
+import { parseTrustState, serialiseTrustState } from '../../src/client/device-state/trust-store.ts';
+import { filePendingStore } from '../../src/client/node/index.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { refused } from '../refusal.ts';
 
@@ -17,8 +17,8 @@ const golden = (name: string) =>
 const later = { code: 'unrecognised', message: expect.stringContaining('update this program') };
 
 describe.each([
-  ['memo', (text: string) => spellMemo(parseMemo(text))],
-  ['known', (text: string) => spellKnown(parseKnown(text))],
+  ['memo', (text: string) => serialisePending(parsePending(text))],
+  ['known', (text: string) => serialiseTrustState(parseTrustState(text))],
 ])('%s', (name, around) => {
   test('of version 1 is read, and written back unchanged', () => {
     expect(around(golden(name))).toBe(golden(name));
@@ -44,7 +44,7 @@ describe('the files of a device', () => {
   const slot = 'ab'.repeat(32) as Id;
   const load = (text: string) => {
     writeFileSync(join(folder, `${slot}.json`), text);
-    return memoFiles(folder).load(slot);
+    return filePendingStore(folder).load(slot);
   };
   afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -14,7 +14,7 @@ const create = (authenticator: Authenticators) =>
     user: { id: new Uint8Array(1), name: 'alice', displayName: 'Alice' },
     name: 'a key',
     origins: (own) => [own],
-    known: [],
+    existing: [],
   });
 
 it.each([

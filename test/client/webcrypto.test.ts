@@ -3,7 +3,7 @@
  */
 import { canonicalize } from '@tufjs/canonical-json';
 import { afterEach, expect, test, vi } from 'vitest';
-import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
+import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { algorithmsFor } from '../../src/client/fleet-keys/webcrypto.ts';
 import { requireTrusted, verifyBundleWith } from '../../src/protocol/trust/verdict.ts';
@@ -80,7 +80,7 @@ test('a runtime without Ed25519 verifies in JavaScript', async () => {
     ...options,
     root: options.roots,
     urls: ['https://node.example'],
-    known: memoryKnown(),
+    trustStore: memoryTrustStore(),
     clock: () => NOW_MS,
     fetch,
   });

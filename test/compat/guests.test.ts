@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { createRemoteJWKSet } from 'jose';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { generateClientKey, generateKey, PASSCODE, type Vault } from '../../src/client/index.ts';
-import { passFor } from '../../src/client/login/id-token.ts';
+import { accessTokenFor } from '../../src/client/login/id-token.ts';
 import { connect, fileStorage } from '../../src/client/node/index.ts';
 import type * as Login from '../../src/node/core/login/access-token.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
@@ -97,19 +97,23 @@ test('a new guest gets an account only after signing up', async () => {
 });
 
 test('nodes of 0.4, which would let any guest in, refuse these passes', async () => {
-  const old: typeof Login = createRequire(import.meta.url)(
+  const old: { makePasses: typeof Login.accessTokenVerifier } = createRequire(import.meta.url)(
     join(checkOut(commitOf('0.4')), 'src/node/core/login/pass.ts'),
   );
   const keys = createRemoteJWKSet(new URL(service.jwksUrl));
-  const passes = old.makePasses(
+  const accessTokens = old.makePasses(
     'example.org',
     [{ ...service, keys, clients: [], tenant: 'example', lifeMaxMs: 3_600_000 }],
     Date.now,
   );
   const clientKey = await generateClientKey();
   const check = async (isGuest: boolean) => {
-    const pass = await passFor(await idToken('anybody', isGuest), { clientKey, fetch, exchange: url });
-    return passes.check(pass, PASSCODE, clientKey.publicKey);
+    const accessToken = await accessTokenFor(await idToken('anybody', isGuest), {
+      clientKey,
+      fetch,
+      exchange: url,
+    });
+    return accessTokens.check(accessToken, PASSCODE, clientKey.publicKey);
   };
   await check(false);
   await expect(check(true)).rejects.toMatchObject({ code: 'pass-refused' });

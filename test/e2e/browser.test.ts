@@ -272,7 +272,7 @@ describe('a page of an origin that is not configured', () => {
   });
 
   it('cannot ask a node even with a stolen pass', async () => {
-    const { pass } = await fleet.login('alice');
+    const { accessToken } = await fleet.login('alice');
     const url = `${fleet.entry.fleets[0]?.nodes[0]?.url.replace(/\/$/, '')}/v1/status`;
     const ask = ([to, bearer]: readonly string[]) =>
       fetch(to ?? '', {
@@ -283,7 +283,7 @@ describe('a page of an origin that is not configured', () => {
         (response) => response.status,
         (error: Error) => error.name,
       );
-    expect(await (await open(elsewhere)).evaluate(ask, [url, pass.reveal()])).toBe('TypeError');
-    expect(await (await open(home)).evaluate(ask, [url, pass.reveal()])).toBe(400);
+    expect(await (await open(elsewhere)).evaluate(ask, [url, accessToken.reveal()])).toBe('TypeError');
+    expect(await (await open(home)).evaluate(ask, [url, accessToken.reveal()])).toBe(400);
   });
 });

@@ -9,15 +9,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import {
-  type ClientOptions,
   DEFAULT_POLICY,
   type FleetEntry,
   generateClientKey,
   KDF_MIN,
-  memoryMemos,
+  memoryPendingStore,
   PasskeyClient,
   parseEntry,
   Secret,
+  type VaultClientOptions,
 } from '../../src/client/index.ts';
 import { fetchWith, nativeArgon2id } from '../../src/client/node/index.ts';
 import type { ConfigFile } from '../../src/node/core/config/config.ts';
@@ -292,20 +292,20 @@ export class TestFleet {
     const headers = { 'content-type': 'application/json', connection: 'close' };
     const post = () => this.#web.fetch(`${this.profile.accounts}/login`, { method: 'POST', headers, body });
     const response = await post().catch(post);
-    const { pass } = (await response.json()) as { pass: string };
-    return { clientKey, pass: new Secret(pass), tenant: this.profile.tenant };
+    const { pass: accessToken } = (await response.json()) as { pass: string };
+    return { clientKey, accessToken: new Secret(accessToken), tenant: this.profile.tenant };
   }
 
   /**
    * A device of this user, logged in, with a memory of its own.
    * @param first the node that it talks to first, from 0
    */
-  async device(user: string, first = 0, changed: Partial<ClientOptions> = {}): Promise<PasskeyClient> {
+  async device(user: string, first = 0, changed: Partial<VaultClientOptions> = {}): Promise<PasskeyClient> {
     return new PasskeyClient({
       entry: this.entry,
       allowSimulated: true,
       ...(await this.login(user)),
-      memos: memoryMemos(),
+      pendingStore: memoryPendingStore(),
       fetch: this.#web.fetch,
       first,
       argon2id: nativeArgon2id,

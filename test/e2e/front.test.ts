@@ -37,7 +37,7 @@ beforeAll(async () => {
 });
 afterAll(() => fleet?.down());
 
-async function passOf(user: string, clientKey: object): Promise<string> {
+async function accessTokenOf(user: string, clientKey: object): Promise<string> {
   const init = {
     method: 'POST',
     headers: { connection: 'close' },
@@ -52,7 +52,7 @@ const newStorage = () => fileStorage(mkdtempSync(join(fleet.folder, 'device-')))
 const deviceOf = (user: string, changed: Partial<ConnectOptions> = {}) =>
   connect({
     profile: fleet.profile,
-    login: ({ clientKey }) => passOf(user, clientKey),
+    login: ({ clientKey }) => accessTokenOf(user, clientKey),
     storage: newStorage(),
     verify: fastVerify(),
     ...changed,
@@ -107,7 +107,7 @@ describe('the vault of an app', () => {
     await vault.addRecoveryCode(key);
     await vault.recover(WRONG);
     expect(await counted()).toEqual({ guessesLeft: 9, guessesUsed: 1 });
-    expect((await client.activeWays()).map(({ way }) => way)).toEqual([PASSCODE, RECOVERY_CODE]);
+    expect((await client.activeMethods()).map(({ method }) => method)).toEqual([PASSCODE, RECOVERY_CODE]);
     const owner = ownerFrom(ownerScalar(new Secret(Buffer.from(key, 'hex'))));
     expect(await client.remove(RECOVERY_CODE, { owner })).toMatchObject({ kind: 'deposited' });
     expect(await client.registration(RECOVERY_CODE)).toBeUndefined();
@@ -128,8 +128,8 @@ describe('the vault of an app', () => {
     const vault = await deviceOf('carol', {
       login: async ({ clientKey, refused: old }) => {
         asked.push(old !== undefined);
-        const pass = await passOf('carol', clientKey);
-        return old === undefined ? `${pass.slice(0, -10)}AAAAAAAAAA` : pass;
+        const accessToken = await accessTokenOf('carol', clientKey);
+        return old === undefined ? `${accessToken.slice(0, -10)}AAAAAAAAAA` : accessToken;
       },
     });
     expect([await vault.status(), await vault.status()]).toEqual([{ kind: 'nothing' }, { kind: 'nothing' }]);
@@ -163,7 +163,7 @@ describe('from the last key typed to the key in hand', () => {
       await expect.poll(taken).toContain('status');
       return PIN;
     };
-    const { authority } = await recoverKey(vault, { way: PASSCODE, ask }, () => undefined);
+    const { authority } = await recoverKey(vault, { method: PASSCODE, ask }, () => undefined);
     expect(authority).toMatchObject({ confirmed: false });
     expect([await vault.flush(), taken()]).toEqual([true, ['attempt', 'confirm']]);
   });
@@ -207,7 +207,7 @@ describe('a passkey', () => {
 
   it('is refused without a prompt on an empty account, and with another key', async () => {
     const [vault, authenticators] = [await deviceOf('heidi'), new SoftwareAuthenticator()];
-    const add = () => vault.addPasskey(generateKey(), { ...passkey, authenticators, evenAsOnlyWayIn: true });
+    const add = () => vault.addPasskey(generateKey(), { ...passkey, authenticators, evenAsOnlyMethod: true });
     await expect(add()).rejects.toEqual(refused('not-allowed', 'under a passcode first'));
     await storeQuickly(vault);
     await expect(add()).rejects.toEqual(refused('not-allowed', 'recover it first'));
@@ -236,7 +236,7 @@ describe('secrets and contacts on real nodes, from a device whose clock is ten m
       .poll(() => other.recoverWithContacts(codes), { timeout: 60_000, interval: 1000 })
       .toMatchObject({ key });
     await vault.delete(key);
-    await expect.poll(() => other.client.activeWays()).toEqual([]);
+    await expect.poll(() => other.client.activeMethods()).toEqual([]);
   });
 });
 
@@ -248,7 +248,7 @@ for (const [name, { isThere }] of Object.entries(ENGINES))
     async () => {
       const shown: string[] = [];
       const call = startEngine(name as keyof typeof ENGINES, fleet.folder, fleet.fetch, {
-        login: ({ clientKey }: { clientKey: object }) => passOf(name, clientKey),
+        login: ({ clientKey }: { clientKey: object }) => accessTokenOf(name, clientKey),
         show: (code: string) => void shown.push(code),
       });
       await expect(call('status')).rejects.toMatchObject({ data: { code: 'configuration' } });
@@ -282,7 +282,7 @@ it.runIf(HAS_HERMES)(
       ...reactNativePasskeys(new SoftwareAuthenticator(ANDROID)),
       isLong: () => IS_LONG,
       profile: () => JSON.stringify({ ...fleet.profile, root }),
-      login: (clientKey: object) => passOf('ivan', clientKey),
+      login: (clientKey: object) => accessTokenOf('ivan', clientKey),
       argon2id: async (password: number[], salt: number[], parameters: Argon2idParameters) => [
         ...(await nativeArgon2id(Uint8Array.from(password), Uint8Array.from(salt), parameters)),
       ],

@@ -13,7 +13,7 @@ import {
   choosePasscode,
   clientKeyJwk,
   generateClientKey,
-  memoryMemos,
+  memoryPendingStore,
   normalisePasscode,
   PASSCODE,
   parseEntry,
@@ -82,7 +82,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     await stopFleet(at('fleet')).finally(() => rmSync(folder, { recursive: true, force: true }));
   });
 
-  async function passOf(user: string, clientKey: object): Promise<string> {
+  async function accessTokenOf(user: string, clientKey: object): Promise<string> {
     const body = JSON.stringify({ user, clientKey });
     const ask = () =>
       web!.fetch(`${profile.accounts}/login`, {
@@ -97,7 +97,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   const vaultOf = (user: string) =>
     connect({
       profile: { tenant: profile.tenant, entryFile: at('fleet/fleet-entry.json'), allowSimulated: true },
-      login: ({ clientKey }) => passOf(user, clientKey),
+      login: ({ clientKey }) => accessTokenOf(user, clientKey),
       storage: fileStorage(at(`app-${user}`)),
       fetch: web!.fetch,
     });
@@ -105,13 +105,13 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   /** @param first the node that carries the messages */
   async function device(user: string, first: number): Promise<VaultClient> {
     const clientKey = await generateClientKey();
-    const pass = await passOf(user, clientKeyJwk(clientKey.publicKey));
+    const accessToken = await accessTokenOf(user, clientKeyJwk(clientKey.publicKey));
     const entry = parseEntry(readFileSync(at('fleet/fleet-entry.json'), 'utf8'));
     const session = {
       clientKey,
-      pass: new Secret(pass),
+      accessToken: new Secret(accessToken),
       tenant: profile.tenant,
-      memos: memoryMemos(),
+      pendingStore: memoryPendingStore(),
       fetch: web!.fetch,
     };
     return new VaultClient({
@@ -152,7 +152,7 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     await deposit('by-old', 2);
     for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
     const [vault, key] = [await vaultOf('by-new'), deposited.get('by-new')!];
-    expect(await vault.client.activeWays()).toHaveLength(1);
+    expect(await vault.client.activeMethods()).toHaveLength(1);
     // Most nodes are old. Before 0.4 they did not know the slots of secrets and contacts.
     const early = vault.setSecret(key, 'early', key);
     await (isSince(version, '0.4') ? early : expect(early).rejects.toThrow('earlier release'));

@@ -20,28 +20,28 @@ const fromHex = (text: string) =>
   Uint8Array.from(text.match(/../g) ?? [], (byte) => Number.parseInt(byte, 16));
 
 /** Another device each time, with a client key of its own. */
-async function connect({ accounts, tenant, line, user }: Order, memos: sdk.MemoStore) {
+async function connect({ accounts, tenant, line, user }: Order, pendingStore: sdk.PendingStore) {
   const clientKey = await sdk.generateClientKey();
   const response = await fetch(`${accounts}/login`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ user, clientKey: sdk.clientKeyJwk(clientKey.publicKey) }),
   });
-  const { pass } = (await response.json()) as { pass: string };
+  const { pass: accessToken } = (await response.json()) as { pass: string };
   return new sdk.PasskeyClient({
     entry: sdk.parseEntry(line),
     allowSimulated: true,
     tenant,
-    pass: new sdk.Secret(pass),
+    accessToken: new sdk.Secret(accessToken),
     clientKey,
-    memos,
+    pendingStore,
   });
 }
 
 /** Acts as a device without memory. */
 async function act(order: Order) {
   const { passcode, key } = order;
-  const client = await connect(order, sdk.memoryMemos());
+  const client = await connect(order, sdk.memoryPendingStore());
   const input = sdk.normalisePasscode(passcode);
   if (key !== undefined) {
     const done = await client.deposit(sdk.PASSCODE, new sdk.Secret(fromHex(key)), input, {
@@ -56,13 +56,13 @@ async function act(order: Order) {
 
 /** Keeps this note in the memo of one slot. @returns the note from before, and the device's key in hex */
 async function keep(note: string) {
-  const { memos, clientKey } = await openBrowserStores('holdfast-test');
-  const slot = 'ab'.repeat(32) as Parameters<typeof memos.load>[0];
-  const { deposit } = await memos.load(slot);
+  const { pendingStore, clientKey } = await openBrowserStores('holdfast-test');
+  const slot = 'ab'.repeat(32) as Parameters<typeof pendingStore.load>[0];
+  const { deposit } = await pendingStore.load(slot);
   const { publicKey, sign } = await clientKey();
   await sign(publicKey);
   const signed = { bytes: publicKey, signature: publicKey };
-  await memos.save(slot, { deposit: { registration: publicKey, activation: signed, note } });
+  await pendingStore.save(slot, { deposit: { registration: publicKey, activation: signed, note } });
   return { before: deposit?.note ?? 'nothing', publicKey: toHex(publicKey) };
 }
 
@@ -71,8 +71,8 @@ async function keep(note: string) {
  * @returns the code of an error too
  */
 async function usePasskey(order: Order) {
-  const { memos } = await openBrowserStores(`holdfast-${order.user}`);
-  const client = await connect(order, memos);
+  const { pendingStore } = await openBrowserStores(`holdfast-${order.user}`);
+  const client = await connect(order, pendingStore);
   const relyingParty = { id: 'localhost', name: 'Vault' };
   const user = { name: order.user, displayName: order.user };
   try {

@@ -3,10 +3,10 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   type Authenticators,
-  type ClientOptions,
   normalisePasscode,
   PASSCODE,
   Secret,
+  type VaultClientOptions,
 } from '../../src/client/index.ts';
 import { type Forged, SoftwareAuthenticator } from '../client/authenticator.ts';
 import { QUICK, TestFleet } from './fleet.ts';
@@ -30,7 +30,7 @@ const ports = (software: SoftwareAuthenticator): Authenticators => ({
   get: (options) => software.get(options),
 });
 
-const deviceOf = (person: string, changed?: Partial<ClientOptions>) =>
+const deviceOf = (person: string, changed?: Partial<VaultClientOptions>) =>
   fleet.device(person, undefined, changed);
 
 /** A person with a passcode, and a passkey on this authenticator. */
@@ -90,7 +90,7 @@ describe('a passkey', () => {
     }
     const [passkey] = await client.passkeys();
     const { events } = await client.events(PASSCODE);
-    const told = events.filter(({ slot }) => passkey !== undefined && slot === client.slot(passkey.way));
+    const told = events.filter(({ slot }) => passkey !== undefined && slot === client.slot(passkey.method));
     expect(told).toContainEqual(expect.objectContaining({ kind: 'success', count: 2 }));
     expect(told).toContainEqual(expect.objectContaining({ kind: 'copied', count: 1 }));
   });
@@ -104,7 +104,7 @@ describe('a passkey', () => {
     expect(await client.recoverByPasskey({ authenticators })).toEqual({ kind: 'nothing' });
     const next = { name: 'another', relyingParty, user, authenticators: new SoftwareAuthenticator(ORIGIN) };
     expect(await client.addPasskey(key, next)).toMatchObject({ kind: 'deposited' });
-    expect(await client.passkeys()).toMatchObject([{ name: 'another', way: old.way }]);
+    expect(await client.passkeys()).toMatchObject([{ name: 'another', method: old.method }]);
   });
 });
 

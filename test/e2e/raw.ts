@@ -6,10 +6,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type ClientKey,
-  type ClientOptions,
   PASSCODE,
   type Secret,
   type VaultClient,
+  type VaultClientOptions,
 } from '../../src/client/index.ts';
 import { type Id, NO_ID, toBase64url } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
@@ -71,7 +71,7 @@ export const accountsFile = (fleet: TestFleet, ...path: string[]): Json =>
 
 /** A person's login, with which tests make requests by hand. */
 export class Raw {
-  readonly pass: string;
+  readonly accessToken: string;
   readonly clientKey: ClientKey;
   readonly place: SlotAddress;
   readonly slot: Id;
@@ -82,13 +82,13 @@ export class Raw {
   private constructor(
     fleet: TestFleet,
     user: string,
-    login: { pass: Secret<string>; clientKey: ClientKey; tenant: string },
+    login: { accessToken: Secret<string>; clientKey: ClientKey; tenant: string },
   ) {
     this.#fleet = fleet;
-    this.pass = login.pass.reveal();
+    this.accessToken = login.accessToken.reveal();
     this.clientKey = login.clientKey;
     const account = accountId(fleet.entry.namespace, fleet.profile.accounts, user);
-    this.place = { tenant: login.tenant, account, way: PASSCODE };
+    this.place = { tenant: login.tenant, account, method: PASSCODE };
     this.slot = slotId(this.place);
   }
 
@@ -134,7 +134,11 @@ export class Raw {
   ): Promise<Heard> {
     const response = await this.#fleet.fetch(`${urlOf(this.#fleet)}${path}`, {
       method: 'POST',
-      headers: { authorization: `Bearer ${this.pass}`, 'content-type': 'application/json', ...headers },
+      headers: {
+        authorization: `Bearer ${this.accessToken}`,
+        'content-type': 'application/json',
+        ...headers,
+      },
       body:
         typeof body === 'string' || body instanceof Uint8Array ? (body as BodyInit) : JSON.stringify(body),
     });
@@ -174,7 +178,7 @@ export interface Exchange {
 export async function overheard(
   fleet: TestFleet,
   user: string,
-  changed: Partial<ClientOptions> = {},
+  changed: Partial<VaultClientOptions> = {},
 ): Promise<{ device: VaultClient; exchanges: Exchange[] }> {
   const exchanges: Exchange[] = [];
   const device = await fleet.device(user, 0, {

@@ -63,15 +63,15 @@ describe('a thief with a login alone', () => {
     const opened = await device.recover(PASSCODE, RIGHT);
     if (opened.kind !== 'opened') return expect.fail(opened.kind);
     const { events } = await device.events(PASSCODE);
-    for (const way of [PASSCODE, RECOVERY_CODE]) {
+    for (const method of [PASSCODE, RECOVERY_CODE]) {
       const waiting = pendingAnnouncements(
-        events.filter(({ slot }) => slot === device.slot(way)),
-        way === PASSCODE ? 1 : 0,
+        events.filter(({ slot }) => slot === device.slot(method)),
+        method === PASSCODE ? 1 : 0,
       );
       expect(waiting.length).toBeGreaterThan(0);
       for (const announced of waiting) {
         const by = { registration: opened.registration, owner: opened.opened.owner };
-        expect(await device.cancel(way, announced, by)).toMatchObject({ kind: 'cancelled' });
+        expect(await device.cancel(method, announced, by)).toMatchObject({ kind: 'cancelled' });
       }
     }
     const own = new Secret(systemRandom(32));

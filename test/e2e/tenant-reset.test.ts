@@ -131,12 +131,12 @@ it('support sees counts, times and announcements of an account, and the lookup i
     ways: { way: string; announcedSeconds: number[] }[];
   }[];
   expect(answers).toHaveLength(3);
-  for (const { ways } of answers) {
-    expect(ways).toMatchObject([
+  for (const { ways: methods } of answers) {
+    expect(methods).toMatchObject([
       { way: 'passcode', state: 'open', guessesLeft: 10, freeingSeconds: expect.any(Number) },
       { way: 'recovery-code', state: 'open' },
     ]);
-    expect(JSON.stringify(ways)).not.toMatch(/[\w-]{32}/);
+    expect(JSON.stringify(methods)).not.toMatch(/[\w-]{32}/);
   }
   const events = async () =>
     JSON.parse((await holdfast('dev', 'events', '--dir', fleet.folder, '--json')).out);

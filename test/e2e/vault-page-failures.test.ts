@@ -66,7 +66,7 @@ async function restore(page: Page): Promise<void> {
 const expectAlert = (page: Page, words: RegExp | string) =>
   page.getByRole('alert').filter({ hasText: words }).waitFor();
 
-const change = (page: Page, way: string, action: string) => press(page, `${way}: ${action}`);
+const change = (page: Page, method: string, action: string) => press(page, `${method}: ${action}`);
 
 async function beginPasskey(page: Page, name: string): Promise<void> {
   await page.goto(`${url}/#account`);
@@ -355,11 +355,11 @@ it(
 
 /** What the old fleet and the new one keep under a person's passcode and recovery code. */
 async function held(user: string) {
-  const ways = [fleets.old, fleets.new].map(async (fleet) => {
+  const methods = [fleets.old, fleets.new].map(async (fleet) => {
     const there = await fleet.device(user, 0, { ...(await fleets.old.login(user)), fetch: fleet.fetch });
-    return Promise.all([PASSCODE, RECOVERY_CODE].map((way) => there.holds(way)));
+    return Promise.all([PASSCODE, RECOVERY_CODE].map((method) => there.holds(method)));
   });
-  return Promise.all(ways);
+  return Promise.all(methods);
 }
 
 it(

@@ -21,7 +21,7 @@ async function registered(algorithm: PasskeyCredential['algorithm'] = 'ES256') {
   const authenticator = new SoftwareAuthenticator('https://vault.example', algorithm);
   // The longest id that WebAuthn allows, with the longest key.
   if (algorithm === 'RS256') authenticator.idBytes = 1023;
-  const wanted = { rp, user, name: 'a key', origins: (own: string) => [own], known: [] };
+  const wanted = { rp, user, name: 'a key', origins: (own: string) => [own], existing: [] };
   return {
     authenticator,
     credential: decodeCredential((await createPasskey(authenticator, wanted)).credential),

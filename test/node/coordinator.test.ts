@@ -11,13 +11,13 @@ import { LINGER_MS, OneNode } from './one-node.ts';
 
 let node: OneNode;
 let deal: Deal;
-let standing: ProvenRegistration;
+let activeRegistration: ProvenRegistration;
 
 beforeEach(async () => {
   node = await OneNode.make();
   deal = node.bench.deal(1);
-  standing = node.bench.activateEverywhere(deal);
-  await node.member.ask({ op: 'activate', standing });
+  activeRegistration = node.bench.activateEverywhere(deal);
+  await node.member.ask({ op: 'activate', activeRegistration });
 });
 afterEach(() => node.close());
 
@@ -30,7 +30,7 @@ describe('a client that asks for the status of an account', () => {
   it('gets the registration that the carrying node missed', async () => {
     const next = node.bench.deal(2);
     node.bench.activateEverywhere(next, node.bench.replacing(next, deal));
-    const { standing: shown, said: statements } = await node.clients.status(request('status'));
+    const { activeRegistration: shown, said: statements } = await node.clients.status(request('status'));
     expect(statements).toHaveLength(3);
     expect(shown && registrationOf(shown, node.bench.fleet).generation).toBe(2);
   });
@@ -71,7 +71,9 @@ describe('somebody with a login', () => {
     const ask = node.bench.confirm(deal, 1, votes);
     if (ask.op !== 'confirm') expect.fail('not a confirmation');
     for (const other of node.others) other.did = [];
-    await expect(node.clients.activate(standing, stranger())).rejects.toMatchObject({ code: 'pass-refused' });
+    await expect(node.clients.activate(activeRegistration, stranger())).rejects.toMatchObject({
+      code: 'pass-refused',
+    });
     await expect(node.clients.confirm(ask.confirmed, stranger())).rejects.toMatchObject({
       code: 'pass-refused',
     });

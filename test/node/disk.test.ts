@@ -32,11 +32,11 @@ const opened = { kind: 'opened', opened: { secret } };
 async function held(
   node: number,
   person: Person,
-): Promise<SlotRecord & Required<Pick<SlotRecord, 'standing'>>> {
+): Promise<SlotRecord & Required<Pick<SlotRecord, 'activeRegistration'>>> {
   return vi.waitFor(async () => {
     const record = await fleet.store(node).load(person.slot);
-    if (record?.standing === undefined) throw new Error('not there yet');
-    return { ...record, standing: record.standing };
+    if (record?.activeRegistration === undefined) throw new Error('not there yet');
+    return { ...record, activeRegistration: record.activeRegistration };
   }, soon);
 }
 
@@ -69,18 +69,22 @@ test("a node does not accept a registration with an attacker's unlock key from i
     argon2id: () => new Uint8Array(32),
   });
   await caughtUp(0, 1, 2);
-  await fleet.store(2).save(ada.slot, { ...record, standing: { ...record.standing, registration } });
+  await fleet
+    .store(2)
+    .save(ada.slot, { ...record, activeRegistration: { ...record.activeRegistration, registration } });
   const said = await fleet.service(2).member.ask({ op: 'status', ...(await ada.authorised('status')) });
   if ('refused' in said) return expect.fail(said.message);
   // A peer's feed may have healed it already.
-  const { digest } = parseRegistration(record.standing.registration, fleet.fleet);
+  const { digest } = parseRegistration(record.activeRegistration.registration, fleet.fleet);
   expect([NO_ID, digest]).toContain(decodeMessage('node/status', said.bytes).digest);
   expect(fleet.traces).toContainEqual(expect.objectContaining({ node: 2, what: 'store-not-believed' }));
   // The next guess that this node sees brings the true registration.
   fleet.cut(1);
   expect(await ada.recover('135790')).toMatchObject(opened);
   fleet.join(1);
-  expect((await held(2, ada)).standing.registration).toEqual(record.standing.registration);
+  expect((await held(2, ada)).activeRegistration.registration).toEqual(
+    record.activeRegistration.registration,
+  );
 });
 
 test("a node does not accept another slot's registration in this slot", async () => {
@@ -89,8 +93,8 @@ test("a node does not accept another slot's registration in this slot", async ()
   await eve.deposit('000000', new Uint8Array(32));
   const [his, hers] = [await held(2, bob), await held(2, eve)];
   await caughtUp(0, 1, 2);
-  await fleet.store(2).save(eve.slot, { ...hers, standing: his.standing });
-  expect((await fleet.service(2).member.proofOf(eve.slot))?.standing).toBeUndefined();
+  await fleet.store(2).save(eve.slot, { ...hers, activeRegistration: his.activeRegistration });
+  expect((await fleet.service(2).member.proofOf(eve.slot))?.activeRegistration).toBeUndefined();
 });
 
 test("a node skips what does not verify in a peer's feed, and learns the rest", async () => {
@@ -101,12 +105,15 @@ test("a node skips what does not verify in a peer's feed, and learns the rest", 
   await gil.deposit('135790', secret);
   await fleet.stop(2);
   await caughtUp(0, 1);
-  const [vote, ...votes] = record.standing.votes;
+  const [vote, ...votes] = record.activeRegistration.votes;
   const forged = { ...vote!, signature: vote!.signature.map((byte, i) => (i === 9 ? byte ^ 1 : byte)) };
   for (const node of [0, 1])
     await fleet
       .store(node)
-      .save(fay.slot, { ...record, standing: { ...record.standing, votes: [forged, ...votes] } });
+      .save(fay.slot, {
+        ...record,
+        activeRegistration: { ...record.activeRegistration, votes: [forged, ...votes] },
+      });
   // A node that is asked for one proof checks it itself. Whole pages go out as the disk has them.
   for (const node of [0, 1])
     vi.spyOn(fleet.service(node).member, 'changes').mockImplementation((after, limit) =>
@@ -123,5 +130,5 @@ test("a node skips what does not verify in a peer's feed, and learns the rest", 
   );
   const head = (await fleet.store(0).changesAfter(0, 1)).head;
   await vi.waitFor(async () => expect(await fleet.store(2).cursor(fleet.idOf(0))).toBe(head), soon);
-  expect((await fleet.store(2).load(fay.slot))?.standing).toBeUndefined();
+  expect((await fleet.store(2).load(fay.slot))?.activeRegistration).toBeUndefined();
 });

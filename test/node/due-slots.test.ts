@@ -15,7 +15,7 @@ it.each([
   "a node saves the elapsed waiting time of a tenant's act until the act expires, so that a restart does not reset it: day %i",
   (days, what) => {
     const waited = { passedMs: days * DAY_MS, noted: { ...now, run: 'before' } };
-    const record = { ...anyRecord().record, freeing: { digest: anyId(), waited } };
+    const record = { ...anyRecord().record, pendingReset: { digest: anyId(), waited } };
     expect(nextDueAction(record, undefined, undefined, rules)?.what).toBe(what);
   },
 );

@@ -19,7 +19,7 @@ let deal: Deal;
 beforeEach(async () => {
   node = await OneNode.make();
   deal = node.bench.deal(1);
-  await node.member.ask({ op: 'activate', standing: node.bench.activateEverywhere(deal) });
+  await node.member.ask({ op: 'activate', activeRegistration: node.bench.activateEverywhere(deal) });
   for (const attempt of [1, 2, 3]) {
     const votes = node.bench.guess(deal, attempt, node.element(), node.others);
     await node.member.learn({ attempt: { votes } });
@@ -63,7 +63,10 @@ it('the background task postpones a lock that it cannot get now, and retries in 
 it('the history of a deletion is kept for the longest waiting time, even if somebody sets the clock forward', async () => {
   const { bench, driver, member, store } = node;
   const gone = bench.deal(2, true);
-  await member.ask({ op: 'activate', standing: bench.activateEverywhere(gone, bench.replacing(gone, deal)) });
+  await member.ask({
+    op: 'activate',
+    activeRegistration: bench.activateEverywhere(gone, bench.replacing(gone, deal)),
+  });
   const { slot } = gone.registration;
   const kinds = async () => {
     await turn();

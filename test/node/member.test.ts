@@ -13,13 +13,13 @@ import { OneNode } from './one-node.ts';
 const GUESS_DELAY_MS = 1_000;
 let node: OneNode;
 let deal: Deal;
-let standing: ProvenRegistration;
+let activeRegistration: ProvenRegistration;
 
 beforeEach(async () => {
   node = await OneNode.make({ guessDelaysMs: [GUESS_DELAY_MS], accountsMax: 1 });
   deal = node.bench.deal(1);
-  standing = node.bench.activateEverywhere(deal);
-  await node.member.ask({ op: 'activate', standing });
+  activeRegistration = node.bench.activateEverywhere(deal);
+  await node.member.ask({ op: 'activate', activeRegistration });
 });
 afterEach(() => node.close());
 
@@ -42,7 +42,7 @@ it('a node whose token is far behind counts no new guess, and still finishes an 
   Object.assign(node.body.token, { waitMs: 3000 });
   expect(codeOf(await vote(1))).toBe('overloaded');
   expect(await countersOf()).toMatchObject({ tried: 0 });
-  expect(codeOf(await node.member.ask({ op: 'activate', standing }))).toBe('accepted');
+  expect(codeOf(await node.member.ask({ op: 'activate', activeRegistration }))).toBe('accepted');
 });
 
 it('a node counts the next guess when the delay since it counted the last one is over', async () => {
@@ -85,7 +85,7 @@ it("a node refuses new accounts beyond a tenant's limit, and keeps serving the e
 });
 
 it('a node locks all slots of the account while it decides about one of them or about an objection', async () => {
-  const code = { ...deal.registration.core.place, way: RECOVERY_CODE };
+  const code = { ...deal.registration.core.place, method: RECOVERY_CODE };
   const next = node.bench.deal(2);
   const waits = async (work: () => Promise<unknown>) => {
     const free = Promise.withResolvers<void>();
@@ -128,8 +128,8 @@ describe('a node that receives a proof', () => {
     expect(await node.member.learn({ attempt: { votes } })).toBe(false);
     const next = node.bench.deal(2);
     const later = node.bench.activateEverywhere(next, node.bench.replacing(next, deal));
-    expect(await node.member.learn({ standing: later })).toBe(true);
-    expect(await node.member.learn({ standing })).toBe(false);
+    expect(await node.member.learn({ activeRegistration: later })).toBe(true);
+    expect(await node.member.learn({ activeRegistration })).toBe(false);
   });
 });
 
@@ -177,8 +177,11 @@ describe('a node', () => {
   it('does not believe a registration on its disk without proof, and tells nobody of it', async () => {
     const { slot } = deal.registration;
     const record = (await node.store.load(slot)) ?? expect.fail('no record');
-    await node.store.save(slot, { ...record, standing: { ...standing, votes: standing.votes.slice(1) } });
-    expect((await node.member.proofOf(slot))?.standing).toBeUndefined();
+    await node.store.save(slot, {
+      ...record,
+      activeRegistration: { ...activeRegistration, votes: activeRegistration.votes.slice(1) },
+    });
+    expect((await node.member.proofOf(slot))?.activeRegistration).toBeUndefined();
     expect(codeOf(await vote(1))).toBe('unknown-generation');
     expect(node.traces).toContain('store-not-believed');
   });
@@ -210,14 +213,14 @@ describe('a node', () => {
   });
 
   it('does not believe its disk if it holds the registration of another way in', async () => {
-    const code = node.bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = node.bench.deal(1, false, { method: RECOVERY_CODE });
     const { slot, core } = code.registration;
     await node.member.ask({
       op: 'activate',
-      standing: node.bench.activateEverywhere(code, node.bench.replacing(code, deal)),
+      activeRegistration: node.bench.activateEverywhere(code, node.bench.replacing(code, deal)),
     });
-    await node.store.save(slot, { place: core.place, standing });
-    expect((await node.member.proofOf(slot))?.standing).toBeUndefined();
+    await node.store.save(slot, { place: core.place, activeRegistration });
+    expect((await node.member.proofOf(slot))?.activeRegistration).toBeUndefined();
   });
 
   it('that lost a record gets it from the others before it says who owns the account', async () => {
@@ -243,7 +246,7 @@ it('a node allows only a few more guesses at a passcode as soon as it learns of 
   const next = node.bench.deal(2, false, { guesses: 10 });
   await node.member.ask({
     op: 'activate',
-    standing: node.bench.activateEverywhere(next, node.bench.replacing(next, deal)),
+    activeRegistration: node.bench.activateEverywhere(next, node.bench.replacing(next, deal)),
   });
   await node.body.token.counters.readmit(4, false);
   await node.member.ask(node.bench.attempt('attempt-vote', next, 1, node.element()));

@@ -15,7 +15,7 @@ import {
   PASSKEYS,
   PASSKEYS_MAX,
   RECOVERY_CODE,
-  type WayIn,
+  type RecoveryMethodId,
 } from '../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
@@ -38,7 +38,7 @@ const secret = new Uint8Array(randomBytes(32));
 /** This registration's owner key is not the one of the account. */
 const another = new Uint8Array(randomBytes(32));
 const opened = { kind: 'opened', opened: { secret } };
-const PASSKEY = PASSKEYS[0] as WayIn;
+const PASSKEY = PASSKEYS[0] as RecoveryMethodId;
 
 test('no single request uses up the attempt numbers of a recovery code', async () => {
   const [ada, thief] = [
@@ -81,13 +81,13 @@ test('the recovery code opens while strangers with the login guess at it all the
 
 test('one login occupies at most one slot for each kind of way in', async () => {
   const name = new Uint8Array(randomBytes(32));
-  for (const way of [
+  for (const method of [
     { ...PASSCODE, name },
     { ...RECOVERY_CODE, name },
     { ...PASSKEY, name },
     { ...PASSKEY, name: Uint8Array.of(PASSKEYS_MAX) },
   ]) {
-    const thief = await Person.of(fleet, 'bob', way);
+    const thief = await Person.of(fleet, 'bob', method);
     await expect(thief.deposit('135790', secret)).rejects.toMatchObject({ code: 'malformed' });
   }
   const thief = await Person.of(fleet, 'bob', PASSKEY);
@@ -177,11 +177,11 @@ test('a coordinator that leaves out a sealed share does not make the client give
     const ask = member.ask.bind(member);
     return vi.spyOn(member, 'ask').mockImplementation((asked) => {
       if (asked.op !== 'activate') return ask(asked);
-      const whole = parseRegistration(asked.standing.registration, fleet.fleet);
+      const whole = parseRegistration(asked.activeRegistration.registration, fleet.fleet);
       return ask({
         ...asked,
-        standing: {
-          ...asked.standing,
+        activeRegistration: {
+          ...asked.activeRegistration,
           registration: dropShares(whole, fleet.fleet, node === 2 ? kept : node).bytes,
         },
       });
@@ -190,8 +190,9 @@ test('a coordinator that leaves out a sealed share does not make the client give
   expect(await gus.deposit('135790', secret)).toMatchObject({ kind: 'deposited' });
   for (const spy of spies) spy.mockRestore();
   const shareOf2 = async () =>
-    parseRegistration((await fleet.store(2).load(gus.slot))!.standing!.registration, fleet.fleet).shares[2];
-  expect((await fleet.store(2).load(gus.slot))?.standing).toBeUndefined();
+    parseRegistration((await fleet.store(2).load(gus.slot))!.activeRegistration!.registration, fleet.fleet)
+      .shares[2];
+  expect((await fleet.store(2).load(gus.slot))?.activeRegistration).toBeUndefined();
   // On a busy machine the coordinator may not wait for the last acknowledgement. The client then sends it
   // again.
   await expect.poll(() => gus.push(), { timeout: 60_000 }).toBe(true);
@@ -239,7 +240,7 @@ test('coordinators that hide announcements do not convince an owner that there a
     const { clients } = fleet.service(node);
     const status = clients.status.bind(clients);
     return vi.spyOn(clients, 'status').mockImplementation(async (ask) => {
-      const { standing: _, ...rest } = await status(ask);
+      const { activeRegistration: _, ...rest } = await status(ask);
       return rest;
     });
   });

@@ -155,7 +155,7 @@ test('notices distinguish guesses at a recovery code that have the same number',
   const bench = new Bench();
   const [passcode, code] = [
     bench.deal(1),
-    bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED_GUESSES }),
+    bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES }),
   ];
   bench.activateEverywhere(passcode);
   bench.activateEverywhere(code, bench.replacing(code, passcode));

@@ -3,7 +3,7 @@
  * messages.
  */
 import { createHash } from 'node:crypto';
-import { memoryMemos } from '../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore } from '../../src/client/device-state/pending-store.ts';
 import { type ClientKey, generateClientKey } from '../../src/client/login/client-key.ts';
 import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
@@ -36,9 +36,9 @@ import { parseRegistration } from '../../src/protocol/registration/registration.
 import {
   accountId,
   PASSCODE,
+  type RecoveryMethodId,
   type SlotAddress,
   slotId,
-  type WayIn,
 } from '../../src/protocol/registration/slot.ts';
 import { encodeMessage, type Operation } from '../../src/protocol/statements/message.ts';
 import { CREDENTIAL } from '../protocol/statements/fixtures.ts';
@@ -70,7 +70,7 @@ export class Person {
   refused: (op: Call['op']) => void = () => undefined;
   readonly #at: TestFleet;
   readonly #key: ClientKey;
-  readonly #memos = memoryMemos();
+  readonly #pendingStore = memoryPendingStore();
   readonly #client: Client;
 
   private constructor(at: TestFleet, key: ClientKey, place: SlotAddress) {
@@ -81,8 +81,8 @@ export class Person {
     this.#client = { fleet: at.fleet, place, verify };
   }
 
-  static async of(at: TestFleet, name: string, way: WayIn = PASSCODE): Promise<Person> {
-    const place = { tenant: 'tenant', account: accountId('test', 'issuer', name), way };
+  static async of(at: TestFleet, name: string, method: RecoveryMethodId = PASSCODE): Promise<Person> {
+    const place = { tenant: 'tenant', account: accountId('test', 'issuer', name), method };
     return new Person(at, await generateClientKey(), place);
   }
 
@@ -92,7 +92,7 @@ export class Person {
     policy: Policy = POLICY,
     authority?: Authority,
   ): Promise<Deposited> {
-    const credential = this.place.way.kind === 'passkey' ? CREDENTIAL : new Uint8Array();
+    const credential = this.place.method.kind === 'passkey' ? CREDENTIAL : new Uint8Array();
     const made = { secret: new Secret(secret), input: typed(passcode), policy, kdf: DEFAULT_KDF, credential };
     const deal = (generation: number, spares: Spares) =>
       dealRegistration(this.#at.fleet, this.place, generation, made, tools, spares);
@@ -149,7 +149,7 @@ export class Person {
 
   /** The unfinished deposit, as it is sent to be voted on. */
   async pending() {
-    const { deposit: begun } = await this.#memos.load(this.slot);
+    const { deposit: begun } = await this.#pendingStore.load(this.slot);
     const registration = parseRegistration(begun!.registration, this.#at.fleet);
     const { generation, digest } = registration;
     return { ...(await this.authorised('register', { generation, digest, body: digest })), registration };
@@ -161,7 +161,7 @@ export class Person {
       place: this.place,
       clientKey: publicKey,
       clientKeyId: clientKeyId(publicKey),
-      pass: new Secret('pass'),
+      accessToken: new Secret('pass'),
     };
   }
 
@@ -191,9 +191,9 @@ export class Person {
   ): Promise<unknown> {
     switch (effect.kind) {
       case 'recall':
-        return this.#memos.load(this.slot);
+        return this.#pendingStore.load(this.slot);
       case 'keep':
-        return this.#memos.save(this.slot, effect.memo);
+        return this.#pendingStore.save(this.slot, effect.pending);
       case 'request':
         return this.#request(effect);
       case 'call':
@@ -268,7 +268,7 @@ export class Person {
         });
       }
       case 'activate':
-        return clients.activate(call.standing, this.place, call.copies);
+        return clients.activate(call.activeRegistration, this.place, call.copies);
       case 'attempt':
         return clients.attempt({ caller, request: call.request, element: call.element, shown: call.shown });
       case 'confirm':

@@ -23,9 +23,9 @@ let known: Proof;
 beforeEach(() => {
   bench = new Bench();
   deal = bench.deal(1);
-  const standing = bench.activateEverywhere(deal);
+  const activeRegistration = bench.activateEverywhere(deal);
   const [a, b] = bench.members;
-  known = { standing, attempt: { votes: bench.guess(deal, 1, element(1), [a, b]) } };
+  known = { activeRegistration, attempt: { votes: bench.guess(deal, 1, element(1), [a, b]) } };
 });
 
 const confirmed = (attempt: number): Confirmed => {
@@ -35,21 +35,21 @@ const confirmed = (attempt: number): Confirmed => {
 
 it('a summary hides no news, and an earlier guess needs no proof', () => {
   const [a, b] = bench.members;
-  const [first, { standing = expect.fail('nothing is active') }] = [confirmed(1), known];
+  const [first, { activeRegistration = expect.fail('nothing is active') }] = [confirmed(1), known];
   const second = { ...known, attempt: { votes: bench.guess(deal, 2, element(2), [a, b]) } };
-  const bare = { ...standing, registration: dropShares(deal.registration, bench.fleet).bytes };
+  const bare = { ...activeRegistration, registration: dropShares(deal.registration, bench.fleet).bytes };
   const next = bench.deal(2);
   const proofs: Proof[] = [
     {},
-    { standing },
-    { standing: bare },
+    { activeRegistration },
+    { activeRegistration: bare },
     known,
     second,
     { ...known, confirmation: first },
     { ...known, confirmation: { ...first, acks: first.votes } },
     { ...second, confirmation: confirmed(2) },
     { ...known, lock: first.votes },
-    { standing: bench.activateEverywhere(next, bench.replacing(next, deal)) },
+    { activeRegistration: bench.activateEverywhere(next, bench.replacing(next, deal)) },
   ];
   for (const own of proofs) {
     expect(proofCovers(own, summaryOf(own))).toBe(true);
@@ -68,18 +68,21 @@ describe('a node treats as news', () => {
   });
 
   it('a registration, and shares that its own copy lacks, but not a copy without them', () => {
-    const { standing } = known;
-    if (standing === undefined) expect.fail('nothing stands');
-    const bare = { ...standing, registration: dropShares(deal.registration, bench.fleet).bytes };
-    expect(newParts({}, { standing })).toEqual({ standing });
-    expect(newParts({ standing: bare }, { standing })).toEqual({ standing });
-    expect(newParts({ standing }, { standing: bare })).toBeUndefined();
+    const { activeRegistration } = known;
+    if (activeRegistration === undefined) expect.fail('nothing stands');
+    const bare = { ...activeRegistration, registration: dropShares(deal.registration, bench.fleet).bytes };
+    expect(newParts({}, { activeRegistration })).toEqual({ activeRegistration });
+    expect(newParts({ activeRegistration: bare }, { activeRegistration })).toEqual({ activeRegistration });
+    expect(newParts({ activeRegistration }, { activeRegistration: bare })).toBeUndefined();
   });
 
   it('a share that it lacks, also from a sender that has no more shares than it', () => {
-    const { standing = expect.fail('nothing stands') } = known;
+    const { activeRegistration = expect.fail('nothing stands') } = known;
     const only = (position: number) => ({
-      standing: { ...standing, registration: dropShares(deal.registration, bench.fleet, position).bytes },
+      activeRegistration: {
+        ...activeRegistration,
+        registration: dropShares(deal.registration, bench.fleet, position).bytes,
+      },
     });
     expect(newParts(only(1), only(0))).toEqual(only(0));
   });
@@ -92,8 +95,8 @@ describe('a node treats as news', () => {
     };
     const earlier = { ...known, lock: lockOf(deal, [2, 3]) };
     const next = bench.deal(2);
-    const standing = bench.activateEverywhere(next, bench.replacing(next, deal));
-    expect(newParts(earlier, { standing, lock: lockOf(next, [1, 2, 3]) })).toHaveProperty('lock');
+    const activeRegistration = bench.activateEverywhere(next, bench.replacing(next, deal));
+    expect(newParts(earlier, { activeRegistration, lock: lockOf(next, [1, 2, 3]) })).toHaveProperty('lock');
   });
 
   it('a lock after a later success, if it knows a lock of the same registration', () => {
@@ -114,7 +117,7 @@ describe('a node treats as news', () => {
     const [a, b] = bench.members;
     const second = { votes: bench.guess(deal, 2, element(2), [a, b]) };
     expect(newParts(known, { attempt: second })).toEqual({ attempt: second });
-    expect(newParts({ attempt: second }, known)).toEqual({ standing: known.standing });
+    expect(newParts({ attempt: second }, known)).toEqual({ activeRegistration: known.activeRegistration });
     const next = bench.deal(2);
     bench.activateEverywhere(next, bench.replacing(next, deal));
     const first = { votes: bench.guess(next, 1, element(3), [a, b]) };
@@ -139,8 +142,9 @@ describe('a node treats as news', () => {
 
 it('a node locks every slot that a proof mentions while it learns, including that of the objecting way in', () => {
   const { slot } = deal.registration;
-  const code = bench.deal(2, false, { way: RECOVERY_CODE });
-  const slotOf = (standing: NonNullable<Proof['standing']>) => registrationOf(standing, bench.fleet).slot;
+  const code = bench.deal(2, false, { method: RECOVERY_CODE });
+  const slotOf = (activeRegistration: NonNullable<Proof['activeRegistration']>) =>
+    registrationOf(activeRegistration, bench.fleet).slot;
   expect(slotsOf({ ...known, confirmation: confirmed(1) }, slotOf)).toEqual([slot, slot, slot]);
   expect(slotsOf({ cancels: [bench.objecting(code, deal)] }, slotOf)).toEqual([code.registration.slot, slot]);
 });

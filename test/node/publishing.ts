@@ -76,7 +76,7 @@ export async function listenFor(
     {
       ...calm,
       vault,
-      passes: {} as never,
+      accessTokens: {} as never,
       limitTenant: () => undefined,
       admission: new Admission(60_000),
       entryLine: first.entry.line,

@@ -32,7 +32,7 @@ async function resync(node: number): Promise<void> {
 
 test('a token takes every vote of a list with several pages, and a floor for votes without a record', async () => {
   const slots = Array.from({ length: PAGE_ENTRIES + 5 }, newSlot).sort();
-  const place = { tenant: 'tenant', account: accountId('test', 'issuer', 'many'), way: PASSCODE };
+  const place = { tenant: 'tenant', account: accountId('test', 'issuer', 'many'), method: PASSCODE };
   const vote = (slot: Id, voted: number) => fleet.token(0).counters.commit(slot, { ...NEW_COUNTERS, voted });
   for (let at = 0; at < slots.length; at += 256)
     await Promise.all(

@@ -42,7 +42,10 @@ test('a store that was lost or rolled back is healed by the others, and gives no
   fleet.forgetStore(2);
   await fleet.start(2);
   await membership(2, 'voting');
-  await vi.waitFor(async () => expect((await fleet.store(2).load(ada.slot))?.standing).toBeDefined(), soon);
+  await vi.waitFor(
+    async () => expect((await fleet.store(2).load(ada.slot))?.activeRegistration).toBeDefined(),
+    soon,
+  );
   fleet.cut(0);
   ada.via = 1;
   expect(await ada.recover('000000')).toMatchObject({ kind: 'wrong', guessesLeft: 3 });

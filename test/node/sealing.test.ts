@@ -20,8 +20,8 @@ test('each node opens its share with the sealing suite of its HSM', async () => 
   const alice = await Person.of(fleet, 'alice');
   const secret = new Uint8Array(32).fill(7);
   expect(await alice.deposit('271828', secret)).toMatchObject({ kind: 'deposited', acknowledged: 3 });
-  const { standing } = (await fleet.store(0).load(alice.slot)) ?? expect.fail('nothing is stored');
-  const { shares } = parseRegistration(standing!.registration, fleet.fleet);
+  const { activeRegistration } = (await fleet.store(0).load(alice.slot)) ?? expect.fail('nothing is stored');
+  const { shares } = parseRegistration(activeRegistration!.registration, fleet.fleet);
   expect(shares.map((share) => 'sealing' in share && share.sealing)).toEqual(['x963', 'aes-cbc', 'aes-cbc']);
   // Now the key opens only with the share of node 0.
   await fleet.stop(2);

@@ -214,7 +214,7 @@ test('a deleted account is gone at every node', async () => {
   expect(await lea.recover('135790')).toEqual({ kind: 'nothing' });
   for (const node of [0, 1, 2]) {
     const record = await fleet.store(node).load(lea.slot);
-    expect(parseRegistration(record!.standing!.registration, fleet.fleet).shares).toEqual([]);
+    expect(parseRegistration(record!.activeRegistration!.registration, fleet.fleet).shares).toEqual([]);
   }
 });
 

@@ -26,7 +26,7 @@ import {
   unpublished,
   vaultOf,
 } from './server/http/fleet.ts';
-import { newIssuer, passesWith } from './server/http/passes.ts';
+import { newIssuer, verifierWith } from './server/http/passes.ts';
 import { successorsOf } from './server/http/successors.ts';
 
 const { fleet, nodes } = newFleet();
@@ -89,12 +89,12 @@ describe('peers', () => {
   async function link(listens: TlsCredentials, calls: TlsCredentials, spares?: KnownSpares) {
     const { lines, logger } = memoryLogger();
     const vault = vaultOf(fleet, one, { proofOf: async () => undefined }, { spares });
-    const passes = passesWith((await newIssuer()).jwks, fleet.namespace);
+    const accessTokens = verifierWith((await newIssuer()).jwks, fleet.namespace);
     const listener = await startPeerListener(vault, {
       address: { host: '127.0.0.1', port: 0 },
       credentials: listens,
-      passes,
-      forward: forwardTo(vault, passes),
+      accessTokens,
+      forward: forwardTo(vault, accessTokens),
       publication: unpublished,
       logger,
       ...{

@@ -181,12 +181,15 @@ export class TestOperator {
       sign: async (url, { entry: text }) => {
         this.#reach(url);
         const { entry } = parseSignedEntry(text);
-        const standing = entry.fleets
+        const activeRegistration = entry.fleets
           .flatMap((fleet) => fleet.nodes.map((node) => ({ fleet, node })))
           .find(({ node }) => node.url === url)!;
         this.signatures.set(url, (this.signatures.get(url) ?? 0) + 1);
-        const bytes = nodeStatement(entry, standing.fleet, standing.node);
-        return { bytes, signature: signAsNode(signerOf(standing.fleet, standing.node), bytes) };
+        const bytes = nodeStatement(entry, activeRegistration.fleet, activeRegistration.node);
+        return {
+          bytes,
+          signature: signAsNode(signerOf(activeRegistration.fleet, activeRegistration.node), bytes),
+        };
       },
       bundle: async (url) => {
         this.#reach(url);

@@ -1,6 +1,6 @@
 /** An entry, a root or a third party never lapses unnoticed, and hardware and one company can be published. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { memoryKnown } from '../../src/client/device-state/trust-store.ts';
+import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { withAttestations } from '../../src/operator/publish/attestations.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
@@ -59,7 +59,7 @@ test('a new device recovers, and does not register, after cosignatures, entry an
     root: at.world.roots[0]!,
     urls: ['https://node.example'],
     policy: { thirdParties: 1, allowSimulated: false },
-    known: memoryKnown(),
+    trustStore: memoryTrustStore(),
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: async () => new Response(at.state.bundle),
     clock: () => Date.parse('2029-01-01'),

@@ -328,7 +328,7 @@ describe('the client package, bundled for a page,', () => {
     'VaultClient',
     'parseEntry',
     'Secret',
-    'memoryMemos',
+    'memoryPendingStore',
     'generateClientKey',
     'clientKeyJwk',
     'choosePasscode',
@@ -337,7 +337,7 @@ describe('the client package, bundled for a page,', () => {
 
   it.each([
     [66, 'for a pinned fleet', PINNED],
-    [80, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryKnown']],
+    [80, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
     [92, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
   ])('has at most %i KB %s, and no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));

@@ -106,13 +106,13 @@ describe('from a git URL', () => {
       writeFileSync(
         join(project, 'app.ts'),
         `import { VaultClient } from 'holdfast/client';
-       import { memoFiles } from 'holdfast/client/node';
+       import { filePendingStore } from 'holdfast/client/node';
        // @ts-expect-error A client needs options.
        export const wrong = () => new VaultClient();
-       console.log(VaultClient.name, memoFiles.name);`,
+       console.log(VaultClient.name, filePendingStore.name);`,
       );
       run(project, join(BIN, 'tsc'), '--strict', '--module', 'nodenext', '--target', 'es2022', 'app.ts');
-      expect(run(project, 'node', 'app.js')).toBe('VaultClient memoFiles\n');
+      expect(run(project, 'node', 'app.js')).toBe('VaultClient filePendingStore\n');
       const unpacked = mkdtempSync(join(folder, 'unpacked-'));
       run(unpacked, 'tar', '-xzf', tarball('holdfast'));
       expect(

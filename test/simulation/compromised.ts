@@ -126,10 +126,10 @@ export class Compromised {
         return 'behave';
       case 'lock': {
         const { counters, record } = node.view(slotId(ask.place));
-        if (record?.standing === undefined) return 'behave';
+        if (record?.activeRegistration === undefined) return 'behave';
         const { slot, generation, digest } = decodeMessage(
           'unlock/activate',
-          record.standing.activation.bytes,
+          record.activeRegistration.activation.bytes,
         );
         const { cleared, tried } = counters;
         return node.sign(
@@ -184,7 +184,9 @@ export class Compromised {
     const { fleet } = this.#simulation;
     const { slot, nonce } = decodeMessage('client/request', ask.request.bytes);
     const { counters, record } = node.view(slot);
-    const standing = record?.standing && decodeMessage('unlock/activate', record.standing.activation.bytes);
+    const activeRegistration =
+      record?.activeRegistration &&
+      decodeMessage('unlock/activate', record.activeRegistration.activation.bytes);
     const much = trick === 'inflate' ? 5 : 0;
     const keep = trick === 'deflate' || trick === 'forget' ? 0 : 1;
     return node.sign(
@@ -192,8 +194,11 @@ export class Compromised {
         fleet: fleet.id,
         signer: node.id,
         slot,
-        generation: trick === 'forget' ? 0 : (standing?.generation ?? 0),
-        digest: trick === 'forget' || standing === undefined ? ('0'.repeat(64) as Id) : standing.digest,
+        generation: trick === 'forget' ? 0 : (activeRegistration?.generation ?? 0),
+        digest:
+          trick === 'forget' || activeRegistration === undefined
+            ? ('0'.repeat(64) as Id)
+            : activeRegistration.digest,
         nonce,
         voted: counters.voted * keep + much,
         tried: counters.tried * keep + much,

@@ -131,7 +131,7 @@ export class Vault {
       ownerKey: tombstone ? utf8('') : owner.publicKey,
       policy,
       kdf: {
-        kind: tombstone || place.way.kind !== 'passcode' ? 'none' : 'argon2id',
+        kind: tombstone || place.method.kind !== 'passcode' ? 'none' : 'argon2id',
         memoryKiB: 65_536,
         passes: 3,
         parallelism: 1,

@@ -11,7 +11,7 @@ import type {
   Client,
   ClientEffect,
   ClientMachine,
-  Memo,
+  PendingOperations,
 } from '../../src/protocol/quorum/client/effects.ts';
 import type { RecoveredByPasskey } from '../../src/protocol/quorum/client/passkey.ts';
 import { type Recovered, recover } from '../../src/protocol/quorum/client/recover.ts';
@@ -42,7 +42,7 @@ export class Device {
   readonly key: SigningKey;
   readonly owner: string;
   /** The durable memo of each slot. */
-  memo: Memo = {};
+  pending: PendingOperations = {};
   readonly #simulation: Simulation;
   #through: number;
   busy = false;
@@ -61,7 +61,7 @@ export class Device {
       place: this.place,
       clientKey: this.key.publicKey,
       clientKeyId: this.key.id,
-      pass: new Secret('pass'),
+      accessToken: new Secret('pass'),
     };
   }
 
@@ -76,7 +76,7 @@ export class Device {
   /** Opens this way in. @param passcode the passcode or code, or the value that a passkey gives */
   open(passcode: string): ClientMachine<Recovered | RecoveredByPasskey> {
     const { client, owner, key, place } = this;
-    return place.way.kind === 'passkey'
+    return place.method.kind === 'passkey'
       ? this.#simulation.passkeys.open(client, owner, key.id, passcode)
       : recover(client);
   }
@@ -127,9 +127,9 @@ export class Device {
     const { vault, world, story, checks } = this.#simulation;
     switch (effect.kind) {
       case 'recall':
-        return this.memo;
+        return this.pending;
       case 'keep':
-        this.memo = effect.memo;
+        this.pending = effect.pending;
         return undefined;
       case 'request': {
         const { kind: _, ...fields } = effect;
@@ -152,8 +152,8 @@ export class Device {
       case 'open': {
         const element = vault.blind(intent.passcode, effect.blind);
         const opening = vault.open(effect.registration, element, effect.answers);
-        if (opening.opened !== undefined && this.memo.attempt !== undefined) {
-          checks.succeeded(effect.registration.digest, this.memo.attempt.attempt);
+        if (opening.opened !== undefined && this.pending.attempt !== undefined) {
+          checks.succeeded(effect.registration.digest, this.pending.attempt.attempt);
         }
         const verdict = opening.opened ? 'right' : opening.sure ? 'wrong' : 'not to be told yet';
         story.tell(this.name, () => `${effect.answers.length} answers: the passcode is ${verdict}`);
@@ -164,7 +164,7 @@ export class Device {
 
   #deal(generation: number, intent: Intent): Deal {
     const { vault, story, plan, passkeys } = this.#simulation;
-    const { kind } = this.place.way;
+    const { kind } = this.place.method;
     const policy = kind === 'passcode' ? plan.policy : { ...plan.policy, guesses: UNLIMITED_GUESSES };
     const credential = kind === 'passkey' &&
       !intent.tombstone && { credential: passkeys.credentialOf(this.owner, intent.passcode) };

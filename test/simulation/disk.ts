@@ -130,7 +130,7 @@ function sameProof(before: SlotRecord | undefined, after: SlotRecord): boolean {
   return [...names].every((name) => was?.[name] === is?.[name]);
 }
 
-function digestOf({ standing }: SlotRecord): Id {
-  if (standing === undefined) throw new Error('nothing stands, and it was erased');
-  return decodeMessage('unlock/activate', standing.activation.bytes).digest;
+function digestOf({ activeRegistration }: SlotRecord): Id {
+  if (activeRegistration === undefined) throw new Error('nothing stands, and it was erased');
+  return decodeMessage('unlock/activate', activeRegistration.activation.bytes).digest;
 }

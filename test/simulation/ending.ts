@@ -33,7 +33,7 @@ export async function judge(simulation: Simulation): Promise<void> {
   await wait(simulation, 260_000);
   for (const device of owners.flatMap((owner) => owner.devices)) {
     await finish(simulation, device, push(device), NOTHING);
-    if (device.memo.deposit?.votes !== undefined)
+    if (device.pending.deposit?.votes !== undefined)
       await finish(simulation, device, deposit(device.client), NOTHING);
   }
   await converge(simulation);
@@ -49,11 +49,15 @@ export async function judge(simulation: Simulation): Promise<void> {
 async function judgeSlot(simulation: Simulation, owner: Owner): Promise<void> {
   const { story } = simulation;
   const { slot, name } = owner;
-  const standing = inForce(simulation, slot);
+  const activeRegistration = inForce(simulation, slot);
   if (isSplit(simulation, slot)) return story.count('ending: split by compromised nodes');
-  story.tell('world', () => `what stands for ${name}: ${standing === undefined ? 'nothing' : standing.name}`);
-  acknowledgedStands(simulation, owner, standing);
-  if (standing !== undefined) await recoverable(simulation, owner, standing);
+  story.tell(
+    'world',
+    () =>
+      `what stands for ${name}: ${activeRegistration === undefined ? 'nothing' : activeRegistration.name}`,
+  );
+  acknowledgedStands(simulation, owner, activeRegistration);
+  if (activeRegistration !== undefined) await recoverable(simulation, owner, activeRegistration);
   await converge(simulation);
   agree(simulation, slot);
   await beginAnew(simulation, owner, (slotId) => inForce(simulation, slotId));
@@ -105,7 +109,9 @@ function inForce(simulation: Simulation, slot: Id): Deal | undefined {
 /** The digest of what is in force at this node, if its disk has kept up with its token. */
 function digestAt(node: Node, slot: Id): Id | undefined {
   const { counters, record } = node.view(slot);
-  const activation = record?.standing && decodeMessage('unlock/activate', record.standing.activation.bytes);
+  const activation =
+    record?.activeRegistration &&
+    decodeMessage('unlock/activate', record.activeRegistration.activation.bytes);
   return activation?.generation === counters.active ? activation.digest : undefined;
 }
 
@@ -116,35 +122,42 @@ function digestAt(node: Node, slot: Id): Id | undefined {
 function isSplit(simulation: Simulation, slot: Id): boolean {
   const { fleet, plan } = simulation;
   if (plan.compromised.length < 2 * fleet.quorum - fleet.nodes.length) return false;
-  const standing = honest(simulation).map(
+  const activeRegistration = honest(simulation).map(
     (node) => `${node.view(slot).counters.active} ${digestAt(node, slot)}`,
   );
-  return new Set(standing).size > new Set(standing.map((one) => one.split(' ')[0])).size;
+  return new Set(activeRegistration).size > new Set(activeRegistration.map((one) => one.split(' ')[0])).size;
 }
 
 /** Law 2: an acknowledged registration is not lost. Only a later one can replace it. */
-function acknowledgedStands({ vault, plan }: Simulation, owner: Owner, standing: Deal | undefined): void {
+function acknowledgedStands(
+  { vault, plan }: Simulation,
+  owner: Owner,
+  activeRegistration: Deal | undefined,
+): void {
   // An adversary who puts stores back everywhere, or controls members, can make an acknowledged registration
   // disappear.
   if (plan.restores || plan.compromised.length > 0) return;
   for (const digest of owner.acknowledged) {
     const deal = vault.dealOf(digest) as Deal;
-    if (standing === undefined || standing.registration.generation < deal.registration.generation) {
+    if (
+      activeRegistration === undefined ||
+      activeRegistration.registration.generation < deal.registration.generation
+    ) {
       throw new LawBroken(
         'law 2',
-        `${deal.name} was acknowledged, and ${standing?.name ?? 'nothing'} stands`,
+        `${deal.name} was acknowledged, and ${activeRegistration?.name ?? 'nothing'} stands`,
       );
     }
   }
 }
 
-async function recoverable(simulation: Simulation, owner: Owner, standing: Deal): Promise<void> {
+async function recoverable(simulation: Simulation, owner: Owner, activeRegistration: Deal): Promise<void> {
   const device = owner.devices[0] as Device;
   const told: string[] = [];
   for (let tries = 0, waits = 0; tries < TRIES; tries += 1) {
-    const outcome = await finish(simulation, device, device.open(standing.passcode), {
+    const outcome = await finish(simulation, device, device.open(activeRegistration.passcode), {
       ...NOTHING,
-      passcode: standing.passcode,
+      passcode: activeRegistration.passcode,
     });
     if ('failed' in outcome) {
       told.push(String(outcome.failed));
@@ -159,17 +172,20 @@ async function recoverable(simulation: Simulation, owner: Owner, standing: Deal)
       tries -= 1;
       continue;
     }
-    if (isRight(simulation, standing, result)) return;
+    if (isRight(simulation, activeRegistration, result)) return;
     // After a split vote, too few members have waited for the delay. The person tries again later.
     if (result.kind === 'unfinished') await wait(simulation, 9000);
   }
-  if (neitherCertified(simulation, standing))
+  if (neitherCertified(simulation, activeRegistration))
     return simulation.story.count('ending: neither a success nor a lock has a quorum');
-  if (tooFewToLock(simulation, standing))
+  if (tooFewToLock(simulation, activeRegistration))
     return simulation.story.count('ending: used up, and too few are left to state a lock');
-  if (tooFewVoters(simulation, standing))
+  if (tooFewVoters(simulation, activeRegistration))
     return simulation.story.count('ending: too few members vote on it any more');
-  throw new LawBroken('liveness', `the right passcode of ${standing.name} gave: ${told.join(', ')}`);
+  throw new LawBroken(
+    'liveness',
+    `the right passcode of ${activeRegistration.name} gave: ${told.join(', ')}`,
+  );
 }
 
 /**
@@ -223,16 +239,20 @@ function nobodyIsLockedAlone({ plan, fleet }: Simulation, locked: number, unlock
     throw new LawBroken('convergence', `${locked} members are locked, and ${unlocked} are not`);
 }
 
-function isRight(simulation: Simulation, standing: Deal, result: Recovered | RecoveredByPasskey): boolean {
-  if (standing.tombstone) return result.kind === 'nothing';
+function isRight(
+  simulation: Simulation,
+  activeRegistration: Deal,
+  result: Recovered | RecoveredByPasskey,
+): boolean {
+  if (activeRegistration.tombstone) return result.kind === 'nothing';
   if (result.kind === 'opened') {
-    if (toHex(result.opened.secret) !== toHex(standing.secret))
+    if (toHex(result.opened.secret) !== toHex(activeRegistration.secret))
       throw new LawBroken('law 2', 'another secret came out');
-    const isPasskey = standing.registration.core.place.way.kind === 'passkey';
-    simulation.story.count(isPasskey ? 'ending: passkey opens' : `ending: ${standing.by} recovers`);
+    const isPasskey = activeRegistration.registration.core.place.method.kind === 'passkey';
+    simulation.story.count(isPasskey ? 'ending: passkey opens' : `ending: ${activeRegistration.by} recovers`);
     return true;
   }
-  if (result.kind === 'last-guess' && lastNumberIsSplit(simulation, standing)) {
+  if (result.kind === 'last-guess' && lastNumberIsSplit(simulation, activeRegistration)) {
     simulation.story.count('ending: the last number is split');
     return true;
   }
@@ -241,7 +261,7 @@ function isRight(simulation: Simulation, standing: Deal, result: Recovered | Rec
   const settled =
     result.kind === 'last-guess' && (simulation.plan.compromised.length === 0 || result.waitMs > 0);
   if ((result.kind !== 'locked' && result.kind !== 'last-guess') || settled) return false;
-  usedUp(simulation, standing);
+  usedUp(simulation, activeRegistration);
   simulation.story.count(`ending: ${result.kind}`);
   return true;
 }
@@ -284,9 +304,9 @@ function agree(simulation: Simulation, slot: Id): void {
   const views = all.filter((view) => view.digest !== undefined);
   const unlocked = views.filter((view) => !view.locked);
   const cleared = new Set(unlocked.map((view) => view.cleared));
-  const standing = new Set(views.map((view) => `${view.active} ${view.digest}`));
+  const activeRegistration = new Set(views.map((view) => `${view.active} ${view.digest}`));
   nobodyIsLockedAlone(simulation, views.length - unlocked.length, unlocked.length);
-  if (standing.size > 1 || cleared.size > 1) {
+  if (activeRegistration.size > 1 || cleared.size > 1) {
     throw new LawBroken(
       'convergence',
       views

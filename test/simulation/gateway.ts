@@ -38,7 +38,7 @@ async function carry({ service: { clients, fleet } }: Node, call: Call, caller: 
       return clients.register({ caller, request, registration, ...(approval && { approval }) });
     }
     case 'activate':
-      return clients.activate(call.standing, caller.place);
+      return clients.activate(call.activeRegistration, caller.place);
     case 'attempt':
       return clients.attempt({ caller, request: call.request, element: call.element, shown: call.shown });
     case 'confirm':

@@ -39,7 +39,7 @@ export class Hand {
 
   constructor(simulation: Simulation, place: SlotAddress) {
     this.#simulation = simulation;
-    this.device = new Device(simulation, 'stranger', `stranger at the ${place.way.kind}`, place);
+    this.device = new Device(simulation, 'stranger', `stranger at the ${place.method.kind}`, place);
   }
 
   get held(): readonly Held[] {
@@ -61,8 +61,11 @@ export class Hand {
   target(): Target | undefined {
     const { nodes, world, vault } = this.#simulation;
     const { record, counters } = world.chance.pick(nodes).view(this.device.slot);
-    if (record?.standing === undefined) return undefined;
-    const { generation, digest } = decodeMessage('unlock/activate', record.standing.activation.bytes);
+    if (record?.activeRegistration === undefined) return undefined;
+    const { generation, digest } = decodeMessage(
+      'unlock/activate',
+      record.activeRegistration.activation.bytes,
+    );
     return {
       generation,
       digest,

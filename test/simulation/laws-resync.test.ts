@@ -49,7 +49,7 @@ const play = (all: Iterable<Plan>, count: number, expected: readonly string[], h
 
 /** Only deep runs wait for these. */
 const RARE = [
-  ...['answered', 'certified', 'only its own vote'].map((way) => `resynced during a guess: ${way}`),
+  ...['answered', 'certified', 'only its own vote'].map((method) => `resynced during a guess: ${method}`),
   ...['begin census', 'list', 'unlisted'].map((at) => `killed before ${at}`),
   // Three hundred seeds can miss this one moment.
   ...(SEEDS < 10_000 ? [] : ['killed before end quarantine']),

@@ -27,7 +27,7 @@ const LIES = [
 export class Liar {
   readonly #simulation: Simulation;
   #statuses: CallResult | undefined;
-  #standing: ProvenRegistration | undefined;
+  #activeRegistration: ProvenRegistration | undefined;
 
   constructor(simulation: Simulation) {
     this.#simulation = simulation;
@@ -51,9 +51,13 @@ export class Liar {
       }
       case 'strip shares': {
         if (call.op !== 'activate') return serve(node, call, caller);
-        const whole = parseRegistration(call.standing.registration, this.#simulation.fleet);
+        const whole = parseRegistration(call.activeRegistration.registration, this.#simulation.fleet);
         const registration = dropShares(whole, this.#simulation.fleet).bytes;
-        return serve(node, { ...call, standing: { ...call.standing, registration } }, caller);
+        return serve(
+          node,
+          { ...call, activeRegistration: { ...call.activeRegistration, registration } },
+          caller,
+        );
       }
       case 'other element': {
         const element = vault.blind(`the liar's ${toHex(world.chance.bytes(4))}`, world.chance.bytes(32));
@@ -90,9 +94,9 @@ export class Liar {
         return { ...heard, said: [], refused: nodes.map((node: { id: Id }) => ({ node: node.id, refusal })) };
       }
       case 'old standing': {
-        const old = this.#standing;
-        if (heard.standing !== undefined) this.#standing ??= heard.standing;
-        return old === undefined ? heard : { ...heard, standing: old };
+        const old = this.#activeRegistration;
+        if (heard.activeRegistration !== undefined) this.#activeRegistration ??= heard.activeRegistration;
+        return old === undefined ? heard : { ...heard, activeRegistration: old };
       }
       case 'hide votes': {
         const { votes: _, ...rest } = heard;

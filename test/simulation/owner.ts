@@ -31,12 +31,12 @@ export class Owner {
     this.#simulation = simulation;
     this.name = name;
     this.place = place;
-    const what = place.way.kind === 'passcode' ? 'device' : place.way.kind.replace('recovery-', '');
+    const what = place.method.kind === 'passcode' ? 'device' : place.method.kind.replace('recovery-', '');
     this.devices = Array.from(
       { length: devices },
       (_, i) => new Device(simulation, name, `${name}'s ${what} ${i + 1}`, place),
     );
-    this.kept = place.way.kind === 'passcode' ? undefined : simulation.keys.make(`owner ${name}`);
+    this.kept = place.method.kind === 'passcode' ? undefined : simulation.keys.make(`owner ${name}`);
   }
 
   get slot(): Id {

@@ -31,11 +31,11 @@ export async function beginAnew(
   const device = owner.devices[0] as Device;
   const told: string[] = [];
   for (let tries = 0; tries < TRIES; tries += 1) {
-    const passcode = inForce(slotId({ ...owner.place, way: PASSCODE }));
+    const passcode = inForce(slotId({ ...owner.place, method: PASSCODE }));
     const begun = passcode?.tombstone === false && passcode.by === owner.name;
     if (owner.kept !== undefined && !begun) return story.count('ending: no passcode to add a code to');
-    const standing = inForce(owner.slot);
-    const over = standing?.tombstone === false ? standing : undefined;
+    const activeRegistration = inForce(owner.slot);
+    const over = activeRegistration?.tombstone === false ? activeRegistration : undefined;
     if (over !== undefined && over.by !== owner.name) return story.count('ending: a stranger decides');
     const intent = {
       passcode: LAST,

@@ -82,14 +82,14 @@ export class Resyncs {
     const other = [node, ...others.slice(fleet.quorum - 1)];
     const guess = () => ({ ...target, attempt: tried + 1, element: hand.newElement() });
     const [first, second] = [guess(), guess()];
-    const way = world.chance.pick(['answered', 'certified', 'only its own vote'] as const);
-    hand.askVotes(way === 'only its own vote' ? [node] : one, first);
-    if (way === 'answered') world.after(60, () => hand.redeem(one, first));
+    const variant = world.chance.pick(['answered', 'certified', 'only its own vote'] as const);
+    hand.askVotes(variant === 'only its own vote' ? [node] : one, first);
+    if (variant === 'answered') world.after(60, () => hand.redeem(one, first));
     world.after(150, () => {
       hand.askStatuses(target.digest);
       if (!this.#replaceToken(node)) return;
       this.#onceItVotes(node, () => {
-        this.#simulation.story.count(`resynced during a guess: ${way}`);
+        this.#simulation.story.count(`resynced during a guess: ${variant}`);
         this.#busyUntilMs = world.now + 1000;
         hand.askVotes(other, second);
         hand.askVotes(one.slice(1), first);

@@ -48,21 +48,21 @@ export class Rollbacks {
       return guess;
     };
     // Nobody knows of votes that are held back. Members that do know may be out of reach, or answer too late.
-    const way = world.chance.pick(['held back', 'cut off', 'killed again'] as const);
+    const variant = world.chance.pick(['held back', 'cut off', 'killed again'] as const);
     const first = askVotes(known);
-    if (way !== 'held back') world.after(60, () => this.#hand.redeem([victim, ...known], first));
+    if (variant !== 'held back') world.after(60, () => this.#hand.redeem([victim, ...known], first));
     world.after(150, () => {
-      if (way === 'cut off') this.#cutOff(known, 5000);
+      if (variant === 'cut off') this.#cutOff(known, 5000);
       this.#simulation.rollBack(victim, this.#before);
-      if (way === 'killed again') this.#simulation.faults.deafen(victim.id, 5000);
-      if (way === 'killed again')
+      if (variant === 'killed again') this.#simulation.faults.deafen(victim.id, 5000);
+      if (variant === 'killed again')
         world.after(world.chance.between(1, 8), () => this.#simulation.rollBack(victim, undefined));
       this.#onceItVotes(() => {
         const second = askVotes(unknowing);
         world.after(60, () => this.#hand.redeem([victim, ...unknowing], second));
         world.after(120, () => {
           this.#busy = false;
-          if (way === 'held back') this.#hand.redeem([victim, ...known], first);
+          if (variant === 'held back') this.#hand.redeem([victim, ...known], first);
         });
       });
     });

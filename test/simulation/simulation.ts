@@ -16,9 +16,9 @@ import {
   PASSCODE,
   PASSKEYS,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   type SlotAddress,
   slotId,
-  type WayIn,
 } from '../../src/protocol/registration/slot.ts';
 import type { Signed } from '../../src/protocol/statements/signed.ts';
 import { Adversary } from './adversary.ts';
@@ -124,16 +124,16 @@ export class Simulation {
     };
     this.checks = new Checks(this.world, this.fleet, trust, plan.guessDelaysMs, this.vault);
     this.passkeys = new Passkeys(this.world, this.keys, this.fleet.id, trust);
-    this.place = { tenant: 'tenant', account: accountId('simulation', 'issuer', 'owner'), way: PASSCODE };
+    this.place = { tenant: 'tenant', account: accountId('simulation', 'issuer', 'owner'), method: PASSCODE };
     this.slot = slotId(this.place);
     this.#compromised = new Compromised(this);
     this.#liar = new Liar(this);
     const neighbour = { ...this.place, account: accountId('simulation', 'issuer', 'neighbour') };
     this.owners = [
       new Owner(this, 'owner', this.place, plan.devices),
-      ...(plan.withCode ? [new Owner(this, 'owner', { ...this.place, way: RECOVERY_CODE }, 1)] : []),
+      ...(plan.withCode ? [new Owner(this, 'owner', { ...this.place, method: RECOVERY_CODE }, 1)] : []),
       ...(plan.withPasskey
-        ? [new Owner(this, 'owner', { ...this.place, way: PASSKEYS[0] as WayIn }, 1)]
+        ? [new Owner(this, 'owner', { ...this.place, method: PASSKEYS[0] as RecoveryMethodId }, 1)]
         : []),
       ...(plan.withNeighbour ? [new Owner(this, 'neighbour', neighbour, 1)] : []),
     ];

@@ -56,7 +56,7 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
   const checkDelay = ({ request }: MemberRequest & { op: 'attempt-vote' }): void => {
     const asked = decodeMessage('client/request', request.bytes);
     // Recovery codes cannot be guessed, and do not wait.
-    if (simulation.vault.dealOf(asked.digest)?.registration.core.place.way.kind !== 'passcode') return;
+    if (simulation.vault.dealOf(asked.digest)?.registration.core.place.method.kind !== 'passcode') return;
     const { counters, record } = node.view(asked.slot);
     checks.counts(node.id, counters, asked, record === undefined ? 0 : skippedIn(record, counters));
   };
@@ -64,8 +64,10 @@ export function watched(simulation: Simulation, node: Node, life: Life, machines
   const checkReplacement = ({ registration }: MemberRequest & { op: 'register-vote' }): void => {
     const { vault } = simulation;
     const { counters, record } = node.view(registration.slot);
-    if (counters.active === 0 || record?.standing === undefined) return;
-    const current = vault.dealOf(decodeMessage('unlock/activate', record.standing.activation.bytes).digest);
+    if (counters.active === 0 || record?.activeRegistration === undefined) return;
+    const current = vault.dealOf(
+      decodeMessage('unlock/activate', record.activeRegistration.activation.bytes).digest,
+    );
     if (current === undefined || current.tombstone || vault.dealOf(registration.digest)?.authorised) return;
     checks.replaces(node.id, registration, current.registration.core.policy.coolingOffSeconds);
   };

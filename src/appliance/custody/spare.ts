@@ -22,7 +22,7 @@ export function requireFitSpare(
   // Whoever had the PIN before a handover may have put keys of their own into the token. A security officer could
   // do the same, so a handover counts as that kind of residual access.
   const waysBack = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
-  const further = waysBack.filter((way) => !own.waysBack.includes(way));
+  const further = waysBack.filter((method) => !own.waysBack.includes(method));
   refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });
 }
 

@@ -1,8 +1,10 @@
 /** `holdfast cancel`. */
+
 import type { Command } from 'commander';
 import { EXIT, print, printJson, say } from '#platform/output';
+import { withOldMethodName } from '#protocol/base';
 import { cancelAnnounced } from '../device/account/cancel.ts';
-import { describeAnnounced, wayName } from '../device/format.ts';
+import { describeAnnounced, methodName } from '../device/format.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';
 
@@ -28,20 +30,21 @@ export function cancel(): Command {
       homeOf(options),
       unlockOf(options),
       (waiting) => {
-        for (const { way } of waiting) say(`announced: ${describeAnnounced(way)}`);
+        for (const { method } of waiting) say(`announced: ${describeAnnounced(method)}`);
       },
       say,
     );
     if (done.some(({ outcome }) => outcome === 'skipped')) process.exitCode = EXIT.incomplete;
-    if (done.some(({ way, outcome }) => way.kind === 'contacts' && outcome === 'late')) {
+    if (done.some(({ method, outcome }) => method.kind === 'contacts' && outcome === 'late')) {
       say(GIVEN_OUT);
       process.exitCode = EXIT.failure;
     }
-    if (options.json) return printJson(done.map((change) => ({ ...change, way: change.way.kind })));
+    if (options.json)
+      return printJson(done.map((change) => withOldMethodName({ ...change, method: change.method.kind })));
     if (done.length === 0) print('Nothing is announced for your account.');
-    for (const { way, outcome } of done)
+    for (const { method, outcome } of done)
       print(
-        `The ${way.kind === 'contacts' ? 'recovery by' : 'replacement of'} your ${wayName(way)} ${OUTCOMES[outcome]}.`,
+        `The ${method.kind === 'contacts' ? 'recovery by' : 'replacement of'} your ${methodName(method)} ${OUTCOMES[outcome]}.`,
       );
   });
 }

@@ -1,12 +1,11 @@
 /** `holdfast delete`. */
 
 import type { Command } from 'commander';
-import { parseResetOrder } from '#client';
 import { plainLine, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
-import { readText } from '#platform/system';
+import { withOldMethodName } from '#protocol/base';
 import { deleteKey } from '../device/account/delete.ts';
-import { wayName } from '../device/format.ts';
+import { methodName } from '../device/format.ts';
 import type { BackupIndex, Profile } from '../device/state.ts';
 import { plainPath } from '../files/plain-path.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
@@ -18,10 +17,10 @@ import {
   type SecretOptions,
   withSecretOptions,
 } from './options.ts';
+import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './reset-order.ts';
 
-interface Options extends CommonOptions, SecretOptions, ConfirmOptions {
+interface Options extends CommonOptions, SecretOptions, ConfirmOptions, ResetOrderOptions {
   readonly announce?: true;
-  readonly freed?: string;
 }
 
 function describeLoss({ user, key }: Profile, backups: BackupIndex['last']): string {
@@ -46,13 +45,14 @@ export function deletion(): Command {
   )
     .option('--announce', 'announce the deletion instead of typing the passcode, and wait')
     .option(
-      '--freed <file>',
+      '--reset-order <file>',
       'if a stranger registered your account: the file that two people of your organisation signed',
     )
+    .addOption(oldResetOrderOption())
     .addOption(yesOption())
     .action(async (options: Options) => {
-      const { passcodeFd, recoveryCode, recoveryCodeFd, announce, freed, ...common } = options;
-      const reset = freed === undefined ? undefined : parseResetOrder(readText(freed, { key: '--freed' }));
+      const { passcodeFd, recoveryCode, recoveryCodeFd, announce, ...common } = options;
+      const reset = readResetOrder(options);
       const ask = {
         ...(!announce && { passcode: askFor('Passcode', passcodeFd, '--passcode-fd') }),
         ...((recoveryCode || recoveryCodeFd !== undefined) && {
@@ -64,10 +64,10 @@ export function deletion(): Command {
       );
       // The tenant's reset order names this device's owner key. A passcode would give another key.
       const deletions = await deleteKey(homeOf(common), reset ? {} : ask, say, reset);
-      if (common.json) return printJson(deletions);
+      if (common.json) return printJson(deletions.map(withOldMethodName));
       if (deletions.length === 0) print('The fleet holds no backup key for this account.');
-      for (const { way, done } of deletions) {
-        const name = wayName({ kind: way });
+      for (const { method, done } of deletions) {
+        const name = methodName({ kind: method });
         print(
           done
             ? `Deleted the backup key under your ${name}.`

@@ -1,10 +1,12 @@
 /** `holdfast move`. */
+
 import type { Command } from 'commander';
 import { readPublishedProfile } from '#platform/deployment';
 import { print, printJson, say } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
+import { withOldMethodName } from '#protocol/base';
 import { readBackupKey } from '../device/account/key.ts';
-import { wayName } from '../device/format.ts';
+import { methodName } from '../device/format.ts';
 import { describeUnmoved, moveWithKey, updateHeaders } from '../device/move/move.ts';
 import { moveFromAll } from '../device/v1/move.ts';
 import {
@@ -90,7 +92,7 @@ export function move(): Command {
                 { endSuperseded },
               );
         const renamed = await updateHeaders(home, backups);
-        if (common.json) return printJson({ moves, backups: renamed });
+        if (common.json) return printJson({ moves: moves.map(withOldMethodName), backups: renamed });
         if (moves.length === 0) {
           print('Nothing to move: no other fleet holds a backup key of this account.');
           if (oldProfile === undefined)
@@ -100,10 +102,10 @@ export function move(): Command {
         }
         for (const one of moves) {
           const short = (fleet: string) => fleet.slice(0, 8);
-          const { way, from, to, done } = one;
+          const { method, from, to, done } = one;
           print(
             done
-              ? `Moved the backup key under your ${wayName({ kind: way })} from fleet ${short(from)} to fleet ${short(to)}.`
+              ? `Moved the backup key under your ${methodName({ kind: method })} from fleet ${short(from)} to fleet ${short(to)}.`
               : describeUnmoved(one),
           );
         }

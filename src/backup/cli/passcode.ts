@@ -1,10 +1,8 @@
 /** `holdfast passcode set|change`. */
 
 import type { Command } from 'commander';
-import { parseResetOrder } from '#client';
 import { print, printJson, say } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
-import { readText } from '#platform/system';
 import { readBackupKey } from '../device/account/key.ts';
 import { changePasscode, setPasscode } from '../device/account/passcode.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
@@ -20,18 +18,18 @@ import {
   withPolicyOptions,
   withUnlockOptions,
 } from './options.ts';
+import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './reset-order.ts';
 import { unlockOf } from './unlock.ts';
 
 export function passcode(): Command {
   return group('passcode', 'set or change the passcode that opens your backups', set(), change());
 }
 
-interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions {
+interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions, ResetOrderOptions {
   readonly passcodeFd?: number;
   readonly newKey?: true;
   readonly withKey?: true;
   readonly keyFd?: number;
-  readonly freed?: string;
 }
 
 function set(): Command {
@@ -53,20 +51,21 @@ function set(): Command {
     )
     .addOption(secretOption('key', 'the backup key'))
     .option(
-      '--freed <file>',
+      '--reset-order <file>',
       'with --new-key, if a stranger registered your account: the file that two people of your organisation signed',
     )
+    .addOption(oldResetOrderOption())
     .addOption(yesOption())
     .action(async (options: SetOptions) => {
-      const { passcodeFd, newKey, freed, withKey, keyFd, ...common } = options;
+      const { passcodeFd, newKey, withKey, keyFd, ...common } = options;
       const hasKey = withKey || keyFd !== undefined;
       const given = hasKey ? readBackupKey(await askFor('Backup key', keyFd, '--key-fd')()) : undefined;
       const ask = askForNew('New passcode', passcodeFd, '--passcode-fd');
-      const reset = freed === undefined ? undefined : parseResetOrder(readText(freed, { key: '--freed' }));
+      const reset = readResetOrder(options);
       const how = {
         replace: newKey || hasKey,
         confirm: confirmLoss(options),
-        ...(reset && { freed: reset }),
+        ...(reset && { resetOrder: reset }),
         ...(given && { given }),
       };
       const { recipient } = await setPasscode(homeOf(common), ask, say, policyOf(options), how);

@@ -71,9 +71,9 @@ export function printAccount(account: AccountStatus, profile: Profile, home: Dev
   if (passkeys.length > 0) print(`Passkeys: ${plainLine(passkeys.join(', '))}.`);
   if (account.contacts) print('There are recovery contacts (holdfast contact list).');
   printAnnounced(waiting, home);
-  const freeing = pendingReset(history);
-  if (freeing !== undefined) {
-    const day = new Date(freeing.timeMs).toISOString().slice(0, 10);
+  const reset = pendingReset(history);
+  if (reset !== undefined) {
+    const day = new Date(reset.timeMs).toISOString().slice(0, 10);
     print(
       `ANNOUNCED by your organisation on ${day}: it gives this account up, for whoever proves to be its owner. If that is you, ask them.`,
     );
@@ -109,8 +109,8 @@ function printAnnounced(waiting: AccountStatus['waiting'], home: DeviceHome): vo
       `You asked your contacts for help. Go on ${when}, here and with the same codes: holdfast contact recover`,
     );
   }
-  for (const { way } of others)
-    print(`ANNOUNCED: ${describeAnnounced(way)}. If it is not yours: holdfast cancel`);
+  for (const { method } of others)
+    print(`ANNOUNCED: ${describeAnnounced(method)}. If it is not yours: holdfast cancel`);
 }
 
 function describe(event: AccountEvent): string {

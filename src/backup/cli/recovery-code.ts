@@ -34,7 +34,7 @@ function generate(): Command {
     .addOption(yesOption())
     .action(async (options: GenerateOptions) => {
       const { passcodeFd, ...common } = options;
-      const unlock = { way: PASSCODE, ask: askFor('Passcode', passcodeFd, '--passcode-fd') };
+      const unlock = { method: PASSCODE, ask: askFor('Passcode', passcodeFd, '--passcode-fd') };
       const show = (code: string) =>
         common.json ? printJson({ recoveryCode: code }) : print(`\n  ${code}\n`);
       await makeRecoveryCode(
@@ -79,6 +79,6 @@ function use(): Command {
       async (
         from: string,
         { to, recoveryCodeFd, ...common }: CommonOptions & { to: string; recoveryCodeFd?: number },
-      ) => restoreWith({ way: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }, from, to, common),
+      ) => restoreWith({ method: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }, from, to, common),
     );
 }

@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { EXIT, plainLine, print, printJson, say } from '#platform/output';
 import { askFor, askForNew, confirmed } from '#platform/prompts';
 import { fail } from '#protocol/base';
-import { describeItem, wayName } from '../device/format.ts';
+import { describeItem, methodName } from '../device/format.ts';
 import {
   type MakeCode,
   type RotationDialog,
@@ -88,7 +88,7 @@ function dialogOf(options: Options): RotationDialog {
     },
     async confirmUnopened(kinds) {
       if (options.deleteUnopened) return;
-      const names = kinds.map((kind) => wayName({ kind })).join(', ');
+      const names = kinds.map((kind) => methodName({ kind })).join(', ');
       await requireConsent(
         `the rotation would delete what it cannot open or carry over (${names}). Secrets, or the backups of a still earlier key, may be lost for good`,
         'Give that recovery code with --earlier-code-fd, or first open that passkey with "holdfast key --keep --passkey". To agree to the loss, give --delete-unopened',

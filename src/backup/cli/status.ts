@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
-import { systemClock } from '#protocol/base';
+import { systemClock, withOldMethodName } from '#protocol/base';
 import { type BackupLogEntry, loadBackupLog } from '../device/backups/backup-log.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
@@ -37,7 +37,10 @@ export function status(): Command {
         ...(isReplaced && { keyReplaced: true }),
         backups,
         ...key64,
-        waiting: account.waiting.map((change) => ({ ...change, way: change.way.kind })),
+        history: account.history.map(withOldMethodName),
+        waiting: account.waiting.map((change) =>
+          withOldMethodName({ ...change, method: change.method.kind }),
+        ),
       });
     else (await import('./print-account.ts')).printAccount(account, profile, home);
   });

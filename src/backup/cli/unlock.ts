@@ -1,12 +1,12 @@
 /** Turns a command's options into the recovery method that recovers the backup key. */
-import { ALL_WAYS, PASSCODE, RECOVERY_CODE, type WayIn } from '#client';
+import { ALL_METHODS, PASSCODE, RECOVERY_CODE, type RecoveryMethodId } from '#client';
 import { askFor } from '#platform/prompts';
 import type { Unlock } from '../device/account/recovery.ts';
 import type { DeviceHome } from '../device/home.ts';
 import { askForRecoveryCode, type CommonOptions, homeOf, type UnlockOptions } from './options.ts';
 
 /** Any passkey slot will do, because the person chooses the passkey in the browser. */
-const ANY_PASSKEY = ALL_WAYS.find(({ kind }) => kind === 'passkey') as WayIn;
+const ANY_PASSKEY = ALL_METHODS.find(({ kind }) => kind === 'passkey') as RecoveryMethodId;
 
 export function unlockOf({
   passcodeFd,
@@ -17,13 +17,13 @@ export function unlockOf({
 }: UnlockOptions & CommonOptions): Unlock {
   if (passkey)
     return {
-      way: ANY_PASSKEY,
+      method: ANY_PASSKEY,
       ask: async () => (await import('./web-client.ts')).askWebClient(homeOf(common), 'key'),
     };
   return recoveryCode || recoveryCodeFd !== undefined
-    ? { way: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }
+    ? { method: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }
     : {
-        way: PASSCODE,
+        method: PASSCODE,
         ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
         ...(passcodeFd === undefined && { localKey: () => loadLocalKey(homeOf(common)) }),
       };

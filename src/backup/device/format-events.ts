@@ -1,11 +1,11 @@
 /** Formats the history of an account for people. */
 import { CONTACTS, SECRETS } from '#client';
 import type { AccountEvent } from './account/events.ts';
-import { wayName } from './format.ts';
+import { methodName } from './format.ts';
 
 /** For the slots about which the general sentences would be wrong. */
 const OWN_WORDS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
-  [wayName(CONTACTS)]: {
+  [methodName(CONTACTS)]: {
     registered: 'A recovery contact was added.',
     replaced: 'The recovery contacts were changed or renewed.',
     deleted: 'The recovery contacts were removed.',
@@ -13,7 +13,7 @@ const OWN_WORDS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], st
     cancelled: 'The owner stopped a request about the recovery contacts.',
     guess: 'A recovery by contacts was answered after its waiting time.',
   },
-  [wayName(SECRETS)]: {
+  [methodName(SECRETS)]: {
     registered: 'An app stored secrets.',
     replaced: 'An app changed its secrets.',
     deleted: "An app's secrets were deleted.",
@@ -23,38 +23,38 @@ const OWN_WORDS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], st
 /** Says an event of `readableEvents` in a sentence. */
 export function describeEvent({
   kind,
-  way: kindOfWay,
+  method: methodKind,
   passkey,
   count,
-}: Pick<AccountEvent, 'kind' | 'way' | 'passkey' | 'count'>): string {
-  const way = passkey === undefined ? kindOfWay : `${kindOfWay} “${passkey}”`;
-  const own = OWN_WORDS[kindOfWay]?.[kind];
+}: Pick<AccountEvent, 'kind' | 'method' | 'passkey' | 'count'>): string {
+  const method = passkey === undefined ? methodKind : `${methodKind} “${passkey}”`;
+  const own = OWN_WORDS[methodKind]?.[kind];
   if (own !== undefined) return own;
   switch (kind) {
     case 'registered':
-      return `A ${way} was added.`;
+      return `A ${method} was added.`;
     case 'replaced':
-      return `The ${way} was changed.`;
+      return `The ${method} was changed.`;
     case 'deleted':
-      return `The ${way} was deleted.`;
+      return `The ${method} was deleted.`;
     case 'guess':
-      return `Somebody typed a wrong ${way}${count === 1 ? '' : ` ${count} times`}.`;
+      return `Somebody typed a wrong ${method}${count === 1 ? '' : ` ${count} times`}.`;
     case 'success':
-      return `The ${way} opened the vault.`;
+      return `The ${method} opened the vault.`;
     case 'locked':
-      return `The ${way} was locked: all guesses were used.`;
+      return `The ${method} was locked: all guesses were used.`;
     case 'erased':
-      return `The key under the ${way} was destroyed.`;
+      return `The key under the ${method} was destroyed.`;
     case 'announced':
-      return `Somebody asked to change the ${way}.`;
+      return `Somebody asked to change the ${method}.`;
     case 'cancelled':
-      return `The owner stopped a change of the ${way}.`;
+      return `The owner stopped a change of the ${method}.`;
     case 'freeing':
       return 'Two people of your organisation asked to empty this account, so that its owner can begin again.';
     case 'freed':
       return 'Two people of your organisation emptied this account, so that its owner can begin again.';
     case 'copied':
-      return `Somebody may have copied your ${way}. Remove it, and add a new one.`;
+      return `Somebody may have copied your ${method}. Remove it, and add a new one.`;
   }
 }
 

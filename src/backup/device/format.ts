@@ -1,7 +1,7 @@
 /** Formats recovery methods, times and sizes for people. */
-import type { AccountItem, GuessCounts, WayIn } from '#client';
+import type { AccountItem, GuessCounts, RecoveryMethodId } from '#client';
 
-const NAMES: Readonly<Record<WayIn['kind'], string>> = {
+const NAMES: Readonly<Record<RecoveryMethodId['kind'], string>> = {
   passcode: 'passcode',
   'recovery-code': 'recovery code',
   passkey: 'passkey',
@@ -10,14 +10,14 @@ const NAMES: Readonly<Record<WayIn['kind'], string>> = {
   'key-history': 'key history',
 };
 
-export function wayName({ kind }: Pick<WayIn, 'kind'>): string {
+export function methodName({ kind }: Pick<RecoveryMethodId, 'kind'>): string {
   return NAMES[kind];
 }
 
 /** Such as `passkey “phone”`. */
 export function describeItem({ kind, name }: Omit<AccountItem, 'fleet'>): string {
-  if (name === undefined) return wayName({ kind });
-  return `${kind === 'contacts' ? 'recovery contact' : wayName({ kind })} “${name}”`;
+  if (name === undefined) return methodName({ kind });
+  return `${kind === 'contacts' ? 'recovery contact' : methodName({ kind })} “${name}”`;
 }
 
 /** A shorter wait is given to the second. */
@@ -88,10 +88,10 @@ export function describeUnsettled(nodes: GuessCounts['lockAwaits']): string {
 }
 
 /** Says what may be announced for a recovery method. At the contacts, the events do not tell which of two it is. */
-export function describeAnnounced(way: Pick<WayIn, 'kind'>): string {
-  return way.kind === 'contacts'
+export function describeAnnounced(method: Pick<RecoveryMethodId, 'kind'>): string {
+  return method.kind === 'contacts'
     ? 'a recovery with the help of your contacts, or their deletion'
-    : `a replacement of your ${wayName(way)}, or its deletion`;
+    : `a replacement of your ${methodName(method)}, or its deletion`;
 }
 
 /** Says how many contacts must help after a change. */

@@ -20,6 +20,7 @@ import { type PublishedProfile, parseAs, publishedSchema } from '#platform/deplo
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { withLock } from './lock.ts';
+import { loginJson } from './login/login-json.ts';
 import type { PendingKeyStore } from './rotation/pending-keys.ts';
 import {
   type BackupIndex,
@@ -107,7 +108,7 @@ export class DeviceHome {
   }
 
   saveLogin(value: StoredLogin): Promise<void> {
-    return this.#write('login.json', value);
+    return this.#write('login.json', { ...value, login: v.encode(loginJson, value.login) });
   }
 
   /** Runs `run` under a lock that all commands share. It must not take the lock again. */

@@ -1,10 +1,12 @@
 /**
  * The formats of the files that a device keeps (home.ts). Earlier releases wrote them too: rename no field.
  */
+
 import { profileWith, publishedSchema } from '#platform/deployment';
 import { type Id, isId } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { deviceHeaderFields, recipient } from '../format/header.ts';
+import { loginJson } from './login/login-json.ts';
 
 /** 32 bytes in base64url. */
 const bytes32 = v.pipe(v.string(), v.regex(/^[A-Za-z0-9_-]{43}$/));
@@ -18,12 +20,7 @@ export const loginSchema = v.strictObject({
     x: v.string(),
     y: v.string(),
   }),
-  login: v.strictObject({
-    pass: v.string(),
-    untilMs: v.number(),
-    refresh: v.exactOptional(v.string()),
-    name: v.string(),
-  }),
+  login: loginJson,
 });
 export type StoredLogin = v.Output<typeof loginSchema>;
 

@@ -34,8 +34,9 @@ function withStars(path: string): readonly string[] {
   for (const [i, part] of parts.entries()) {
     const isWhole =
       parts.slice(0, i).join('').endsWith('/') && (part === '**/' || parts.slice(i + 1).join('') === '');
-    const ways = !part.startsWith('**') || isWhole ? [part] : part === '**' ? ['*', '*/**/*'] : ['', '*/**/'];
-    rules = rules.flatMap((rule) => ways.map((way) => rule + way)).slice(0, RULES_MAX);
+    const alternatives =
+      !part.startsWith('**') || isWhole ? [part] : part === '**' ? ['*', '*/**/*'] : ['', '*/**/'];
+    rules = rules.flatMap((rule) => alternatives.map((method) => rule + method)).slice(0, RULES_MAX);
   }
   return rules;
 }

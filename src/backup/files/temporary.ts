@@ -60,11 +60,11 @@ async function openFolders(path: string): Promise<void> {
   }
 }
 
-let known: string | undefined;
+let cached: string | undefined;
 
 function machine(): string {
-  known ??= identify();
-  return known;
+  cached ??= identify();
+  return cached;
 }
 
 function identify(): string {

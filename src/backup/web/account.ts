@@ -68,7 +68,7 @@ export const setPasscode = (vault: Vault, key: BackupKey, passcode: string, abou
 /** Takes back a recovery code that the person chose not to write down. */
 export async function removeRecoveryCode({ account, fleet: home }: Vault, key: BackupKey): Promise<void> {
   const code = (await account.methods()).find(
-    ({ way, fleet }) => way.kind === 'recovery-code' && fleet === home.fleet.id,
+    ({ method, fleet }) => method.kind === 'recovery-code' && fleet === home.fleet.id,
   );
   if (code !== undefined) await account.remove(code, ownerOf(key));
 }

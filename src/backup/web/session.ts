@@ -7,6 +7,8 @@
 import type { Vault } from '#client';
 import { type BrowserStores, connect, openBrowserStores } from '#client/browser';
 import type { Id } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { loginJson } from '../device/login/login-json.ts';
 import { type Login, needsRefresh, refreshLogin } from '../device/login/openid.ts';
 import { now } from './clock.ts';
 import type { Settings } from './settings.ts';
@@ -44,9 +46,9 @@ export async function resume(settings: Settings): Promise<Session | undefined> {
   if (pending !== undefined && back.searchParams.has('state')) {
     // A reload must not show the provider the same code again.
     history.replaceState(undefined, '', `${pageUrl()}${pending.place}`);
-    saveInTab(LOGIN, await finishSignIn(settings, await clientKeyPair(), pending, back));
+    saveLogin(await finishSignIn(settings, await clientKeyPair(), pending, back));
   }
-  const login = loadFromTab<Login>(LOGIN);
+  const login = loadLogin();
   return login && new Session(settings, login, await clientKeyPair());
 }
 
@@ -79,7 +81,7 @@ export class Session {
       this.#vaults.get(fleet) ??
       connect({
         profile: this.settings,
-        login: ({ refused }) => this.#pass(refused),
+        login: ({ refused }) => this.#accessToken(refused),
         fleet,
         fetch: this.#fetch,
         clock: now,
@@ -99,8 +101,8 @@ export class Session {
     else location.assign(endAt);
   }
 
-  async #pass(refused: string | undefined): Promise<string> {
-    if (refused !== this.#login.pass && !needsRefresh(this.#login)) return this.#login.pass;
+  async #accessToken(refused: string | undefined): Promise<string> {
+    if (refused !== this.#login.accessToken && !needsRefresh(this.#login)) return this.#login.accessToken;
     // One renewal for all fleets: a provider may end a login whose refresh token comes twice.
     this.#refreshing ??= refreshLogin(this.settings, this.#key, this.#login);
     const login = await this.#refreshing.finally(() => {
@@ -111,8 +113,8 @@ export class Session {
       throw new SignedOut();
     }
     this.#login = login;
-    saveInTab(LOGIN, login);
-    return login.pass;
+    saveLogin(login);
+    return login.accessToken;
   }
 
   readonly #fetch = (url: string, init: RequestInit): Promise<Response> => {
@@ -125,9 +127,12 @@ export class Session {
 
 const stores = (): Promise<BrowserStores> => openBrowserStores('holdfast');
 const pageUrl = (): string => new URL('.', location.href).href;
-const saveInTab = (name: string, value: object): void => sessionStorage.setItem(name, JSON.stringify(value));
+const saveInTab = (name: string, value: unknown): void => sessionStorage.setItem(name, JSON.stringify(value));
 
 function loadFromTab<T>(name: string): T | undefined {
   const text = sessionStorage.getItem(name);
   return text === null ? undefined : (JSON.parse(text) as T);
 }
+
+const saveLogin = (login: Login): void => saveInTab(LOGIN, v.encode(loginJson, login));
+const loadLogin = (): Login | undefined => v.parse(v.optional(loginJson), loadFromTab(LOGIN));

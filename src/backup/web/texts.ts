@@ -5,7 +5,7 @@
 
 import { CHECK_SUMMARIES, type Check } from '#client';
 import { type HoldfastError, sentence } from '#protocol/base';
-import { describeItem, describeSeconds, describeThreshold, wayName } from '../device/format.ts';
+import { describeItem, describeSeconds, describeThreshold, methodName } from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
 import { restoredTexts } from './texts-restored.ts';
@@ -106,7 +106,7 @@ export const texts = {
     never: 'None from this browser yet',
     canOpen: 'You can get back in',
     cannotOpen: 'You cannot get back in here',
-    ways: (names: readonly string[]) => `With your ${either.format(names).toLowerCase()}`,
+    methods: (names: readonly string[]) => `With your ${either.format(names).toLowerCase()}`,
     guessesUsed: (used: number, left: number) =>
       `${counted(used, 'wrong passcode')}, ${guesses(left)} left. Not you? Secure your sign-in.`,
     fewer: (left: number) => `After a repair, you have ${guesses(left)} until you next type your passcode.`,
@@ -387,7 +387,7 @@ export const texts = {
   },
 
   /** The command says these in the same words. */
-  method: wayName,
+  method: methodName,
   item: describeItem,
   threshold: describeThreshold,
   event: describeEvent,

@@ -76,7 +76,7 @@ export function withEarlierKeys(
 }
 
 function keysIn({ slot, core }: Registration, keys: readonly BackupKey[]): readonly BackupKey[] | undefined {
-  const { kind } = core.place.way;
+  const { kind } = core.place.method;
   if (kind !== 'passcode' && kind !== 'key-history') return undefined;
   const data = openAttachment(
     keys,

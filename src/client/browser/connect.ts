@@ -1,7 +1,7 @@
 /** `connect` with the defaults of a browser. */
 import type { Id } from '#protocol/base';
-import { type MemoStore, parseMemo, spellMemo } from '../device-state/pending-store.ts';
-import type { Stores } from '../device-state/stores.ts';
+import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
+import type { DeviceStores } from '../device-state/stores.ts';
 import { type ConnectOptions, connectOn } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
@@ -21,19 +21,19 @@ export function connect(options: ConnectOptions): Promise<Vault> {
   return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, options);
 }
 
-function browserStores(): Stores {
+function browserStores(): DeviceStores {
   const shared = openedOnce('holdfast');
   return {
     clientKey: async () => (await shared()).clientKey(),
-    known: () => ({
-      load: async () => (await shared()).known.load(),
-      save: async (known) => (await shared()).known.save(known),
+    trustStore: () => ({
+      load: async () => (await shared()).trustStore.load(),
+      save: async (state) => (await shared()).trustStore.save(state),
     }),
-    memos: (fleet) => {
+    pendingStore: (fleet) => {
       const own = openedOnce(`holdfast-${fleet}`);
       return keepingGuessesInTab({
-        load: async (slot) => (await own()).memos.load(slot),
-        save: async (slot, memo) => (await own()).memos.save(slot, memo),
+        load: async (slot) => (await own()).pendingStore.load(slot),
+        save: async (slot, pending) => (await own()).pendingStore.save(slot, pending),
       });
     },
   };
@@ -54,14 +54,14 @@ const nameOf = (slot: Id): string => `guess ${slot}`;
  * counted twice. When the tab is closed, the guess is forgotten. (Attack: on a shared computer, the blind of a
  * guess that stayed in the database tests passcodes offline.)
  */
-const keepingGuessesInTab = (memos: MemoStore): MemoStore => ({
+const keepingGuessesInTab = (pendingStore: PendingStore): PendingStore => ({
   load: async (slot) => {
     const text = sessionStorage.getItem(nameOf(slot));
-    return { ...(await memos.load(slot)), ...(text !== null && parseMemo(text)) };
+    return { ...(await pendingStore.load(slot)), ...(text !== null && parsePending(text)) };
   },
   save: async (slot, { attempt, ...rest }) => {
     if (attempt === undefined) sessionStorage.removeItem(nameOf(slot));
-    else sessionStorage.setItem(nameOf(slot), spellMemo({ attempt }));
-    await memos.save(slot, rest);
+    else sessionStorage.setItem(nameOf(slot), serialisePending({ attempt }));
+    await pendingStore.save(slot, rest);
   },
 });

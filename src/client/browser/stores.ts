@@ -3,16 +3,20 @@
  * key. The browser never shows the private key to the page.
  */
 
-import { type MemoStore, memosIn } from '../device-state/pending-store.ts';
-import { type KnownStore, knownIn } from '../device-state/trust-store.ts';
+import { type PendingStore, pendingStoreIn } from '../device-state/pending-store.ts';
+import { type TrustStore, trustStoreIn } from '../device-state/trust-store.ts';
 import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../login/client-key.ts';
 
 /** The stores of one account. */
 export interface BrowserStores {
   /** What this device has begun and not finished, for each recovery method. */
-  readonly memos: MemoStore;
+  readonly pendingStore: PendingStore;
   /** What this device has seen of the fleets' keys. */
-  readonly known: KnownStore;
+  readonly trustStore: TrustStore;
+  /** @deprecated Use `pendingStore`. */
+  readonly memos: PendingStore;
+  /** @deprecated Use `trustStore`. */
+  readonly known: TrustStore;
   /**
    * Reads the client key of this device. The first call makes it.
    * @returns the key, for the options of a client
@@ -60,9 +64,13 @@ export async function openBrowserStores(name: string): Promise<BrowserStores> {
     return (await read<CryptoKeyPair>('client key')) ?? pair;
   };
   const texts = { getItem: read<string>, setItem: write };
+  const pendingStore = pendingStoreIn(texts, 'memo ');
+  const trustStore = trustStoreIn(texts, 'known');
   return {
-    memos: memosIn(texts, 'memo '),
-    known: knownIn(texts, 'known'),
+    pendingStore,
+    trustStore,
+    memos: pendingStore,
+    known: trustStore,
     clientKey: async () => clientKeyOf(await clientKeyPair()),
     clientKeyPair,
   };

@@ -1,8 +1,8 @@
 /** Gives the errors of a device's storage a code, and keeps a full disk from spoiling what the nodes have done. */
 import { fail, HoldfastError, type Id } from '#protocol/base';
-import type { Memo } from '#protocol/client';
-import type { MemoStore } from './pending-store.ts';
-import type { Stores } from './stores.ts';
+import type { PendingOperations } from '#protocol/client';
+import type { PendingStore } from './pending-store.ts';
+import type { DeviceStores } from './stores.ts';
 
 /** @param instead is taken for what is damaged, if the app allows that */
 async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Promise<T> {
@@ -19,27 +19,28 @@ async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Prom
 }
 
 /** @param reset whether to replace what is damaged */
-export function checkedStores(stores: Stores, reset: boolean): Stores {
+export function checkedStores(stores: DeviceStores, reset: boolean): DeviceStores {
   const ifReset = <T>(instead: () => Promise<T>) => (reset ? instead : undefined);
   return {
     clientKey: () => typed(stores.clientKey),
-    known: (root) => {
-      const known = stores.known(root);
+    trustStore: (root) => {
+      const trustStore = stores.trustStore(root);
       return {
         load: () =>
           typed(
-            () => known.load(),
+            () => trustStore.load(),
             ifReset(async () => undefined),
           ),
-        save: (value) => typed(() => known.save(value)),
+        save: (value) => typed(() => trustStore.save(value)),
       };
     },
-    memos: (fleet) => {
-      const memos = stores.memos(fleet);
-      const emptied = (slot: Id) => ifReset(() => memos.save(slot, {}).then((): Memo => ({})));
+    pendingStore: (fleet) => {
+      const pendingStore = stores.pendingStore(fleet);
+      const emptied = (slot: Id) =>
+        ifReset(() => pendingStore.save(slot, {}).then((): PendingOperations => ({})));
       return lenient({
-        load: (slot) => typed(() => memos.load(slot), emptied(slot)),
-        save: (slot, memo) => typed(() => memos.save(slot, memo)),
+        load: (slot) => typed(() => pendingStore.load(slot), emptied(slot)),
+        save: (slot, pending) => typed(() => pendingStore.save(slot, pending)),
       });
     },
   };
@@ -49,21 +50,25 @@ export function checkedStores(stores: Stores, reset: boolean): Stores {
  * A guess, a deposit or a note must be durable before it is sent. All else records what has happened, and waits
  * in memory if the storage fails. So the right passcode still gives the key, and the guess back.
  */
-function lenient(memos: MemoStore): MemoStore {
-  const unsaved = new Map<Id, Memo>();
+function lenient(pendingStore: PendingStore): PendingStore {
+  const unsaved = new Map<Id, PendingOperations>();
   return {
-    load: async (slot) => unsaved.get(slot) ?? memos.load(slot),
-    save: async (slot, memo) => {
+    load: async (slot) => unsaved.get(slot) ?? pendingStore.load(slot),
+    save: async (slot, pending) => {
       try {
         for (const [other, waiting] of [...unsaved]) {
-          await memos.save(other, waiting);
+          await pendingStore.save(other, waiting);
           unsaved.delete(other);
         }
-        await memos.save(slot, memo);
+        await pendingStore.save(slot, pending);
       } catch (error) {
-        if (memo.attempt || (memo.begun && !memo.begun.owners) || (memo.deposit && !memo.deposit.told))
+        if (
+          pending.attempt ||
+          (pending.begun && !pending.begun.owners) ||
+          (pending.deposit && !pending.deposit.told)
+        )
           throw error;
-        unsaved.set(slot, memo);
+        unsaved.set(slot, pending);
       }
     },
   };

@@ -1,11 +1,11 @@
 /** The store for what a client must not lose in a crash. There is one memo for each slot. */
 
 import type { Id } from '#protocol/base';
-import { type Memo, memoSchema, unversionedMemoSchema } from '#protocol/client';
+import { type PendingOperations, pendingSchema, unversionedPendingSchema } from '#protocol/client';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
 /** A store for what the client has begun and not finished. The application provides it. */
-export interface MemoStore {
+export interface PendingStore {
   /**
    * Reads the memo of a slot.
    * @param slot the id of the slot
@@ -14,52 +14,57 @@ export interface MemoStore {
    * @example
    * const memo = await memos.load(client.slot(PASSCODE));
    */
-  load(slot: Id): Promise<Memo>;
+  load(slot: Id): Promise<PendingOperations>;
   /**
    * Saves durably. Resolves only when the memo is on disk, because the client acts on it after that.
    * @param slot the id of the slot
-   * @param memo what replaces the saved memo
+   * @param pending what replaces the saved memo
    * @throws if the store cannot be written
    * @example
    * await memos.save(slot, await oldMemos.load(slot)); // copies a memo to a new store
    */
-  save(slot: Id, memo: Memo): Promise<void>;
+  save(slot: Id, pending: PendingOperations): Promise<void>;
 }
 
 /**
  * Parses a memo that a store kept.
- * @param text of `spellMemo`, from this release or an earlier one
+ * @param text of `serialisePending`, from this release or an earlier one
  * @returns the memo
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as an empty memo.
  * @example
  * const text = await database.get(slot);
- * const memo = text === undefined ? {} : parseMemo(text);
+ * const memo = text === undefined ? {} : parsePending(text);
  */
-export function parseMemo(text: string): Memo {
-  return parseRecord<Memo>(memoSchema, text, 'what a client keeps of a slot', unversionedMemoSchema);
+export function parsePending(text: string): PendingOperations {
+  return parseRecord<PendingOperations>(
+    pendingSchema,
+    text,
+    'what a client keeps of a slot',
+    unversionedPendingSchema,
+  );
 }
 
 /**
  * Serialises a memo for a store that keeps text.
- * @param value what the client passed to `MemoStore.save`
+ * @param value what the client passed to `PendingStore.save`
  * @returns JSON. Keep it private: it holds the blind of an unfinished guess, with which passcodes can be
  *   tested offline.
  * @throws a plain `Error` if the value is not a valid memo
  * @example
- * const save = (slot: Id, memo: Memo) => database.put(slot, spellMemo(memo));
+ * const save = (slot: Id, memo: PendingOperations) => database.put(slot, serialisePending(memo));
  */
-export function spellMemo(value: Memo): string {
-  return serialiseRecord<Memo>(memoSchema, value);
+export function serialisePending(value: PendingOperations): string {
+  return serialiseRecord<PendingOperations>(pendingSchema, value);
 }
 
 /** @param prefix of the names, which end with the id of the slot */
-export function memosIn(storage: TextStorage, prefix: string): MemoStore {
+export function pendingStoreIn(storage: TextStorage, prefix: string): PendingStore {
   return {
     load: async (slot) => {
       const text = (await storage.getItem(prefix + slot)) ?? undefined;
-      return text === undefined ? {} : parseMemo(text);
+      return text === undefined ? {} : parsePending(text);
     },
-    save: async (slot, value) => void (await storage.setItem(prefix + slot, spellMemo(value))),
+    save: async (slot, value) => void (await storage.setItem(prefix + slot, serialisePending(value))),
   };
 }
 
@@ -68,8 +73,8 @@ export function memosIn(storage: TextStorage, prefix: string): MemoStore {
  * ends.
  * @returns an empty store
  * @example
- * const client = new VaultClient({ ...options, memos: memoryMemos() });
+ * const client = new VaultClient({ ...options, memos: memoryPendingStore() });
  */
-export function memoryMemos(): MemoStore {
-  return memosIn(memoryTexts(), '');
+export function memoryPendingStore(): PendingStore {
+  return pendingStoreIn(memoryTexts(), '');
 }

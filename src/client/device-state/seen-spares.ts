@@ -10,11 +10,11 @@ import type { Fleet } from '#protocol/fleet';
 import type { Spares } from '#protocol/spares';
 import { hash, type Signed, type Verify } from '#protocol/statements';
 import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
-import type { MemoStore } from './pending-store.ts';
+import type { PendingStore } from './pending-store.ts';
 
 interface Dependencies {
   readonly fleet: Fleet;
-  readonly memos: MemoStore;
+  readonly pendingStore: PendingStore;
 }
 
 const seen = new WeakMap<Dependencies, Spares>();
@@ -31,15 +31,16 @@ async function keepWithdrawals(
   verify: Verify,
   received: readonly WithdrawalVotes[],
 ): Promise<void> {
-  const { fleet, memos } = session;
+  const { fleet, pendingStore } = session;
   const name = hash(utf8(`withdrawals ${fleet.id}`));
-  const stored = (await memos.load(name)).withdrawals ?? [];
+  const stored = (await pendingStore.load(name)).withdrawals ?? [];
   if (stored.length + received.length === 0 && !seenWithdrawals.has(session)) return;
   const { mergeWithdrawals } = await import('../low-level/on-demand.ts');
   const before = mergeWithdrawals(fleet, verify, stored, seenWithdrawals.get(session));
   const withdrawals = mergeWithdrawals(fleet, verify, received, before);
   const requests = stored.map(([request]) => request);
-  if (withdrawals.some(([request]) => !isAmong(requests, request))) await memos.save(name, { withdrawals });
+  if (withdrawals.some(([request]) => !isAmong(requests, request)))
+    await pendingStore.save(name, { withdrawals });
   seenWithdrawals.set(session, withdrawals);
 }
 
@@ -54,8 +55,8 @@ export async function keepSpares(
   withdrawals: readonly WithdrawalVotes[] = [],
 ): Promise<readonly Signed[]> {
   await keepWithdrawals(session, verify, []);
-  const { fleet, memos } = session;
-  const stored = (await memos.load(fleet.id)).spares ?? [];
+  const { fleet, pendingStore } = session;
+  const stored = (await pendingStore.load(fleet.id)).spares ?? [];
   const known = seen.get(session);
   const unknown = stored.filter((statement) => !isAmong(signedOf(known), statement));
   const before = mergeSpares(fleet, verify, unknown, known);
@@ -64,7 +65,7 @@ export async function keepSpares(
   const merged = mergeSpares(fleet, verify, received, before);
   const spares = signedOf(merged);
   if (merged !== before || spares.some((spare) => !isAmong(stored, spare)))
-    await memos.save(fleet.id, { spares });
+    await pendingStore.save(fleet.id, { spares });
   seen.set(session, merged);
   return spares;
 }

@@ -4,22 +4,22 @@ import { fromBase64url, type Id, Secret, toBase64url, utf8 } from '#protocol/bas
 import { hash } from '#protocol/statements';
 import { type ClientKey, clientKeyFrom, generateClientScalar } from '../login/client-key.ts';
 import { inTurn } from '../vault/call-queue.ts';
-import { type MemoStore, memosIn } from './pending-store.ts';
-import { type KnownStore, knownIn } from './trust-store.ts';
+import { type PendingStore, pendingStoreIn } from './pending-store.ts';
+import { type TrustStore, trustStoreIn } from './trust-store.ts';
 import type { TextStorage } from './versioned-json.ts';
 
 /** Everything that a device keeps. None of it opens a backup. */
-export interface Stores {
+export interface DeviceStores {
   /** Returns the client key of this device. */
   readonly clientKey: () => Promise<ClientKey>;
   /** Returns the store for the fleet keys that were seen under this root. */
-  readonly known: (root: string) => KnownStore;
+  readonly trustStore: (root: string) => TrustStore;
   /** Returns the store for the unfinished operations at this fleet. */
-  readonly memos: (fleet: Id) => MemoStore;
+  readonly pendingStore: (fleet: Id) => PendingStore;
 }
 
 /** @param reset whether to replace a damaged client key */
-export function storesIn(storage: TextStorage, reset = false): Stores {
+export function storesIn(storage: TextStorage, reset = false): DeviceStores {
   return {
     // An app that connects twice at once must get one key.
     clientKey: () =>
@@ -34,7 +34,7 @@ export function storesIn(storage: TextStorage, reset = false): Stores {
         await storage.setItem('holdfast.key', toBase64url(scalar.reveal()));
         return clientKeyFrom(scalar);
       }),
-    known: (root) => knownIn(storage, `holdfast.known.${hash(utf8(root.trim()))}`),
-    memos: (fleet) => memosIn(storage, `holdfast.memo.${fleet}.`),
+    trustStore: (root) => trustStoreIn(storage, `holdfast.known.${hash(utf8(root.trim()))}`),
+    pendingStore: (fleet) => pendingStoreIn(storage, `holdfast.memo.${fleet}.`),
   };
 }

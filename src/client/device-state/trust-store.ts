@@ -10,7 +10,7 @@ import { formatSeen, parseSeen, type Seen } from '#protocol/trust';
 import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './versioned-json.ts';
 
 /** What this device has seen of the fleets' keys. */
-export interface Known {
+export interface TrustState {
   /** The latest state of the log and of the fleet entry that this device has verified. */
   readonly seen: Seen;
   /** The bundle: one line of JSON. */
@@ -18,7 +18,7 @@ export interface Known {
 }
 
 /** A store for what is known of the fleets. The application provides it. */
-export interface KnownStore {
+export interface TrustStore {
   /**
    * Reads what the device knows.
    * @returns what was saved last; undefined on the first visit
@@ -26,51 +26,51 @@ export interface KnownStore {
    * @example
    * const isFirstVisit = (await known.load()) === undefined;
    */
-  load(): Promise<Known | undefined>;
+  load(): Promise<TrustState | undefined>;
   /**
    * Saves durably. Resolves only when the data is on disk, because the client uses the keys after that.
-   * @param known what replaces the saved state
+   * @param state what replaces the saved state
    * @throws if the store cannot be written
    * @example
    * await known.save({ seen: trusted.seenAfter, bundle: trusted.bundle.line });
    */
-  save(known: Known): Promise<void>;
+  save(state: TrustState): Promise<void>;
 }
 
 const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
 
 /**
  * Serialises what is known of the fleets, for a store that keeps text.
- * @param known what the client passed to `KnownStore.save`
+ * @param state what the client passed to `TrustStore.save`
  * @returns JSON
  * @example
- * const save = (known: Known) => database.put('known', spellKnown(known));
+ * const save = (known: Known) => database.put('known', serialiseTrustState(known));
  */
-export function spellKnown({ seen, bundle }: Known): string {
+export function serialiseTrustState({ seen, bundle }: TrustState): string {
   return serialiseRecord(schema, { seen: formatSeen(seen), bundle });
 }
 
 /**
  * Parses what a store kept of the fleets.
- * @param text of `spellKnown`, from this release or an earlier one
+ * @param text of `serialiseTrustState`, from this release or an earlier one
  * @returns what was saved
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as a first visit.
  * @example
  * const text = await database.get('known');
- * const known = text === undefined ? undefined : parseKnown(text);
+ * const known = text === undefined ? undefined : parseTrustState(text);
  */
-export function parseKnown(text: string): Known {
+export function parseTrustState(text: string): TrustState {
   const { seen, bundle } = parseRecord(schema, text, 'what is known of the fleets');
   return { seen: parseSeen(seen), bundle };
 }
 
-export function knownIn(storage: TextStorage, name: string): KnownStore {
+export function trustStoreIn(storage: TextStorage, name: string): TrustStore {
   return {
     load: async () => {
       const text = (await storage.getItem(name)) ?? undefined;
-      return text === undefined ? undefined : parseKnown(text);
+      return text === undefined ? undefined : parseTrustState(text);
     },
-    save: async (known) => void (await storage.setItem(name, spellKnown(known))),
+    save: async (state) => void (await storage.setItem(name, serialiseTrustState(state))),
   };
 }
 
@@ -79,9 +79,9 @@ export function knownIn(storage: TextStorage, name: string): KnownStore {
  * detect a log that was rolled back.
  * @returns an empty store
  * @example
- * const known = memoryKnown();
+ * const known = memoryTrustStore();
  * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
  */
-export function memoryKnown(): KnownStore {
-  return knownIn(memoryTexts(), 'known');
+export function memoryTrustStore(): TrustStore {
+  return trustStoreIn(memoryTexts(), 'known');
 }

@@ -134,7 +134,7 @@ export async function callSingleVault(
 function asJson(result: unknown): unknown {
   if (result instanceof Map)
     return Object.fromEntries([...result].map(([name, bytes]) => [name, toBase64url(bytes)]));
-  if (Array.isArray(result)) return result.map((item) => (item.way ? { way: item.way.kind } : item));
+  if (Array.isArray(result)) return result.map((item) => (item.method ? { way: item.method.kind } : item));
   if (typeof result !== 'object') return result ?? null;
   // These are for the low-level client, which a host cannot reach.
   const { opened: _, registration: __, refusals: ___, ...rest } = propertiesOf(result);

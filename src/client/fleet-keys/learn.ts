@@ -24,7 +24,7 @@ import {
   type Verdict,
   type VerifyOptions,
 } from '#protocol/trust';
-import type { KnownStore } from '../device-state/trust-store.ts';
+import type { TrustStore } from '../device-state/trust-store.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
 import {
   type Candidate,
@@ -41,7 +41,7 @@ import { fetchBundles } from './fetch-bundles.ts';
 import { algorithmsFor } from './webcrypto.ts';
 
 /** Options of `learnFleet`. */
-export interface LearnOptions {
+export interface LearnFleetOptions {
   /** The text of the pinned root.json, which is the only trust anchor. */
   readonly root: string;
   /** Addresses of nodes. A few are enough. */
@@ -49,7 +49,7 @@ export interface LearnOptions {
   /** How many cosigners must have cosigned, and other requirements. */
   readonly policy: Policy;
   /** Where the device keeps what it has seen, so that it notices an older or forged log. */
-  readonly known: KnownStore;
+  readonly trustStore: TrustStore;
   /** What the keys are for: to register, or to recover from a certain fleet. */
   readonly purpose: LearnPurpose;
   /** Called for every bundle that does not verify, now and during later calls. */
@@ -62,6 +62,12 @@ export interface LearnOptions {
   readonly verify?: Verify;
   /** Maximum duration of one request, in milliseconds. */
   readonly callLimitMs?: number;
+}
+
+/** @deprecated Use `LearnFleetOptions`. */
+export interface LearnOptions extends Omit<LearnFleetOptions, 'trustStore'> {
+  /** @deprecated Use `trustStore`. */
+  readonly known: TrustStore;
 }
 
 /** A bundle that did not verify. */
@@ -102,16 +108,17 @@ const RECEIVED_MAX = 8;
  * const policy = { thirdParties: 1, allowSimulated: false };
  * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
  */
-export async function learnFleet(options: LearnOptions): Promise<LearnedFleet> {
+export async function learnFleet(given: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
+  const options = 'known' in given ? { ...given, trustStore: given.known } : given;
   const {
     urls,
-    known,
+    trustStore,
     purpose,
     report,
     fetch: fetchUrl = (url, init) => fetch(url, init),
     callLimitMs = CALL_LIMIT_MS,
   } = options;
-  const before = await known.load();
+  const before = await trustStore.load();
   const addresses = [...urls.map(withoutSlash), ...(before === undefined ? [] : addressesIn(before.bundle))];
   const fetched = await fetchBundles([...new Set(addresses)], fetchUrl, callLimitMs);
   const candidates = distinct([
@@ -143,7 +150,7 @@ export async function learnFleet(options: LearnOptions): Promise<LearnedFleet> {
   if (split !== undefined && purpose.kind === 'register') refuseSplit(split);
   for (const one of checked) if (!one.verdict.trusted) report?.(refusalOf(one));
   const best = newestOf(verified) ?? failWithBest(checked);
-  await known.save({ seen: best.trusted.seenAfter, bundle: best.trusted.bundle.line });
+  await trustStore.save({ seen: best.trusted.seenAfter, bundle: best.trusted.bundle.line });
   return new LearnedFleet(options, best, split);
 }
 
@@ -167,7 +174,7 @@ function distinct<T extends Pick<Candidate, 'text'>>(candidates: readonly T[]): 
 }
 
 function verifyOptions(
-  { root, policy, clock = systemClock, verify = verifyP256 }: LearnOptions,
+  { root, policy, clock = systemClock, verify = verifyP256 }: LearnFleetOptions,
   seen: VerifyOptions['seen'],
 ) {
   return { roots: root, policy, nowMs: clock(), seen, verify };
@@ -204,13 +211,13 @@ export class LearnedFleet {
    * Registration stops.
    */
   readonly split: Split | undefined;
-  readonly #options: LearnOptions;
+  readonly #options: LearnFleetOptions;
   readonly #candidate: Candidate;
   readonly #received = new Set<string>();
   #newest: VerifiedBundle;
 
   /** @internal Applications call `learnFleet`. */
-  constructor(options: LearnOptions, best: VerifiedBundle, split: Split | undefined) {
+  constructor(options: LearnFleetOptions, best: VerifiedBundle, split: Split | undefined) {
     this.trusted = best.trusted;
     this.verdict = best.verdict;
     this.split = split;
@@ -274,8 +281,8 @@ export class LearnedFleet {
   async hear(text: string, from: string): Promise<void> {
     if (this.#received.has(text) || this.#received.size >= RECEIVED_MAX) return;
     this.#received.add(text);
-    const { known, report } = this.#options;
-    const { seen } = (await known.load()) ?? { seen: this.trusted.seenAfter };
+    const { trustStore, report } = this.#options;
+    const { seen } = (await trustStore.load()) ?? { seen: this.trusted.seenAfter };
     const fleet = this.trusted.fleet.fleet.id;
     const checkOptions = verifyOptions(this.#options, seen);
     const candidate = { from, text, algorithms: await algorithmsFor(text, checkOptions) };
@@ -284,7 +291,7 @@ export class LearnedFleet {
       report?.(refusalOf(checked));
     } else if (isNewer(checked.rank, this.#newest.rank) && isForward(checked.verdict)) {
       this.#newest = checked;
-      await known.save({ seen: checked.trusted.seenAfter, bundle: checked.trusted.bundle.line });
+      await trustStore.save({ seen: checked.trusted.seenAfter, bundle: checked.trusted.bundle.line });
     }
   }
 }

@@ -3,8 +3,9 @@
 import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
-import type { Stores } from '../device-state/stores.ts';
-import { type LearnedFleet, type LearnOptions, learnFleet } from './learn.ts';
+import type { Stores } from '../device-state/old-stores.ts';
+import type { DeviceStores } from '../device-state/stores.ts';
+import { type LearnedFleet, type LearnFleetOptions, learnFleet } from './learn.ts';
 
 /** Which fleet an app trusts. It has `entry`, or `root` and `urls`. Other members are ignored. */
 export interface Profile {
@@ -76,11 +77,11 @@ const lineOf = (json: string | object, name: string): string =>
 
 /** Options of `loadFleetKeys`. */
 export interface FleetKeysOptions
-  extends Pick<LearnOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs'> {
+  extends Pick<LearnFleetOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs'> {
   /** Which fleet to trust. */
   readonly profile: Profile;
   /** Where the device keeps the fleet keys that it has seen. */
-  readonly stores: Pick<Stores, 'known'>;
+  readonly stores: Pick<DeviceStores, 'trustStore'> | Pick<Stores, 'known'>;
   /** The id of the fleet that the keys are for. Default: `active`, one that takes keys. */
   readonly fleet?: Id | 'active';
 }
@@ -92,7 +93,7 @@ export interface FleetKeysOptions
  * @returns the entry, and what was checked
  * @throws `untrusted-bundle`, `no-quorum`; `configuration` for a wrong profile
  * @example
- * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { known: memoryKnown } });
+ * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { known: memoryTrustStore } });
  */
 export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
   const { profile, stores, fleet = 'active', ...replaced } = options;
@@ -117,7 +118,7 @@ export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKey
     urls,
     policy,
     purpose,
-    known: stores.known(line),
+    trustStore: 'known' in stores ? stores.known(line) : stores.trustStore(line),
   });
   return { entry: learned.trusted.entry, learned };
 }

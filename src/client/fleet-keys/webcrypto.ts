@@ -47,7 +47,7 @@ export async function algorithmsFor(
 /** A signature that fails only ends checks early. So if all pass here, the real checks ask nothing else. */
 function dryRun(bundle: string, options: Omit<VerifyOptions, 'purpose'>): readonly SignatureCheck[] {
   const checks: SignatureCheck[] = [];
-  const passes = () => true;
+  const accept = () => true;
   const collects: VerifyBytes = (...check) => {
     if (indexIn(checks, check) < 0) checks.push(check);
     return true;
@@ -55,8 +55,8 @@ function dryRun(bundle: string, options: Omit<VerifyOptions, 'purpose'>): readon
   for (const seen of new Set([options.seen, undefined])) {
     // At the time 0 no root has expired. An expired root would end the checks for registering, but not for
     // recovering.
-    const lenient = { ...options, seen, nowMs: 0, purpose: { kind: 'register' }, verify: passes } as const;
-    verifyBundleWith(bundle, lenient, { ed25519: collects, mlDsa44: passes });
+    const lenient = { ...options, seen, nowMs: 0, purpose: { kind: 'register' }, verify: accept } as const;
+    verifyBundleWith(bundle, lenient, { ed25519: collects, mlDsa44: accept });
   }
   return checks;
 }

@@ -2,22 +2,22 @@
 import { type Id, utf8 } from '#protocol/base';
 import type { Conflict, Reconciled } from '#protocol/client';
 import { hash } from '#protocol/statements';
-import type { MemoStore } from '../device-state/pending-store.ts';
+import type { PendingStore } from '../device-state/pending-store.ts';
 
 /** @param account the slot of its passcode */
-export const reconciledMemoOf = (account: Id): Id => hash(utf8(`reconciled ${account}`));
+export const reconciledKeyOf = (account: Id): Id => hash(utf8(`reconciled ${account}`));
 
 /** If the store fails, the device only compares its records again. */
-export async function loadReconciled(memos: MemoStore, account: Id): Promise<Reconciled> {
-  const memo = await memos.load(reconciledMemoOf(account)).catch(() => undefined);
-  return memo?.reconciled ?? { tokens: [], conflicts: [] };
+export async function loadReconciled(pendingStore: PendingStore, account: Id): Promise<Reconciled> {
+  const pending = await pendingStore.load(reconciledKeyOf(account)).catch(() => undefined);
+  return pending?.reconciled ?? { tokens: [], conflicts: [] };
 }
 
 /** Returns the member `conflicts` of a result, which is absent if there are none. */
 export async function conflictsMember(
-  memos: MemoStore,
+  pendingStore: PendingStore,
   account: Id,
 ): Promise<{ readonly conflicts?: readonly Conflict[] }> {
-  const { conflicts } = await loadReconciled(memos, account);
+  const { conflicts } = await loadReconciled(pendingStore, account);
   return conflicts.length > 0 ? { conflicts } : {};
 }

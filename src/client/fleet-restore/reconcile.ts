@@ -14,19 +14,25 @@ import {
   type SlotStatus,
   sendActivation,
 } from '#protocol/client';
-import { ALL_WAYS, KEY_HISTORY, PASSCODE, type Registration, type WayIn } from '#protocol/registration';
+import {
+  ALL_METHODS,
+  KEY_HISTORY,
+  PASSCODE,
+  type RecoveryMethodId,
+  type Registration,
+} from '#protocol/registration';
 import { incarnationOf } from '#protocol/statements';
 import { isByLaterTokens, registrationOf, type SiteToken, sideOfRestore } from '#protocol/votes';
 import { isSuccessorOf } from '../attachments/key-history.ts';
 import { saveKept } from '../device-state/kept-registration.ts';
-import type { MemoStore } from '../device-state/pending-store.ts';
+import type { PendingStore } from '../device-state/pending-store.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import { loadReconciled } from './conflicts.ts';
 import { keepRecord, loadRecord, type Reader, saveReconciled, slotAt } from './records.ts';
 import { restoreAfter } from './restore.ts';
 
 interface Kept {
-  readonly way: WayIn;
+  readonly method: RecoveryMethodId;
   readonly record: KeptRecord;
   readonly registration: Registration;
 }
@@ -37,7 +43,7 @@ interface Outcome extends Kept {
 }
 
 /** A call may read all slots at once. They share one run. */
-const running = new WeakMap<MemoStore, { readonly account: Id; readonly done: Promise<boolean> }>();
+const running = new WeakMap<PendingStore, { readonly account: Id; readonly done: Promise<boolean> }>();
 
 /** @returns whether the status may be outdated now */
 export async function reconcileIfDue(reader: Reader, status: SlotStatus): Promise<boolean> {
@@ -48,13 +54,13 @@ export async function reconcileIfDue(reader: Reader, status: SlotStatus): Promis
 }
 
 function reconcileOnce(reader: Reader, status: SlotStatus): Promise<boolean> {
-  const { memos } = reader;
+  const { pendingStore } = reader;
   const account = slotAt(reader, PASSCODE);
-  const other = running.get(memos);
+  const other = running.get(pendingStore);
   // The signal of the other call must not end this one.
   if (other?.account === account) return other.done.catch(() => reconcile(reader, status));
-  const done = reconcile(reader, status).finally(() => running.delete(memos));
-  running.set(memos, { account, done });
+  const done = reconcile(reader, status).finally(() => running.delete(pendingStore));
+  running.set(pendingStore, { account, done });
   return done;
 }
 
@@ -70,31 +76,31 @@ const hasMet = ({ tokens }: Reconciled, token: SiteToken): boolean =>
 async function isDue(reader: Reader, status: SlotStatus): Promise<boolean> {
   const successors = successorsIn(status);
   if (successors.length === 0) return false;
-  const known = await loadReconciled(reader.memos, slotAt(reader, PASSCODE));
-  if (successors.some((token) => !hasMet(known, token))) return true;
-  return known.conflicts.some(({ state }) => state === 'missing') || isBehind(reader, status);
+  const reconciled = await loadReconciled(reader.pendingStore, slotAt(reader, PASSCODE));
+  if (successors.some((token) => !hasMet(reconciled, token))) return true;
+  return reconciled.conflicts.some(({ state }) => state === 'missing') || isBehind(reader, status);
 }
 
 async function isBehind(reader: Reader, status: SlotStatus): Promise<boolean> {
   const { fleet, place } = reader.client;
-  const kept = await loadRecord(reader, place.way);
+  const kept = await loadRecord(reader, place.method);
   return kept !== undefined && ['missing', 'replaced'].includes(compareWithKept(fleet, kept, status));
 }
 
 /** It notes the tokens last, so after a cut the next call begins again. @returns whether it has any record */
 async function reconcile(reader: Reader, status: SlotStatus): Promise<boolean> {
-  const { memos } = reader;
+  const { pendingStore } = reader;
   const account = slotAt(reader, PASSCODE);
   const outcomes = await sendAll(reader);
-  const known = await loadReconciled(memos, account);
-  const conflicts = await conflictsAfter(reader, known, outcomes);
+  const reconciled = await loadReconciled(pendingStore, account);
+  const conflicts = await conflictsAfter(reader, reconciled, outcomes);
   const isDecided = outcomes.every(({ comparison }) => comparison !== 'undecided');
-  const met = isDecided ? successorsIn(status).filter((token) => !hasMet(known, token)) : [];
-  if (await saveReconciled(memos, account, { tokens: [...known.tokens, ...met], conflicts })) {
+  const met = isDecided ? successorsIn(status).filter((token) => !hasMet(reconciled, token)) : [];
+  if (await saveReconciled(pendingStore, account, { tokens: [...reconciled.tokens, ...met], conflicts })) {
     // Nodes never take a replaced record. After a further restore they need the one in force.
     for (const outcome of outcomes) {
-      if (outcome.comparison === 'replaced') await saveKept(memos, outcome.registration.slot);
-      await keepRecord(reader, outcome.way, outcome.status);
+      if (outcome.comparison === 'replaced') await saveKept(pendingStore, outcome.registration.slot);
+      await keepRecord(reader, outcome.method, outcome.status);
     }
   }
   return outcomes.length > 0;
@@ -103,31 +109,31 @@ async function reconcile(reader: Reader, status: SlotStatus): Promise<boolean> {
 /** In the order of a rotation, which begins with the passcode, or of a deletion, which ends with it. */
 async function loadInOrder(reader: Reader): Promise<readonly Kept[]> {
   const all: Kept[] = [];
-  for (const way of new Set([PASSCODE, KEY_HISTORY, ...ALL_WAYS])) {
-    const record = await loadRecord(reader, way);
+  for (const method of new Set([PASSCODE, KEY_HISTORY, ...ALL_METHODS])) {
+    const record = await loadRecord(reader, method);
     if (record !== undefined)
-      all.push({ way, record, registration: registrationOf(record, reader.client.fleet) });
+      all.push({ method, record, registration: registrationOf(record, reader.client.fleet) });
   }
   return isDeletion(all) ? all.reverse() : all;
 }
 
 const isDeletion = (all: readonly Kept[]): boolean =>
-  all.some(({ way, registration }) => way === PASSCODE && registration.core.tombstone);
+  all.some(({ method, registration }) => method === PASSCODE && registration.core.tombstone);
 
 async function sendAll(reader: Reader): Promise<readonly Outcome[]> {
   const { run, client } = reader;
   const outcomes: Outcome[] = [];
   const all = await loadInOrder(reader);
   for (const kept of all) {
-    const { way, record } = kept;
-    let status = await run(way, fetchStatus);
+    const { method, record } = kept;
+    let status = await run(method, fetchStatus);
     const isNeeded =
       compareWithKept(client.fleet, record, status) !== 'held' ||
       hasFurtherCopies(client.fleet, record, status);
-    const passcode = outcomes.find((outcome) => outcome.way === PASSCODE);
+    const passcode = outcomes.find((outcome) => outcome.method === PASSCODE);
     if (isNeeded && (isDeletion(all) || (await maySend(reader, kept, passcode)))) {
-      await run(way, () => sendActivation(record));
-      status = await run(way, fetchStatus);
+      await run(method, () => sendActivation(record));
+      status = await run(method, fetchStatus);
     }
     outcomes.push({ ...kept, status, comparison: compareWithKept(client.fleet, record, status) });
   }
@@ -137,10 +143,10 @@ async function sendAll(reader: Reader): Promise<readonly Outcome[]> {
 /** Without its passcode, a removal may take the last way to the key, and secrets may be under a key that nothing opens. */
 async function maySend(
   { run }: Reader,
-  { way, registration: { core } }: Kept,
+  { method, registration: { core } }: Kept,
   passcode: Outcome | undefined,
 ): Promise<boolean> {
-  if (way === PASSCODE || passcode?.comparison === 'held') return true;
+  if (method === PASSCODE || passcode?.comparison === 'held') return true;
   // A device keeps no passcode once it has seen its lock, nor for an account that never had one.
   const inForce = (passcode?.status ?? (await run(PASSCODE, fetchStatus))).registration?.core;
   if (passcode === undefined && (inForce === undefined || inForce.tombstone)) return true;
@@ -150,26 +156,26 @@ async function maySend(
 
 async function conflictsAfter(
   reader: Reader,
-  known: Reconciled,
+  reconciled: Reconciled,
   outcomes: readonly Outcome[],
 ): Promise<readonly Conflict[]> {
-  const final = known.conflicts.filter(({ state }) => state === 'replaced');
+  const final = reconciled.conflicts.filter(({ state }) => state === 'replaced');
   const bySlot = new Map(final.map((conflict) => [conflict.slot, conflict]));
   for (const outcome of outcomes) {
     const { slot } = outcome.registration;
-    const state = await conflictIn(reader, known, outcome);
-    if (state !== undefined) bySlot.set(slot, { slot, kind: outcome.way.kind, state });
+    const state = await conflictIn(reader, reconciled, outcome);
+    if (state !== undefined) bySlot.set(slot, { slot, kind: outcome.method.kind, state });
   }
   return [...bySlot.values()];
 }
 
 async function conflictIn(
   reader: Reader,
-  known: Reconciled,
+  reconciled: Reconciled,
   outcome: Outcome,
 ): Promise<Conflict['state'] | undefined> {
   const { comparison, record, registration, status } = outcome;
-  const earlier = known.conflicts.find(({ slot }) => slot === registration.slot)?.state;
+  const earlier = reconciled.conflicts.find(({ slot }) => slot === registration.slot)?.state;
   if (comparison === 'undecided') return earlier;
   if (comparison !== 'held') return comparison;
 
@@ -178,12 +184,12 @@ async function conflictIn(
   if (proof === undefined || !isByLaterTokens(proof, record)) return undefined;
   if (earlier === 'missing') return 'replaced';
   const restore = losesKey(outcome) && (await restoreAfter(reader, record, status));
-  if (!restore || restore.tokens.some((token) => hasMet(known, token))) return undefined;
+  if (!restore || restore.tokens.some((token) => hasMet(reconciled, token))) return undefined;
   return sideOfRestore(restore, proof) === 'after' ? 'replaced' : undefined;
 }
 
 /** Tells whether the passcode in force has neither the key of the kept one, nor the next after a rotation. */
-function losesKey({ way, registration: { core }, status: { registration: inForce } }: Outcome): boolean {
-  if (way !== PASSCODE || core.tombstone || inForce === undefined) return false;
+function losesKey({ method, registration: { core }, status: { registration: inForce } }: Outcome): boolean {
+  if (method !== PASSCODE || core.tombstone || inForce === undefined) return false;
   return !equalBytes(inForce.core.ownerKey, core.ownerKey) && !isSuccessorOf(inForce, core.ownerKey);
 }

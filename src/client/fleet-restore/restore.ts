@@ -22,9 +22,9 @@ export async function restoreAfter(
 ): Promise<Restore | undefined> {
   const claim = readRestored(client, status.restored);
   if (claim === undefined || sideOfRestore(claim, record) !== 'before') return undefined;
-  const known = confirmed.get(client.fleet);
-  const lacksDate = claim.taken > 0 && known?.snapshot.takenMs === undefined;
-  if (known !== undefined && isSameRestore(known, claim) && !lacksDate) return known;
+  const cached = confirmed.get(client.fleet);
+  const lacksDate = claim.taken > 0 && cached?.snapshot.takenMs === undefined;
+  if (cached !== undefined && isSameRestore(cached, claim) && !lacksDate) return cached;
   const restore = await run(PASSCODE, (asking) => confirmRestore(asking, claim));
   if (restore !== undefined) confirmed.set(client.fleet, restore);
   return restore;

@@ -9,20 +9,20 @@ import { restoreAfter } from './restore.ts';
 
 export async function takeRestorableStatus(reader: Reader, first: SlotStatus): Promise<SlotStatus> {
   const { run, client } = reader;
-  const { way } = client.place;
-  const status = (await reconcileIfDue(reader, first)) ? await run(way, fetchStatus) : first;
+  const { method } = client.place;
+  const status = (await reconcileIfDue(reader, first)) ? await run(method, fetchStatus) : first;
   const { registration, proof } = status;
   if (registration === undefined || proof === undefined) return status;
 
-  const isPasscode = way.kind === 'passcode';
+  const isPasscode = method.kind === 'passcode';
   // Otherwise this device could bring back what a rotation removed or encrypted, without the key that it made.
-  if (!isPasscode && registration.generation > generationOf(await loadRecord(reader, way))) {
+  if (!isPasscode && registration.generation > generationOf(await loadRecord(reader, method))) {
     const passcode = await run(PASSCODE, fetchStatus).catch(ignoreFleetFailure);
     // Keeping is a precaution. A recovery code must work when the passcode's slot does not.
     if (passcode === undefined) return status;
     await keepRecord(reader, PASSCODE, passcode);
   }
-  await keepRecord(reader, way, status);
+  await keepRecord(reader, method, status);
 
   if (!isPasscode || registration.core.tombstone) return status;
   const restore = await restoreAfter(reader, proof, status);

@@ -9,7 +9,7 @@ import {
   type Secret,
 } from '#protocol/base';
 import { canonicalIssuer } from '#protocol/registration';
-import type { SessionOptions } from '../low-level/options.ts';
+import type { ClientSessionOptions } from '../low-level/options.ts';
 
 /** How long before its end an access token is renewed, so that it lasts for the request. */
 const MARGIN_MS = 10_000;
@@ -28,30 +28,35 @@ export function payloadOf(token: string): Readonly<Record<string, unknown>> {
  * Reads the account from the access token without verifying it. With a false claim the client names an
  * account that the nodes refuse.
  */
-export function claimsOf(pass: Secret<string>, subjectClaim = 'sub'): { issuer: string; subject: string } {
-  const { iss, cnf, [subjectClaim]: subject } = payloadOf(pass.reveal());
+export function claimsOf(
+  accessToken: Secret<string>,
+  subjectClaim = 'sub',
+): { issuer: string; subject: string } {
+  const { iss, cnf, [subjectClaim]: subject } = payloadOf(accessToken.reveal());
   if (typeof iss !== 'string' || typeof subject !== 'string')
     return fail('pass-refused', 'the access token is not a JWT with issuer and subject', { subjectClaim });
   // An access token with `cnf` is no ID token. Its signer chose the spelling, and accounts may depend on that.
   return { issuer: cnf === undefined ? canonicalIssuer(iss) : iss, subject };
 }
 
-type Login = Pick<SessionOptions, 'pass' | 'renewPass' | 'subjectClaim'>;
+interface Login extends Pick<ClientSessionOptions, 'accessToken' | 'renewAccessToken'> {
+  readonly subjectClaim?: string | undefined;
+}
 
-export class RenewedPass {
-  readonly #renew: SessionOptions['renewPass'];
+export class RenewingAccessToken {
+  readonly #renew: ClientSessionOptions['renewAccessToken'];
   readonly #subjectClaim: string | undefined;
   readonly #clock: Clock;
-  #pass: Secret<string>;
+  #accessToken: Secret<string>;
   #dueMs: number;
   #renewing: Promise<void> | undefined;
 
-  constructor({ pass, renewPass, subjectClaim }: Login, clock: Clock) {
-    this.#pass = pass;
-    this.#renew = renewPass;
+  constructor({ accessToken, renewAccessToken, subjectClaim }: Login, clock: Clock) {
+    this.#accessToken = accessToken;
+    this.#renew = renewAccessToken;
     this.#subjectClaim = subjectClaim;
     this.#clock = clock;
-    this.#dueMs = this.#dueMsOf(pass);
+    this.#dueMs = this.#dueMsOf(accessToken);
   }
 
   /**
@@ -59,18 +64,18 @@ export class RenewedPass {
    * cost no guess. Only the nodes know for sure when an access token ends: this device may have a wrong
    * clock.
    */
-  async use<T>(call: (pass: Secret<string>) => Promise<T>): Promise<T> {
-    if (this.#renew === undefined) return call(this.#pass);
+  async use<T>(call: (accessToken: Secret<string>) => Promise<T>): Promise<T> {
+    if (this.#renew === undefined) return call(this.#accessToken);
     // The access token may still serve, also while the login is down.
     if (this.#clock() >= this.#dueMs) await this.#renewOnce().catch(() => undefined);
-    const used = this.#pass;
+    const used = this.#accessToken;
     try {
       return await call(used);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code !== 'pass-refused') throw error;
-      if (this.#pass === used) await this.#renewOnce();
-      if (this.#pass.reveal() === used.reveal()) throw error;
-      return call(this.#pass);
+      if (this.#accessToken === used) await this.#renewOnce();
+      if (this.#accessToken.reveal() === used.reveal()) throw error;
+      return call(this.#accessToken);
     }
   }
 
@@ -78,31 +83,31 @@ export class RenewedPass {
   #renewOnce(): Promise<void> {
     this.#renewing ??= this.#replace().finally(() => {
       this.#renewing = undefined;
-      this.#dueMs = this.#dueMsOf(this.#pass);
+      this.#dueMs = this.#dueMsOf(this.#accessToken);
     });
     return this.#renewing;
   }
 
   async #replace(): Promise<void> {
-    const old = this.#pass;
-    let pass: Secret<string>;
+    const old = this.#accessToken;
+    let accessToken: Secret<string>;
     try {
-      pass = (await this.#renew?.(old)) ?? old;
+      accessToken = (await this.#renew?.(old)) ?? old;
     } catch (error) {
       // The machines keep a result that they have only through errors of Holdfast.
       if (error instanceof HoldfastError) throw error;
       return fail('pass-refused', 'the login has expired, and could not be renewed', {}, error);
     }
     const before = claimsOf(old, this.#subjectClaim);
-    const now = claimsOf(pass, this.#subjectClaim);
+    const now = claimsOf(accessToken, this.#subjectClaim);
     if (before.issuer !== now.issuer || before.subject !== now.subject)
       fail('pass-refused', 'somebody else is logged in now: connect again for that account');
-    this.#pass = pass;
+    this.#accessToken = accessToken;
   }
 
   /** Never, for an access token that looks expired already: with a fast clock every call would renew it. */
-  #dueMsOf(pass: Secret<string>): number {
-    const dueMs = Number(payloadOf(pass.reveal())['exp']) * 1000 - MARGIN_MS;
+  #dueMsOf(accessToken: Secret<string>): number {
+    const dueMs = Number(payloadOf(accessToken.reveal())['exp']) * 1000 - MARGIN_MS;
     return dueMs > this.#clock() ? dueMs : Number.POSITIVE_INFINITY;
   }
 }

@@ -23,7 +23,7 @@ import type { Fetch } from '../transport/fleet-http.ts';
 import { payloadOf } from './access-token.ts';
 import type { ClientKey } from './client-key.ts';
 
-export interface PassOptions {
+export interface AccessTokenOptions {
   readonly clientKey: ClientKey;
   readonly fetch: Fetch;
   /** The address of the tenant's exchange, if it runs one. */
@@ -46,7 +46,10 @@ export function nonceFor(publicKey: Uint8Array): string {
 }
 
 /** @throws `pass-refused`, `account-service-away` */
-export async function passFor(token: string, { clientKey, fetch, exchange }: PassOptions): Promise<string> {
+export async function accessTokenFor(
+  token: string,
+  { clientKey, fetch, exchange }: AccessTokenOptions,
+): Promise<string> {
   const { iss, cnf, nonce } = payloadOf(String(token));
   if (iss === undefined)
     fail('pass-refused', 'the login token is not a JWT: expected the ID token of a signed-in user');

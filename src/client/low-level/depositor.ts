@@ -1,4 +1,5 @@
 /** Deposits and deletes one recovery method. `VaultClient` documents these operations. */
+
 import { fail, type Id, Secret } from '#protocol/base';
 import {
   type Client,
@@ -14,17 +15,18 @@ import {
   type SlotStatus,
 } from '#protocol/client';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   DEFAULT_KDF,
   KDF_MIN,
   PASSCODE,
+  type RecoveryMethodId,
   type Registration,
   type SlotAddress,
-  type WayIn,
 } from '#protocol/registration';
 import { loadKept, saveKept } from '../device-state/kept-registration.ts';
-import { memoryMemos } from '../device-state/pending-store.ts';
+import { memoryPendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
+import { withResetOrder } from '../old-names.ts';
 import { passcodeSalt } from '../passcode/encoding.ts';
 import { fleetForClosing, isRemoval } from '../vault/move/tombstones.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
@@ -32,11 +34,11 @@ import type { Inputs, Session } from './session.ts';
 
 /** What a deposit needs of the account's client. */
 interface Account {
-  holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
-  hasUnfinished(way: WayIn): Promise<boolean>;
-  remove(way: WayIn, options: RemoveOptions): Promise<Deposited>;
-  slot(way: WayIn): Id;
-  status(way: WayIn): Promise<SlotStatus>;
+  holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
+  hasUnfinished(method: RecoveryMethodId): Promise<boolean>;
+  remove(method: RecoveryMethodId, options: RemoveOptions): Promise<Deposited>;
+  slot(method: RecoveryMethodId): Id;
+  status(method: RecoveryMethodId): Promise<SlotStatus>;
 }
 
 type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
@@ -59,7 +61,7 @@ export class Depositor {
     const { policy = DEFAULT_POLICY, kdf = DEFAULT_KDF, note, credential, pinDigits } = options;
     const { fleet, tools } = this.#session;
     const deal: Deal = async (generation, spares) => {
-      const salted = this.#place.way.kind === 'passcode' && {
+      const salted = this.#place.method.kind === 'passcode' && {
         salt: passcodeSalt(input, tools.random, pinDigits),
       };
       const what = { secret, input, policy, kdf, ...(credential && { credential }), ...salted };
@@ -90,7 +92,7 @@ export class Depositor {
   depositPlaceholder({ core }: Registration, permission: Permission): Promise<Deposited> {
     const { fleet, tools } = this.#session;
     const { ownerKey, policy, credential } = core;
-    const kdf = this.#place.way.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
+    const kdf = this.#place.method.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
     const secret = new Secret(tools.random(32));
     const input = new Secret(tools.random(32));
     const what = { secret, input, policy, kdf, credential, ownerKey };
@@ -103,13 +105,13 @@ export class Depositor {
   async remove(options: RemoveOptions): Promise<Deposited> {
     const { policy = DEFAULT_POLICY, movedTo } = options;
     const { fleet, tools } = this.#session;
-    const { way } = this.#place;
+    const { method } = this.#place;
     const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
-    const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(way));
+    const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(method));
     const outcome = await this.#send(deal, options);
     // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
     const isStillActive =
-      wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(way)) === 'registration';
+      wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(method)) === 'registration';
     return isStillActive ? this.#send(deal, options) : outcome;
   }
 
@@ -121,14 +123,17 @@ export class Depositor {
 
   async #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
     // Whoever finished it later would not know what it was based on.
-    const forgetful = permission.basedOn !== undefined && { memos: memoryMemos() };
-    const outcome = await this.#run((client) => deposit(client, permission, mayDeal), { deal, ...forgetful });
+    const forgetful = permission.basedOn !== undefined && { pendingStore: memoryPendingStore() };
+    const outcome = await this.#run((client) => deposit(client, withResetOrder(permission), mayDeal), {
+      deal,
+      ...forgetful,
+    });
     if (outcome.kind !== 'deposited') return outcome;
-    const slot = this.#account.slot(this.#place.way);
+    const slot = this.#account.slot(this.#place.method);
     // The fleet may be lost before this device reads the slot again.
-    const kept = forgetful && (await loadKept(forgetful.memos, slot));
-    if (kept) await saveKept(this.#session.memos, slot, kept);
-    await endConflict(this.#session.memos, this.#account.slot(PASSCODE), slot);
+    const kept = forgetful && (await loadKept(forgetful.pendingStore, slot));
+    if (kept) await saveKept(this.#session.pendingStore, slot, kept);
+    await endConflict(this.#session.pendingStore, this.#account.slot(PASSCODE), slot);
     return outcome;
   }
 
@@ -139,9 +144,9 @@ export class Depositor {
    */
   async #closeOpenVotes(by: RemoveOptions): Promise<boolean> {
     const account = this.#account;
-    const own = account.slot(this.#place.way);
+    const own = account.slot(this.#place.method);
     let hasClosed = false;
-    for (const other of ALL_WAYS.filter(
+    for (const other of ALL_METHODS.filter(
       (candidate) => candidate.kind !== 'passcode' && account.slot(candidate) !== own,
     )) {
       if ((await account.holds(other)) !== 'votes') continue;

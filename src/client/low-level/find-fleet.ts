@@ -5,13 +5,14 @@
  * client asks the selected fleet first, and all others at once if the account is not there. So it asks each
  * fleet at most once, and most people's only one.
  */
+
 import { fail, type Id } from '#protocol/base';
 import { fetchHasOwner, homeOf } from '#protocol/client';
 import type { EntryFleet } from '#protocol/fleet';
 import { PASSCODE } from '#protocol/registration';
 import { verifyP256 } from '#protocol/statements';
+import type { AnyClientOptions } from './old-options.ts';
 import { accountIn, openSession } from './open-session.ts';
-import type { ClientOptions } from './options.ts';
 import { runMachine } from './run-machine.ts';
 import type { Session } from './session.ts';
 
@@ -38,7 +39,7 @@ export const newestFirst = (fleets: readonly EntryFleet[]): readonly EntryFleet[
  * const client = new VaultClient({ ...options, fleet: await findFleet(options) });
  */
 export async function findFleet(
-  options: ClientOptions,
+  options: AnyClientOptions,
   among: readonly State[] = ['active', 'retiring'],
 ): Promise<Id> {
   const { entry, account } = accountIn(options);
@@ -52,7 +53,7 @@ export async function findFleet(
     fail('not-found', 'the fleet entry names no fleet that takes new accounts');
   if (others.every(({ fleet }) => fleet.id === first)) return first;
   const { session } = openSession({ ...options, fleet: first, patienceMs: PATIENCE_MS });
-  const place = { ...account, way: PASSCODE };
+  const place = { ...account, method: PASSCODE };
   const hasAccount = (there: Session): Promise<boolean | undefined> => {
     const client = { fleet: there.fleet, place, verify: options.verify ?? verifyP256 };
     return runMachine(there, client, fetchHasOwner(client), {});

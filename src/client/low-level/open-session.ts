@@ -2,21 +2,22 @@
  * Opens a session from the options: which fleet and account it is for, and how to reach the nodes of all
  * fleets.
  */
+
 import { type Id, systemClock, systemRandom } from '#protocol/base';
 import { activeFleet, type EntryFleet, type FleetEntry, fleetById, fleetsBeside } from '#protocol/fleet';
 import { accountId, type SlotAddress } from '#protocol/registration';
 import { onFork } from '#protocol/statements';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
-import { claimsOf, RenewedPass } from '../login/access-token.ts';
+import { claimsOf, RenewingAccessToken } from '../login/access-token.ts';
 import { type BundleExchange, FleetHttp } from '../transport/fleet-http.ts';
-import type { ClientOptions } from './options.ts';
+import { type AnyClientOptions, renamedOptions } from './old-options.ts';
 import type { Session } from './session.ts';
 
 const PATIENCE_MS = 45_000;
 /** For another fleet. The client only asks it who owns the account, and it may be gone. */
 const ELSEWHERE_PATIENCE_MS = 10_000;
 
-type Account = Omit<SlotAddress, 'way'>;
+type Account = Omit<SlotAddress, 'method'>;
 
 export interface OpenedSession {
   readonly session: Session;
@@ -30,9 +31,12 @@ export interface OpenedSession {
  * Returns the account that the access token names, and the entry with the fleets that may keep it.
  * @throws `pass-refused`
  */
-export function accountIn(options: ClientOptions): { readonly entry: FleetEntry; readonly account: Account } {
+export function accountIn(options: AnyClientOptions): {
+  readonly entry: FleetEntry;
+  readonly account: Account;
+} {
   const { entry } = 'learned' in options ? options.learned.trusted : options;
-  const { issuer, subject } = claimsOf(options.pass, options.subjectClaim);
+  const { issuer, subject } = claimsOf(renamedOptions(options).accessToken, options.subjectClaim);
   return { entry, account: { tenant: options.tenant, account: accountId(entry.namespace, issuer, subject) } };
 }
 
@@ -40,7 +44,7 @@ export function accountIn(options: ClientOptions): { readonly entry: FleetEntry;
  * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no such fleet;
  *   `untrusted-answer` for simulated tokens that `allowSimulated` does not accept
  */
-export function openSession(options: ClientOptions): OpenedSession {
+export function openSession(options: AnyClientOptions): OpenedSession {
   const { chosen, learned } = chooseFleet(options);
   const { entry, account } = accountIn(options);
   const forked = new Set<Id>();
@@ -57,10 +61,14 @@ export function openSession(options: ClientOptions): OpenedSession {
     fetch: options.fetch ?? ((url: string, init: RequestInit) => fetch(url, init)),
   });
   const bundle = learned && { bundle: bundleExchangeOf(learned) };
+  const { pendingStore, ...login } = renamedOptions(options);
   const shared = {
-    pass: new RenewedPass(options, options.clock ?? systemClock),
+    accessToken: new RenewingAccessToken(
+      { ...login, subjectClaim: options.subjectClaim },
+      options.clock ?? systemClock,
+    ),
     clientKey: options.clientKey,
-    memos: options.memos,
+    pendingStore,
     clock: options.clock ?? systemClock,
     nodeClock: { aheadMs: 0 },
     tools: {
@@ -84,7 +92,7 @@ export function openSession(options: ClientOptions): OpenedSession {
   return { session, account, state: chosen.state, ...(learned && { learned }) };
 }
 
-function chooseFleet(options: ClientOptions): {
+function chooseFleet(options: AnyClientOptions): {
   readonly chosen: EntryFleet;
   readonly learned?: LearnedFleet;
 } {

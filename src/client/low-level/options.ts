@@ -4,7 +4,7 @@ import type { Argon2id, Authority, FromSnapshot, Owner } from '#protocol/client'
 import type { FleetEntry } from '#protocol/fleet';
 import { type KdfParameters, PASSCODE_GUESSES_MAX, type Policy } from '#protocol/registration';
 import type { Fork, Signed, Verify } from '#protocol/statements';
-import type { MemoStore } from '../device-state/pending-store.ts';
+import type { PendingStore } from '../device-state/pending-store.ts';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import type { ClientKey } from '../login/client-key.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
@@ -28,28 +28,28 @@ export interface FleetOverTheAir {
 }
 
 /** The fleet, pinned or learned, and the session. */
-export type ClientOptions = (PinnedFleet | FleetOverTheAir) & SessionOptions;
+export type VaultClientOptions = (PinnedFleet | FleetOverTheAir) & ClientSessionOptions;
 
 /**
  * The login, the client key and the stores of a session, and replacements for the clock, the network and the
  * cryptography.
  */
-export interface SessionOptions {
+export interface ClientSessionOptions {
   /** The organisation whose account service issued the access token. */
   readonly tenant: string;
   /** The access token: a JWT that names the client key by its thumbprint. */
-  readonly pass: Secret<string>;
+  readonly accessToken: Secret<string>;
   /**
    * Returns a new access token of the same account. The client calls it shortly before the access token
    * expires, and when the nodes refuse it.
    */
-  readonly renewPass?: (refused: Secret<string>) => Promise<Secret<string>>;
+  readonly renewAccessToken?: (refused: Secret<string>) => Promise<Secret<string>>;
   /** The claim of the access token that names the account, as in the nodes' configuration. Default `sub`. */
   readonly subjectClaim?: string;
   /** The key of this device, with which it signs its requests. The access token must name it. */
   readonly clientKey: ClientKey;
   /** Where the client saves unfinished operations, so that it can continue them after a crash. */
-  readonly memos: MemoStore;
+  readonly pendingStore: PendingStore;
   /** Replaces the global `fetch`. */
   readonly fetch?: Fetch;
   /** Replaces the system clock. */
@@ -100,6 +100,8 @@ export interface DepositOptions {
    * tenant/free statements of two people of the tenant. The account's registrations then count for nothing
    * once the waiting time is over.
    */
+  readonly resetOrder?: readonly Signed[];
+  /** @deprecated Use `resetOrder`. */
   readonly freed?: readonly Signed[];
   /** A public text. The client saves it with the deposit, and returns it when the deposit is active. */
   readonly note?: string;
@@ -133,7 +135,7 @@ export interface RecoverOptions {
 
 /** Options of `remove`. */
 export interface RemoveOptions
-  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'freed' | 'basedOn'> {
+  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'resetOrder' | 'freed' | 'basedOn'> {
   /** The fleet to which the key moved. It tells the operator of this fleet how many people have left. */
   readonly movedTo?: Id;
 }

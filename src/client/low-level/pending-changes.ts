@@ -1,5 +1,6 @@
 /** Finds in an account's events what waits for the owner's objection, and objects. */
-import { fail, HoldfastError } from '#protocol/base';
+
+import { type AboutMethod, fail, HoldfastError, withOldMethodName } from '#protocol/base';
 import {
   type Announced,
   type Authority,
@@ -8,14 +9,12 @@ import {
   type Refusals,
   type SeenEvent,
 } from '#protocol/client';
-import { ALL_WAYS, type WayIn } from '#protocol/registration';
+import { ALL_METHODS, type RecoveryMethodId } from '#protocol/registration';
+import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import type { VaultClient } from './vault-client.ts';
 
 /** A change that somebody asked for without the key. At `CONTACTS` it may also be a recovery. */
-export interface PendingChange extends Announced {
-  /** The recovery method that it is about. */
-  readonly way: WayIn;
-}
+export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> {}
 
 /**
  * Lists what is announced for an account, in all recovery methods.
@@ -31,13 +30,15 @@ export async function pendingChanges(
   events: readonly SeenEvent[],
 ): Promise<readonly PendingChange[]> {
   const all: PendingChange[] = [];
-  for (const way of ALL_WAYS) {
-    const slot = client.slot(way);
+  for (const method of ALL_METHODS) {
+    const slot = client.slot(method);
     const own = events.filter((event) => event.slot === slot);
     if (!own.some(({ kind }) => kind === 'announced')) continue;
-    const { registration } = await client.status(way);
+    const { registration } = await client.status(method);
     all.push(
-      ...pendingAnnouncements(own, registration?.generation ?? 0).map((announced) => ({ way, ...announced })),
+      ...pendingAnnouncements(own, registration?.generation ?? 0).map((announced) =>
+        withOldMethodName({ method, ...announced }),
+      ),
     );
   }
   return all;
@@ -64,7 +65,7 @@ export interface Cancellation extends PendingChange {
  */
 export async function cancelChanges(
   client: VaultClient,
-  waiting: readonly PendingChange[],
+  waiting: readonly WithEitherMethodName<PendingChange>[],
   by: Objector | Authority,
 ): Promise<readonly Cancellation[]> {
   const done: Cancellation[] = [];
@@ -72,8 +73,9 @@ export async function cancelChanges(
   const stillWaiting = (): string =>
     `too few nodes accepted your objection, so ${waiting.length - done.length} of ${waiting.length} announced changes are not cancelled yet: try again`;
   try {
-    for (const change of waiting) {
-      const objected = await client.cancel(change.way, change, by);
+    for (const given of waiting) {
+      const change = withOldMethodName({ ...given, method: methodOf(given) });
+      const objected = await client.cancel(change.method, change, by);
       if (objected.kind === 'unfinished') unfinished = objected;
       else if (objected.kind === 'late') done.push({ ...change, outcome: 'late', nodes: 0 });
       else {
@@ -92,19 +94,19 @@ export async function cancelChanges(
 }
 
 /** A recovery by contacts is announced under the next generation. An objection takes no answer back. */
-async function wasAnswered(client: VaultClient, { way, generation }: PendingChange): Promise<boolean> {
-  if (way.kind !== 'contacts') return false;
-  const { events } = await client.events(way);
+async function wasAnswered(client: VaultClient, { method, generation }: PendingChange): Promise<boolean> {
+  if (method.kind !== 'contacts') return false;
+  const { events } = await client.events(method);
   return events.some(
     (event) =>
-      event.kind === 'guess' && event.slot === client.slot(way) && event.generation === generation - 1,
+      event.kind === 'guess' && event.slot === client.slot(method) && event.generation === generation - 1,
   );
 }
 
 /** @throws `stale-generation` if an objection came too late; with the evidence `keyGivenOut` for contacts */
 export function failIfLate(done: readonly Cancellation[], more = ''): void {
   const late = done.filter(({ outcome }) => outcome === 'late');
-  if (late.some(({ way }) => way.kind === 'contacts'))
+  if (late.some(({ method }) => method.kind === 'contacts'))
     fail(
       'stale-generation',
       `the objection came too late: whoever asked with your contacts' codes may have your key already. Unless that was you, rotate the key${more}`,

@@ -2,22 +2,26 @@
 import { type Client, fetchStatus, type SlotStatus, sendActivation } from '#protocol/client';
 import { slotId } from '#protocol/registration';
 import { generationOf, keepSeen, loadKept } from '../device-state/kept-registration.ts';
-import type { MemoStore } from '../device-state/pending-store.ts';
+import type { PendingStore } from '../device-state/pending-store.ts';
 import type { RunAt } from './session.ts';
 
 /** Brings back what the fleet has lost if this device has it, and keeps a newer record. */
-export async function statusWithRepair(memos: MemoStore, client: Client, run: RunAt): Promise<SlotStatus> {
-  const { way } = client.place;
-  const status = await takeStatus(memos, client, run, await run(way, fetchStatus));
-  const kept = status.lost && (await loadKept(memos, slotId(client.place)));
+export async function statusWithRepair(
+  pendingStore: PendingStore,
+  client: Client,
+  run: RunAt,
+): Promise<SlotStatus> {
+  const { method } = client.place;
+  const status = await takeStatus(pendingStore, client, run, await run(method, fetchStatus));
+  const kept = status.lost && (await loadKept(pendingStore, slotId(client.place)));
   if (!kept || !status.reports.some(({ generation }) => generation === generationOf(kept))) return status;
-  await run(way, () => sendActivation(kept));
-  return takeStatus(memos, client, run, await run(way, fetchStatus));
+  await run(method, () => sendActivation(kept));
+  return takeStatus(pendingStore, client, run, await run(method, fetchStatus));
 }
 
 /** Keeps what a status shows. @returns a new status if this device has brought records back */
 export async function takeStatus(
-  memos: MemoStore,
+  pendingStore: PendingStore,
   client: Client,
   run: RunAt,
   status: SlotStatus,
@@ -25,8 +29,8 @@ export async function takeStatus(
   // A fleet without spares cannot be restored, so its pages never load that code.
   if (status.spares || status.copies || status.reports.some(({ as }) => as.chain)) {
     const { takeRestorableStatus } = await import('./on-demand.ts');
-    return takeRestorableStatus({ memos, client, run }, status);
+    return takeRestorableStatus({ pendingStore, client, run }, status);
   }
-  await keepSeen(memos, client.fleet, status);
+  await keepSeen(pendingStore, client.fleet, status);
   return status;
 }

@@ -27,14 +27,14 @@ export interface SlotClient {
 }
 
 const read = ({ session, client, runAt }: SlotClient): Promise<SlotStatus> =>
-  statusWithRepair(session.memos, client, runAt);
+  statusWithRepair(session.pendingStore, client, runAt);
 
 export async function readSlotStatus(slot: SlotClient): Promise<SlotStatus> {
-  return requireShown(slot.client, await read(slot).catch(emptyIfUnknown(slot.client.place.way)));
+  return requireShown(slot.client, await read(slot).catch(emptyIfUnknown(slot.client.place.method)));
 }
 
 export async function readContents(slot: SlotClient): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
-  const status = await read(slot).catch(emptyIfUnknown(slot.client.place.way));
+  const status = await read(slot).catch(emptyIfUnknown(slot.client.place.method));
   if (status.registration?.core.tombstone === false) return 'registration';
   if (isHidden(slot.client, status)) return 'lost';
   return status.reports.some(({ voted, generation }) => voted > generation) ? 'votes' : 'nothing';
@@ -76,7 +76,8 @@ export class Recoveries {
     const shortcuts = { ...(prepared ? { prepared } : { current: first }), confirmLater, onStatus };
     const recovered = await run((asking) => recover(asking, shortcuts), { input, blind });
     // The guess is made, so no error may hide its result.
-    for (const status of seen) await takeStatus(session.memos, client, runAt, status).catch(() => undefined);
+    for (const status of seen)
+      await takeStatus(session.pendingStore, client, runAt, status).catch(() => undefined);
     if (confirmLater && recovered.kind === 'opened' && !recovered.confirmed)
       this.confirming = run(pushConfirmation, { signal: undefined }).catch(() => false);
     return fromSnapshot && recovered.kind === 'wrong' ? { ...recovered, fromSnapshot } : recovered;

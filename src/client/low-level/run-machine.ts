@@ -68,17 +68,17 @@ async function performEffect(
   session: Session,
   client: Client,
   effect: Exclude<ClientEffect, { kind: 'call' }>,
-  { input, deal, blind: fixedBlind, memos = session.memos, signal }: Inputs,
+  { input, deal, blind: fixedBlind, memos, pendingStore = memos ?? session.pendingStore, signal }: Inputs,
 ): Promise<unknown> {
   const { tools, http } = session;
   const slot = slotId(client.place);
   const version1Fleet = version1Of(session);
   switch (effect.kind) {
     case 'recall':
-      return memos.load(slot);
+      return pendingStore.load(slot);
     case 'keep':
-      await memos.save(slot, effect.memo);
-      return keepDeposited(memos, slot, effect.memo.deposit);
+      await pendingStore.save(slot, effect.pending);
+      return keepDeposited(pendingStore, slot, effect.pending.deposit);
     case 'request':
       return signRequest(session, effect);
     case 'owners':
@@ -139,25 +139,29 @@ async function callFleet(
 ): Promise<CallResult> {
   if (leftMs <= 0) fail('no-quorum', 'too few nodes answered in time');
   const { http, clientKey } = session;
-  const caller = { clientKey: clientKey.publicKey, way: client.place.way };
+  const caller = { clientKey: clientKey.publicKey, method: client.place.method };
   const calling = sendPatiently(session, request, { leftMs, signal }, (call, limitMs) => {
     const { op, ...fields } = call;
     const [body = fields, schema] = version1Of(session)?.body(call) ?? [];
-    return session.pass.use((pass) => http.call(op, { pass, ...caller }, body, limitMs, schema, signal));
+    return session.accessToken.use((accessToken) =>
+      http.call(op, { accessToken, ...caller }, body, limitMs, schema, signal),
+    );
   });
   const envelope = await calling.catch(async (error) => {
     if (request.op === 'register' && error?.code === 'malformed')
       (await loadVersion1()).explainRefusal(error);
     throw error;
   });
-  const { said, refused, votes, standing, lock, events, copies, restored } = envelope;
+  const { said, refused, votes, activeRegistration, lock, events, copies, restored } = envelope;
   const spares = await keepSpares(session, client.verify, envelope.spares, envelope.withdrawals);
   return {
     said,
     refused,
     ...(votes && { votes }),
-    ...(standing &&
-      (isVersion1(standing.registration) ? await readVersion1(session, client, standing) : { standing })),
+    ...(activeRegistration &&
+      (isVersion1(activeRegistration.registration)
+        ? await readVersion1(session, client, activeRegistration)
+        : { activeRegistration })),
     ...(lock && { lock }),
     ...(copies && { copies }),
     ...(restored && { restored }),
@@ -169,10 +173,10 @@ async function callFleet(
 async function readVersion1(
   session: Session,
   client: Client,
-  standing: NonNullable<CallResult['standing']>,
+  activeRegistration: NonNullable<CallResult['activeRegistration']>,
 ): Promise<Pick<CallResult, 'version1'>> {
   const { readProven, Version1Fleet } = await loadVersion1();
-  const version1 = readProven(client, standing);
+  const version1 = readProven(client, activeRegistration);
   if (version1 === undefined) return {};
   version1Fleets.set(session, version1Of(session) ?? new Version1Fleet());
   return { version1 };

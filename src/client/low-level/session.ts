@@ -1,16 +1,16 @@
 /** What a client's machines run with (run-machine.ts). */
 import type { Client, ClientCrypto, ClientMachine, Input, NewRegistration } from '#protocol/client';
-import type { WayIn } from '#protocol/registration';
+import type { RecoveryMethodId } from '#protocol/registration';
 import type { Spares } from '#protocol/spares';
-import type { MemoStore } from '../device-state/pending-store.ts';
-import type { RenewedPass } from '../login/access-token.ts';
+import type { PendingStore } from '../device-state/pending-store.ts';
+import type { RenewingAccessToken } from '../login/access-token.ts';
 import type { Sender } from '../transport/call-fleet.ts';
 import type { FleetHttp } from '../transport/fleet-http.ts';
 
 export interface Session extends Sender {
   readonly http: FleetHttp;
-  readonly pass: RenewedPass;
-  readonly memos: MemoStore;
+  readonly accessToken: RenewingAccessToken;
+  readonly pendingStore: PendingStore;
   /** How long one operation waits for nodes in total. */
   readonly patienceMs: number;
   readonly tools: ClientCrypto;
@@ -18,15 +18,17 @@ export interface Session extends Sender {
   readonly elsewhere: readonly Session[];
 }
 
-/** The secrets that one operation needs: the passcode for a guess, or the vendor of a registration. */
+/** The secrets that one operation needs: the passcode for a guess, or a function that makes a registration. */
 export interface Inputs {
   readonly input?: Input;
   readonly blind?: Uint8Array | undefined;
   /** In place of the session's. */
-  readonly memos?: MemoStore;
+  readonly pendingStore?: PendingStore;
+  /** @deprecated Use `pendingStore`. */
+  readonly memos?: PendingStore;
   readonly signal?: AbortSignal | undefined;
   readonly deal?: (generation: number, spares: Spares) => Promise<NewRegistration> | NewRegistration;
 }
 
 /** Runs a machine for any slot of the account. */
-export type RunAt = <T>(way: WayIn, start: (client: Client) => ClientMachine<T>) => Promise<T>;
+export type RunAt = <T>(method: RecoveryMethodId, start: (client: Client) => ClientMachine<T>) => Promise<T>;

@@ -22,14 +22,21 @@ import {
   type SlotStatus,
 } from '#protocol/client';
 import type { EntryFleet } from '#protocol/fleet';
-import { PASSCODE, type Registration, type SlotAddress, slotId, type WayIn } from '#protocol/registration';
+import {
+  PASSCODE,
+  type RecoveryMethodId,
+  type Registration,
+  type SlotAddress,
+  slotId,
+} from '#protocol/registration';
 import { type Verify, verifyP256 } from '#protocol/statements';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { objectorOf, type WithOldNames, withOldNames } from '../old-names.ts';
 import { abortable } from '../transport/abort.ts';
 import type { Depositor } from './depositor.ts';
+import type { AnyClientOptions } from './old-options.ts';
 import { openSession } from './open-session.ts';
-import type { ClientOptions, DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
+import type { DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
 import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';
 import { runMachine, version1Of } from './run-machine.ts';
 import type { Inputs, Session } from './session.ts';
@@ -47,9 +54,9 @@ import type { Inputs, Session } from './session.ts';
  * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
 export class VaultClient {
-  readonly #options: ClientOptions;
+  readonly #options: AnyClientOptions;
   #session: Session;
-  readonly #account: Omit<SlotAddress, 'way'>;
+  readonly #account: Omit<SlotAddress, 'method'>;
   readonly #verify: Verify;
   readonly #learned: LearnedFleet | undefined;
   readonly #state: EntryFleet['state'];
@@ -63,7 +70,7 @@ export class VaultClient {
    *   `wrong-fleet` if it does not list `fleet`; `untrusted-answer` for simulated tokens without
    *   `allowSimulated`; `untrusted-bundle` if a check of the learned bundle fails for `fleet`
    */
-  constructor(options: ClientOptions) {
+  constructor(options: AnyClientOptions) {
     const { session, account, state, learned } = openSession(options);
     this.#options = options;
     this.#session = session;
@@ -82,7 +89,7 @@ export class VaultClient {
    */
   withSignal(signal: AbortSignal | undefined): this {
     if (signal === undefined) return this;
-    const bound = new (this.constructor as new (options: ClientOptions) => this)(this.#options);
+    const bound = new (this.constructor as new (options: AnyClientOptions) => this)(this.#options);
     [bound.#session, bound.#recoveries, bound.#signal] = [this.#session, this.#recoveries, signal];
     return bound;
   }
@@ -94,46 +101,46 @@ export class VaultClient {
 
   /**
    * Computes the id of a slot. It does not contact the nodes.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the id of this recovery method's slot, as `events` names it
    * @throws nothing for a valid tenant and recovery method
    * @example
    * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
    */
-  slot(way: WayIn): Id {
-    return slotId(this.#place(way));
+  slot(method: RecoveryMethodId): Id {
+    return slotId(this.#place(method));
   }
 
   /**
    * Asks the nodes for the status of a recovery method: the registration in force, and each node's counters.
    * If the nodes have lost its record and this device has it, the client brings it back.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the registration in force, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
    * @example
    * const { registration, locked } = await client.status(PASSCODE);
    */
-  async status(way: WayIn): Promise<WithOldNames<SlotStatus>> {
-    return withOldNames(await readSlotStatus(this.#at(way)));
+  async status(method: RecoveryMethodId): Promise<WithOldNames<SlotStatus>> {
+    return withOldNames(await readSlotStatus(this.#at(method)));
   }
 
   /**
    * Asks the nodes whether a recovery method keeps a key.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const hasCode = (await client.registration(RECOVERY_CODE)) !== undefined;
    */
-  async registration(way: WayIn): Promise<Registration | undefined> {
-    const { registration } = await this.status(way);
+  async registration(method: RecoveryMethodId): Promise<Registration | undefined> {
+    const { registration } = await this.status(method);
     return registration?.core.tombstone === false ? registration : undefined;
   }
 
   /**
    * Deposits a key under a recovery method. If this device has an unfinished deposit of the same recovery
    * method, the client finishes that one instead, and returns its `note`, unless the nodes refuse it.
-   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param secret the backup key, 32 random bytes
    * @param input the result of `choosePasscode` or `readRecoveryCode`
    * @param options the policy, the hardening of the passcode, and who approves the deposit
@@ -146,20 +153,20 @@ export class VaultClient {
    * if (done.kind === 'waiting') showWait(done.secondsLeft);
    */
   async deposit(
-    way: WayIn,
+    method: RecoveryMethodId,
     secret: Secret<Uint8Array>,
     input: Input,
     options: DepositOptions = {},
   ): Promise<Deposited> {
     this.requireRegistering();
-    return (await this.#depositor(way)).deposit(secret, input, options);
+    return (await this.#depositor(method)).deposit(secret, input, options);
   }
 
   /**
    * Copies a registration to this fleet under the same passcode. It needs the backup key, and not the
    * passcode. If this device has an unfinished deposit of the same recovery method, the client finishes that
    * one instead.
-   * @param way the recovery method of the registration
+   * @param method the recovery method of the registration
    * @param old the registration, from `status` at the fleet that holds it
    * @param backupKey 32 bytes
    * @param note a public text that the deposit returns
@@ -171,32 +178,32 @@ export class VaultClient {
    * if (registration !== undefined) await client.depositAgain(PASSCODE, registration, new Secret(key));
    */
   depositAgain(
-    way: WayIn,
+    method: RecoveryMethodId,
     old: Registration,
     backupKey: Secret<Uint8Array>,
     note?: string,
     options: Pick<DepositOptions, 'basedOn'> = {},
   ): Promise<Deposited> {
     this.requireRegistering();
-    return this.#depositor(way).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
+    return this.#depositor(method).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
   }
 
   /**
    * Reads the status for the next `recover`, which then begins with the guess. Call it when you ask the
    * person for the passcode. It uses no guess.
-   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param options whom to tell that the passcode is from before a restore
    * @throws nothing: if it fails, `recover` asks again
    * @example
    * void client.prepare(PASSCODE);
    */
-  async prepare(way: WayIn, options: Pick<RecoverOptions, 'onRestored'> = {}): Promise<void> {
-    return this.#recoveries.prepare(this.#at(way), options);
+  async prepare(method: RecoveryMethodId, options: Pick<RecoverOptions, 'onRestored'> = {}): Promise<void> {
+    return this.#recoveries.prepare(this.#at(method), options);
   }
 
   /**
    * Makes one guess. Before that, it sends to the fleet what an earlier call left unfinished.
-   * @param way `PASSCODE` or `RECOVERY_CODE`
+   * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param input the result of `normalisePasscode` or `readRecoveryCode`
    * @param options whether to return the secret before the nodes know of the success
    * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess
@@ -206,8 +213,8 @@ export class VaultClient {
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
    * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
-  async recover(way: WayIn, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
-    return this.#recoveries.recover(this.#at(way), input, options);
+  async recover(method: RecoveryMethodId, input: Input, options: RecoverOptions = {}): Promise<Recovered> {
+    return this.#recoveries.recover(this.#at(method), input, options);
   }
 
   /**
@@ -222,50 +229,50 @@ export class VaultClient {
 
   /**
    * Asks how long the person must wait before the next guess.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey; only a passcode has a wait
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey; only a passcode has a wait
    * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
    * @throws nothing if the nodes are silent or refuse: the result is then 0
    * @example
    * const waitMs = await client.wait(PASSCODE);
    * if (waitMs > 0) showWait(Math.ceil(waitMs / 1000));
    */
-  wait(way: WayIn): Promise<number> {
-    return this.run(way, fetchGuessDelay);
+  wait(method: RecoveryMethodId): Promise<number> {
+    return this.run(method, fetchGuessDelay);
   }
 
   /**
    * Deletes a recovery method from the fleet. With the account's owner key this happens at once, otherwise
    * after the waiting time.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @param options who approves the deletion, and the fleet to which the key moved
    * @returns as `deposit`
    * @throws `no-quorum`
    * @example
    * const removed = await client.remove(PASSCODE, { authority: recovered });
    */
-  async remove(way: WayIn, options: RemoveOptions = {}): Promise<Deposited> {
+  async remove(method: RecoveryMethodId, options: RemoveOptions = {}): Promise<Deposited> {
     const version1Fleet = version1Of(this.#session);
-    if (version1Fleet !== undefined) return this.run(way, (client) => version1Fleet.remove(client));
-    return (await this.#depositor(way)).remove(options);
+    if (version1Fleet !== undefined) return this.run(method, (client) => version1Fleet.remove(client));
+    return (await this.#depositor(method)).remove(options);
   }
 
   /**
    * Returns what the nodes recorded of the whole account, with the guesses of others.
-   * @param way any recovery method of the account
+   * @param method any recovery method of the account
    * @returns the events of all recovery methods of the account
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
    * const { events } = await client.events(PASSCODE);
    * const announced = events.filter(({ kind }) => kind === 'announced');
    */
-  async events(way: WayIn): Promise<AccountEvents> {
+  async events(method: RecoveryMethodId): Promise<AccountEvents> {
     const { fetchEvents } = await import('./on-demand.ts');
-    return this.run(way, fetchEvents);
+    return this.run(method, fetchEvents);
   }
 
   /**
    * Objects to a registration that somebody announced.
-   * @param way the recovery method for which it was announced
+   * @param method the recovery method for which it was announced
    * @param announced its generation and digest, from `events`
    * @param by what `recover` returned for any recovery method of the account; or the owner key, and a
    *   registration in force that names it
@@ -275,27 +282,27 @@ export class VaultClient {
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
    * if (got.kind === 'opened') await client.cancel(PASSCODE, { generation, digest }, got);
    */
-  async cancel(way: WayIn, announced: Announced, by: Objector | Authority): Promise<Objected> {
+  async cancel(method: RecoveryMethodId, announced: Announced, by: Objector | Authority): Promise<Objected> {
     const { cancel } = await import('./on-demand.ts');
-    return this.run(way, (client) => cancel(client, announced, objectorOf(by)));
+    return this.run(method, (client) => cancel(client, announced, objectorOf(by)));
   }
 
   /**
    * Tells whether there is anything to delete in this recovery method.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes`
    *   if somebody may hold votes for one that is not in force; otherwise `nothing`
    * @throws `no-quorum`
    * @example
    * const mayDelete = (await client.holds(RECOVERY_CODE)) !== 'nothing';
    */
-  async holds(way: WayIn): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
-    return readContents(this.#at(way));
+  async holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'> {
+    return readContents(this.#at(method));
   }
 
   /** @internal Replaces a registration by one that names the same owner key, and that nothing opens. */
   async depositPlaceholder(old: Registration, options: RemoveOptions): Promise<Deposited> {
-    return (await this.#depositor(old.core.place.way)).depositPlaceholder(old, options);
+    return (await this.#depositor(old.core.place.method)).depositPlaceholder(old, options);
   }
 
   /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
@@ -305,20 +312,20 @@ export class VaultClient {
 
   /**
    * Tells whether this device has a deposit that it began and did not finish.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns true if `finish` has work to do
    * @throws only what the memo store throws
    * @example
    * if (await client.hasUnfinished(PASSCODE)) console.log('Your new passcode is not saved yet.');
    */
-  async hasUnfinished(way: WayIn): Promise<boolean> {
-    const { deposit: pending } = await this.#session.memos.load(this.slot(way));
+  async hasUnfinished(method: RecoveryMethodId): Promise<boolean> {
+    const { deposit: pending } = await this.#session.pendingStore.load(this.slot(method));
     return pending !== undefined && pending.told === undefined;
   }
 
   /**
    * Continues the deposit that this device began.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns as `deposit`; undefined if there is no such deposit
    * @throws `stale-generation` if another registration overtook it before it was activated: make a new
    *   deposit; `no-quorum`
@@ -326,21 +333,21 @@ export class VaultClient {
    * const done = await client.finish(PASSCODE);
    * if (done?.kind === 'waiting') showWait(done.secondsLeft);
    */
-  async finish(way: WayIn): Promise<Deposited | undefined> {
-    return (await this.hasUnfinished(way)) ? (await this.#depositor(way)).finish() : undefined;
+  async finish(method: RecoveryMethodId): Promise<Deposited | undefined> {
+    return (await this.hasUnfinished(method)) ? (await this.#depositor(method)).finish() : undefined;
   }
 
   /**
    * Sends again what nodes have not acknowledged yet.
-   * @param way `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
    * @returns whether nothing is left to send
    * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
    * @example
    * if (!(await client.push(PASSCODE))) tryAgainLater();
    */
-  async push(way: WayIn): Promise<boolean> {
-    const confirmed = await this.run(way, pushConfirmation);
-    return (await this.run(way, pushActivation)) && confirmed;
+  async push(method: RecoveryMethodId): Promise<boolean> {
+    const confirmed = await this.run(method, pushConfirmation);
+    return (await this.run(method, pushActivation)) && confirmed;
   }
 
   /**
@@ -363,32 +370,37 @@ export class VaultClient {
 
   /** Runs one protocol machine against the fleet. Subclasses add operations with it. */
   protected async run<T>(
-    way: WayIn,
+    method: RecoveryMethodId,
     start: (client: Client) => ClientMachine<T>,
     inputs: Inputs = {},
   ): Promise<T> {
     await abortable(() => this.#recoveries.confirming, this.#signal);
-    const client = this.#clientAt(way);
+    const client = this.#clientAt(method);
     return runMachine(this.#session, client, start(client), { signal: this.#signal, ...inputs });
   }
 
   /** Pages that only recover never load the code for deposits, so it is imported here. */
-  async #depositor(way: WayIn): Promise<Depositor> {
+  async #depositor(method: RecoveryMethodId): Promise<Depositor> {
     const { Depositor } = await import('./on-demand.ts');
-    return new Depositor(this, this.#session, this.#place(way), this.#at(way).run);
+    return new Depositor(this, this.#session, this.#place(method), this.#at(method).run);
   }
 
-  #at(way: WayIn): SlotClient {
-    const slot = { id: this.slot(way), session: this.#session, client: this.#clientAt(way) };
+  #at(method: RecoveryMethodId): SlotClient {
+    const slot = { id: this.slot(method), session: this.#session, client: this.#clientAt(method) };
     const runAt = this.run.bind(this);
-    return { ...slot, runAt, run: (start, inputs) => runAt(way, start, inputs), push: () => this.push(way) };
+    return {
+      ...slot,
+      runAt,
+      run: (start, inputs) => runAt(method, start, inputs),
+      push: () => this.push(method),
+    };
   }
 
-  #clientAt(way: WayIn): Client {
-    return { fleet: this.#session.fleet, place: this.#place(way), verify: this.#verify };
+  #clientAt(method: RecoveryMethodId): Client {
+    return { fleet: this.#session.fleet, place: this.#place(method), verify: this.#verify };
   }
 
-  #place(way: WayIn): SlotAddress {
-    return { ...this.#account, way };
+  #place(method: RecoveryMethodId): SlotAddress {
+    return { ...this.#account, method };
   }
 }

@@ -6,4 +6,4 @@ export { nativeArgon2id } from './argon2id.ts';
 export { connect } from './connect.ts';
 export { fetchWith, type Web } from './fetch.ts';
 export { fileStorage, stateFolder } from './files.ts';
-export { memoFiles } from './pending-files.ts';
+export { filePendingStore, memoFiles } from './pending-files.ts';

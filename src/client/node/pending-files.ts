@@ -1,7 +1,7 @@
 /** Memos as files. Each write is synced and renamed, so a crash leaves the old file or the new one. */
 import { join } from 'node:path';
 import { fail, HoldfastError } from '#protocol/base';
-import { type MemoStore, parseMemo, spellMemo } from '../device-state/pending-store.ts';
+import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
 import { fileStorage } from './files.ts';
 
 /**
@@ -11,9 +11,9 @@ import { fileStorage } from './files.ts';
  *   later release
  * @throws nothing: it touches no file before the first `load` or `save`
  * @example
- * new VaultClient({ ...options, memos: memoFiles(join(homedir(), '.example/memos')) });
+ * new VaultClient({ ...options, memos: filePendingStore(join(homedir(), '.example/memos')) });
  */
-export function memoFiles(directory: string): MemoStore {
+export function filePendingStore(directory: string): PendingStore {
   const files = fileStorage(directory);
   return {
     async load(slot) {
@@ -21,7 +21,7 @@ export function memoFiles(directory: string): MemoStore {
       const text = await files.getItem(`${slot}.json`);
       if (typeof text !== 'string') return {};
       try {
-        return parseMemo(text);
+        return parsePending(text);
       } catch (cause) {
         if (cause instanceof HoldfastError && cause.code === 'unrecognised') throw cause;
         // Do not treat a damaged file as empty: it may hold an unfinished guess or change.
@@ -33,6 +33,9 @@ export function memoFiles(directory: string): MemoStore {
         );
       }
     },
-    save: async (slot, memo) => void (await files.setItem(`${slot}.json`, spellMemo(memo))),
+    save: async (slot, pending) => void (await files.setItem(`${slot}.json`, serialisePending(pending))),
   };
 }
+
+/** @deprecated Use `filePendingStore`. */
+export const memoFiles: typeof filePendingStore = filePendingStore;

@@ -32,7 +32,7 @@ interface Wanted extends Pick<PublicKeyCredentialCreationOptions, 'user'> {
   /** Returns the origins that may use it, given the one that made it. */
   readonly origins: (own: string) => readonly string[];
   /** The ids of the account's passkeys. */
-  readonly known: readonly Uint8Array[];
+  readonly existing: readonly Uint8Array[];
 }
 
 /**
@@ -41,7 +41,7 @@ interface Wanted extends Pick<PublicKeyCredentialCreationOptions, 'user'> {
  */
 export async function createPasskey(
   authenticators: Authenticators,
-  { rp, user, name, origins, known }: Wanted,
+  { rp, user, name, origins, existing }: Wanted,
 ): Promise<{ readonly credential: Uint8Array; readonly value: Secret<Uint8Array> }> {
   const publicKey: PublicKeyCredentialCreationOptions = {
     rp,
@@ -49,7 +49,7 @@ export async function createPasskey(
     challenge: randomChallenge(),
     pubKeyCredParams: ALGORITHMS.map((alg) => ({ type: 'public-key', alg })),
     // One passkey registered twice would look like two recovery methods.
-    excludeCredentials: known.map(describe),
+    excludeCredentials: existing.map(describe),
     authenticatorSelection: { residentKey: 'preferred', userVerification: 'required' },
     attestation: 'none',
     // Windows Hello reports the extension only if it is asked for a value.

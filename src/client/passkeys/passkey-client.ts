@@ -2,7 +2,16 @@
  * Passkeys as ways into an account (docs/spec/protocol.md, "Passkeys"). They have their own class, so that pages
  * without passkeys do not load this code.
  */
-import { equalBytes, fail, idToBytes, type Secret, utf8 } from '#protocol/base';
+
+import {
+  type AboutMethod,
+  equalBytes,
+  fail,
+  idToBytes,
+  type Secret,
+  utf8,
+  withOldMethodName,
+} from '#protocol/base';
 import {
   type Deposited,
   fetchNonces,
@@ -11,7 +20,7 @@ import {
   recoverWithAssertion,
 } from '#protocol/client';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   clientKeyId,
   decodeCredential,
   NAME_BYTES_MAX,
@@ -19,15 +28,17 @@ import {
   PASSKEYS,
   PASSKEYS_MAX,
   type PasskeyCredential,
+  type RecoveryMethodId,
   type Registration,
-  SINGLE_WAYS,
+  TYPED_METHODS,
   UNLIMITED_GUESSES,
-  type WayIn,
 } from '#protocol/registration';
 import { challengeOf } from '#protocol/votes';
 import type { ClientKey } from '../login/client-key.ts';
-import { type ClientOptions, DEFAULT_POLICY, type DepositOptions } from '../low-level/options.ts';
+import type { AnyClientOptions } from '../low-level/old-options.ts';
+import { DEFAULT_POLICY, type DepositOptions } from '../low-level/options.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
+import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import {
   type Authenticators,
   browserAuthenticators,
@@ -37,26 +48,24 @@ import {
 } from './webauthn.ts';
 
 /** A passkey that opens the account. */
-export interface Passkey extends Pick<PasskeyCredential, 'name' | 'relyingParty' | 'origins'> {
-  /** The recovery method that it is. Events name it too. */
-  readonly way: WayIn;
+export interface Passkey
+  extends Pick<PasskeyCredential, 'name' | 'relyingParty' | 'origins'>,
+    AboutMethod<RecoveryMethodId> {
   /** The credential's id. */
   readonly id: Uint8Array;
   readonly registration: Registration;
 }
 
 /** A recovery method that opens the account. */
-export interface ActiveWay {
-  /** `PASSCODE`, `RECOVERY_CODE`, or that of a passkey. */
-  readonly way: WayIn;
+export interface ActiveMethod extends AboutMethod<RecoveryMethodId> {
   /** Its registration in force. */
   readonly registration: Registration;
   /** Only if it is a passkey. */
   readonly passkey?: Passkey;
 }
 
-function passkeyOf(way: WayIn, registration: Registration): Passkey {
-  return { way, registration, ...decodeCredential(registration.core.credential) };
+function passkeyOf(method: RecoveryMethodId, registration: Registration): Passkey {
+  return withOldMethodName({ method, registration, ...decodeCredential(registration.core.credential) });
 }
 
 /** A passkey to add. */
@@ -80,6 +89,8 @@ export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> 
    * passkey, the backups are lost. The account must have a locked passcode or another passkey: nodes take no
    * passkey as the first recovery method.
    */
+  readonly evenAsOnlyMethod?: boolean;
+  /** @deprecated Use `evenAsOnlyMethod`. */
   readonly evenAsOnlyWayIn?: boolean;
   /** By default `navigator.credentials`. */
   readonly authenticators?: Authenticators;
@@ -108,7 +119,7 @@ export class PasskeyClient extends VaultClient {
    * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
    * @throws as the constructor of `VaultClient`
    */
-  constructor(options: ClientOptions) {
+  constructor(options: AnyClientOptions) {
     super(options);
     this.#clientKey = options.clientKey;
     this.#origins = options.passkeyOrigins ?? [];
@@ -130,10 +141,15 @@ export class PasskeyClient extends VaultClient {
    * @returns the passcode first, then the recovery code, then the passkeys
    * @throws `no-quorum`
    * @example
-   * const kinds = (await client.activeWays()).map(({ way }) => way.kind);
+   * const kinds = (await client.activeMethods()).map(({ way }) => way.kind);
    */
-  activeWays(): Promise<readonly ActiveWay[]> {
-    return this.#activeAmong(ALL_WAYS);
+  activeMethods(): Promise<readonly ActiveMethod[]> {
+    return this.#activeAmong(ALL_METHODS);
+  }
+
+  /** @deprecated Use `activeMethods`. */
+  activeWays(): Promise<readonly ActiveMethod[]> {
+    return this.activeMethods();
   }
 
   /**
@@ -153,38 +169,38 @@ export class PasskeyClient extends VaultClient {
    * await client.addPasskey(new Secret(key), { name: 'blue YubiKey', relyingParty, user });
    */
   async addPasskey(key: Secret<Uint8Array>, options: NewPasskey): Promise<Deposited> {
-    const { name, relyingParty, user, origins, evenAsOnlyWayIn, authenticators, ...permission } = options;
+    const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, ...permission } = options;
     this.requireRegistering();
     const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(key);
-    const others = await this.#otherWays();
-    for (const way of PASSKEYS) await this.finish(way);
-    const known = await this.passkeys();
-    const ways = [...others, ...known];
+    const others = await this.#otherMethods();
+    for (const method of PASSKEYS) await this.finish(method);
+    const existing = await this.passkeys();
+    const methods = [...others, ...existing];
     // Nodes would say the same, but only after the person was asked.
-    if (ways.length === 0)
+    if (methods.length === 0)
       fail(
         'not-allowed',
         'a passkey cannot be the first recovery method: store the key under a passcode first',
       );
-    if (!evenAsOnlyWayIn && others.every(({ locked }) => locked))
+    if (!(evenAsOnlyMethod ?? options.evenAsOnlyWayIn) && others.every(({ locked }) => locked))
       fail(
         'not-allowed',
         'this passkey would be the only recovery method: add a recovery code first. If you delete a passkey, you lose what it opens',
       );
-    if (!ways.some(({ registration }) => equalBytes(registration.core.ownerKey, approver.publicKey)))
+    if (!methods.some(({ registration }) => equalBytes(registration.core.ownerKey, approver.publicKey)))
       fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
-    requireFreeName(name, known);
-    const way = await this.#freeWay(known);
+    requireFreeName(name, existing);
+    const method = await this.#unusedMethod(existing);
     const { createPasskey } = await import('../low-level/on-demand.ts');
     const { credential, value } = await createPasskey(authenticators ?? browserAuthenticators(), {
       rp: relyingParty,
       user: { id: Uint8Array.from(idToBytes(this.slot(PASSCODE))), ...user },
       name,
       origins: (own) => origins ?? [...new Set([own, ...this.#origins])],
-      known: known.map(({ id }) => id),
+      existing: existing.map(({ id }) => id),
     });
     const policy = { ...DEFAULT_POLICY, guesses: UNLIMITED_GUESSES };
-    return this.deposit(way, key, value, { ...permission, policy, kdf: { kind: 'none' }, credential });
+    return this.deposit(method, key, value, { ...permission, policy, kdf: { kind: 'none' }, credential });
   }
 
   /**
@@ -201,9 +217,9 @@ export class PasskeyClient extends VaultClient {
    * if (got.kind === 'opened') decrypt(backup, got.opened.secret);
    */
   async recoverByPasskey({ authenticators, relyingParty }: PasskeyOptions = {}): Promise<RecoveredByPasskey> {
-    const known = await this.passkeys();
-    const domain = relyingParty ?? known[0]?.relyingParty;
-    const offered = known.filter((passkey) => passkey.relyingParty === domain);
+    const existing = await this.passkeys();
+    const domain = relyingParty ?? existing[0]?.relyingParty;
+    const offered = existing.filter((passkey) => passkey.relyingParty === domain);
     if (domain === undefined || offered.length === 0) return { kind: 'nothing' };
     const nonces = await this.run(PASSCODE, fetchNonces);
     const digests = offered.map(({ registration }) => registration.digest);
@@ -220,11 +236,11 @@ export class PasskeyClient extends VaultClient {
       ids,
       challenge,
     );
-    const { way, registration } =
+    const { method, registration } =
       offered.find((passkey) => equalBytes(passkey.id, id)) ??
       fail('passkey-refused', 'this passkey does not belong to this account');
     const assertion = { offered: digests, nonces, ...signed };
-    const got = await this.run(way, (client) => recoverWithAssertion(client, registration, assertion), {
+    const got = await this.run(method, (client) => recoverWithAssertion(client, registration, assertion), {
       input: value,
     });
     // Not before: earlier releases added passkeys with a value of any length, and these must still open.
@@ -242,44 +258,52 @@ export class PasskeyClient extends VaultClient {
    * const lost = (await client.passkeys()).find(({ name }) => name === 'blue YubiKey');
    * if (lost !== undefined) await client.removePasskey(lost, new Secret(key));
    */
-  async removePasskey({ way, relyingParty, id }: Passkey, key: Secret<Uint8Array>): Promise<Deposited> {
-    const done = await this.remove(way, { owner: ownerOf(key) });
+  async removePasskey(passkey: WithEitherMethodName<Passkey>, key: Secret<Uint8Array>): Promise<Deposited> {
+    const { relyingParty, id } = passkey;
+    const done = await this.remove(methodOf(passkey), { owner: ownerOf(key) });
     if (done.kind === 'deposited') await forgetPasskey(relyingParty, id);
     return done;
   }
 
-  async #activeAmong(ways: readonly WayIn[]): Promise<readonly ActiveWay[]> {
-    const registrations = await Promise.all(ways.map((way) => this.registration(way)));
-    return ways.flatMap((way, i) => {
+  async #activeAmong(methods: readonly RecoveryMethodId[]): Promise<readonly ActiveMethod[]> {
+    const registrations = await Promise.all(methods.map((method) => this.registration(method)));
+    return methods.flatMap((method, i) => {
       const registration = registrations[i];
-      return registration === undefined ? [] : activeWayOf(way, registration);
+      return registration === undefined ? [] : activeMethodOf(method, registration);
     });
   }
 
-  async #otherWays(): Promise<readonly { readonly registration: Registration; readonly locked: boolean }[]> {
-    const others = await Promise.all(SINGLE_WAYS.map((way) => this.status(way)));
+  async #otherMethods(): Promise<
+    readonly { readonly registration: Registration; readonly locked: boolean }[]
+  > {
+    const others = await Promise.all(TYPED_METHODS.map((method) => this.status(method)));
     return others.flatMap(({ registration, locked }) =>
       registration?.core.tombstone === false ? { registration, locked } : [],
     );
   }
 
-  async #freeWay(known: readonly Passkey[]): Promise<WayIn> {
-    for (const way of PASSKEYS) {
-      if (!known.some((passkey) => passkey.way === way) && !(await this.hasUnfinished(way))) return way;
+  async #unusedMethod(existing: readonly Passkey[]): Promise<RecoveryMethodId> {
+    for (const method of PASSKEYS) {
+      if (!existing.some((passkey) => passkey.method === method) && !(await this.hasUnfinished(method)))
+        return method;
     }
     return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`);
   }
 }
 
-export function activeWayOf(way: WayIn, registration: Registration): ActiveWay {
-  return { way, registration, ...(way.kind === 'passkey' && { passkey: passkeyOf(way, registration) }) };
+export function activeMethodOf(method: RecoveryMethodId, registration: Registration): ActiveMethod {
+  return withOldMethodName({
+    method,
+    registration,
+    ...(method.kind === 'passkey' && { passkey: passkeyOf(method, registration) }),
+  });
 }
 
 /** Checks before the authenticator is used: a passkey that is refused later would stay on it. */
-function requireFreeName(name: string, known: readonly Passkey[]): void {
+function requireFreeName(name: string, existing: readonly Passkey[]): void {
   const length = utf8(name).length;
   if (length === 0 || length > NAME_BYTES_MAX)
     fail('malformed', `a passkey needs a name of at most ${NAME_BYTES_MAX} bytes`, { got: length });
-  if (known.some((passkey) => passkey.name === name))
+  if (existing.some((passkey) => passkey.name === name))
     fail('not-allowed', `another passkey is called "${name}": choose another name`);
 }

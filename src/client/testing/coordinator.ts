@@ -62,11 +62,11 @@ export class Coordinator {
     switch (body.op) {
       case 'status': {
         const record = this.#self.records.get(slotId(caller.place));
-        const { standing, lock } = record ?? {};
+        const { activeRegistration, lock } = record ?? {};
         const replies = this.#converse(
           coordinateStatus(fleet, verify, { ...body, caller }, record, TIMEOUTS),
         );
-        return { ...replies, ...(standing && { standing }), ...(lock && { lock }) };
+        return { ...replies, ...(activeRegistration && { activeRegistration }), ...(lock && { lock }) };
       }
       case 'register': {
         const registration = parseRegistration(body.registration, fleet);
@@ -106,7 +106,7 @@ export class Coordinator {
     for (const [slot, { place, lock }] of [...self.records]) {
       const { tried = 0, cleared = 0 } = self.counters.get(slot) ?? {};
       if (lock !== undefined) self.run(erase(self.member, place));
-      else if (place.way.kind === 'passcode' && tried > cleared) {
+      else if (place.method.kind === 'passcode' && tried > cleared) {
         const votes = this.#converse(coordinateLock(fleet, verify, place, TIMEOUTS));
         if (votes !== undefined) self.run(learnLock(self.member, votes));
       }

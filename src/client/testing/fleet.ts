@@ -49,7 +49,7 @@ interface Site {
 }
 
 const NAME = 'test';
-const PASS_SECONDS = 900;
+const ACCESS_TOKEN_SECONDS = 900;
 const LOCK_DELAY_MS = 120_000;
 const YEAR_SECONDS = 365 * 86_400;
 
@@ -107,7 +107,7 @@ export class MemoryFleet {
     return {
       profile: { tenant: NAME, entry: this.#entry(), allowSimulated: true },
       login: ({ nonce }) => {
-        const exp = Math.floor(this.nowMs / 1000) + PASS_SECONDS;
+        const exp = Math.floor(this.nowMs / 1000) + ACCESS_TOKEN_SECONDS;
         return `e30.${toBase64url(utf8(JSON.stringify({ iss: NAME, sub: user, exp, cnf: { jkt: nonce } })))}.`;
       },
       storage: memoryTexts(),
@@ -244,13 +244,13 @@ export class MemoryFleet {
     }
   };
 
-  #caller({ headers }: RequestInit, { way, clientKey }: PublicRequest): Caller {
-    const pass = new Headers(headers).get('authorization')?.replace('Bearer ', '') ?? '';
-    const { sub, exp, cnf } = payloadOf(pass);
+  #caller({ headers }: RequestInit, { method, clientKey }: PublicRequest): Caller {
+    const accessToken = new Headers(headers).get('authorization')?.replace('Bearer ', '') ?? '';
+    const { sub, exp, cnf } = payloadOf(accessToken);
     if (!(Number(exp) * 1000 > this.nowMs) || propertiesOf(cnf)['jkt'] !== nonceFor(clientKey))
       fail('pass-refused', 'the access token has expired, or is for another device');
-    const place = { tenant: NAME, account: accountId(NAME, NAME, String(sub)), way };
-    return { place, clientKey, clientKeyId: clientKeyId(clientKey), pass: new Secret(pass) };
+    const place = { tenant: NAME, account: accountId(NAME, NAME, String(sub)), method };
+    return { place, clientKey, clientKeyId: clientKeyId(clientKey), accessToken: new Secret(accessToken) };
   }
 }
 

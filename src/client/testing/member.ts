@@ -44,7 +44,7 @@ export abstract class MemoryMember {
         return void this.records.set(effect.slot, effect.record);
       case 'accounts':
         return [...this.records.values()].filter(
-          ({ place }) => place.tenant === effect.tenant && place.way.kind === 'passcode',
+          ({ place }) => place.tenant === effect.tenant && place.method.kind === 'passcode',
         ).length;
       case 'mark':
         return BigInt.asUintN(64, BigInt(`0x${effect.element}`));

@@ -68,7 +68,7 @@ export class MemoryNode extends MemoryMember {
     const { slot, record, event } = effect;
     const { announcements = [], place } = record;
     const before = this.records.get(slot)?.history ?? [];
-    const history = event ? appendEvent(before, event, now.wallMs, announcements, place.way.kind) : before;
+    const history = event ? appendEvent(before, event, now.wallMs, announcements, place.method.kind) : before;
     return super.perform({ ...effect, record: { ...record, history } });
   }
 

@@ -26,7 +26,7 @@ import {
   whyFetchFailed,
 } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
-import type { WayIn } from '#protocol/registration';
+import type { RecoveryMethodId } from '#protocol/registration';
 import * as v from '#protocol/schema';
 
 /** The parts of a `Response` that clients read. */
@@ -53,14 +53,14 @@ export interface Transport {
 }
 
 export interface Credentials {
-  readonly pass: Secret<string>;
+  readonly accessToken: Secret<string>;
   /** 33 bytes. */
   readonly clientKey: Uint8Array;
-  readonly way: WayIn;
+  readonly method: RecoveryMethodId;
 }
 
 interface Sender {
-  readonly pass: Secret<string>;
+  readonly accessToken: Secret<string>;
   readonly requestId: string;
 }
 
@@ -112,7 +112,7 @@ export class FleetHttp {
    */
   async call(
     operation: PublicOperation,
-    { pass, ...caller }: Credentials,
+    { accessToken, ...caller }: Credentials,
     fields: object,
     limitMs: number,
     schema: v.Schema = requests[operation],
@@ -132,7 +132,12 @@ export class FleetHttp {
       if (abort.signal.aborted) return undefined;
       const url = urls[coordinator % urls.length] ?? fail('configuration', 'the fleet entry names no node');
       try {
-        const envelope = await this.#post(`${url}/v1/${operation}`, { pass, requestId }, body, abort.signal);
+        const envelope = await this.#post(
+          `${url}/v1/${operation}`,
+          { accessToken, requestId },
+          body,
+          abort.signal,
+        );
         return { turned: coordinator, envelope };
       } catch (error) {
         if (error instanceof HoldfastError) refusals.push(error);
@@ -162,7 +167,7 @@ export class FleetHttp {
 
   async #post(
     url: string,
-    { pass, requestId }: Sender,
+    { accessToken, requestId }: Sender,
     body: string,
     signal: AbortSignal,
   ): Promise<Envelope> {
@@ -171,7 +176,7 @@ export class FleetHttp {
       method: 'POST',
       headers: {
         accept: ACCEPTS_WITHDRAWALS,
-        authorization: `Bearer ${pass.reveal()}`,
+        authorization: `Bearer ${accessToken.reveal()}`,
         'content-type': 'application/json',
         [REQUEST_ID_HEADER]: traceparentOf(requestId),
         ...(bundle && { 'holdfast-bundle': bundle.digest }),

@@ -1,21 +1,22 @@
 /** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
 
 import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
-import type { Argon2id, Memo } from '#protocol/client';
+import type { Argon2id, PendingOperations } from '#protocol/client';
 import { fleetById, fleetsBeside } from '#protocol/fleet';
 import type { VaultPrimitives } from '#protocol/native';
 import { checkPolicy, clientKeyJwk, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/registration';
 import { checkedStores } from '../device-state/checked-stores.ts';
-import { memoryMemos } from '../device-state/pending-store.ts';
-import { type Stores, storesIn } from '../device-state/stores.ts';
+import { asDeviceStores, type Stores } from '../device-state/old-stores.ts';
+import { memoryPendingStore } from '../device-state/pending-store.ts';
+import { type DeviceStores, storesIn } from '../device-state/stores.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
-import type { LearnOptions } from '../fleet-keys/learn.ts';
+import type { LearnFleetOptions } from '../fleet-keys/learn.ts';
 import { loadFleetKeys, membersOf, type Profile, parseProfile } from '../fleet-keys/profile.ts';
 import { payloadOf } from '../login/access-token.ts';
 import type { ClientKey } from '../login/client-key.ts';
-import { nonceFor, passFor } from '../login/id-token.ts';
+import { accessTokenFor, nonceFor } from '../login/id-token.ts';
 import { findFleet, newestFirst } from '../low-level/find-fleet.ts';
-import { DEFAULT_POLICY, type SessionOptions } from '../low-level/options.ts';
+import { type ClientSessionOptions, DEFAULT_POLICY } from '../low-level/options.ts';
 import { PasskeyClient } from '../passkeys/passkey-client.ts';
 import { abortable } from '../transport/abort.ts';
 import type { Account, VaultPolicy } from './account/account.ts';
@@ -36,8 +37,8 @@ export interface LoginRequest {
 
 /** Options of `connect`. */
 export interface ConnectOptions
-  extends Pick<SessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
-    Pick<LearnOptions, 'report' | 'callLimitMs'> {
+  extends Pick<ClientSessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
+    Pick<LearnFleetOptions, 'report' | 'callLimitMs'> {
   /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
   readonly profile: Profile | string | object;
   /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */
@@ -45,7 +46,7 @@ export interface ConnectOptions
   /** Where the device keeps its state. React Native needs it; Node and browsers have a default. */
   readonly storage?: TextStorage;
   /** Stores of your own, instead of `storage`. Their errors pass through. */
-  readonly stores?: Stores;
+  readonly stores?: DeviceStores | Stores;
   /** The id of a fleet, or `active` for one that takes keys. Default: the fleet that keeps the account. */
   readonly fleet?: Id | 'active';
   /** The guesses, waiting times and shortest PIN of the passcodes that this app stores. */
@@ -65,7 +66,7 @@ export interface ConnectOptions
 
 /** What a platform has by itself. */
 interface Platform {
-  readonly stores?: Stores;
+  readonly stores?: DeviceStores;
   readonly argon2id?: Argon2id;
 }
 
@@ -93,7 +94,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   const policy = checkedPolicy(asked);
   const profile = parseProfile(given);
   const stores =
-    own ??
+    (own && asDeviceStores(own)) ??
     checkedStores(
       (storage ? storesIn(storage, resetStorage) : platform.stores) ??
         fail(
@@ -120,27 +121,28 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     subjectClaim,
     passkeyOrigins,
     clientKey,
-    pass: await logIn(),
-    renewPass: logIn,
+    accessToken: await logIn(),
+    renewAccessToken: logIn,
   };
   // The checks of a bundle have judged the tokens already.
   const tolerance = { allowSimulated: allowSimulated || learned !== undefined };
   const isNamed = wanted !== undefined && wanted !== 'active';
   const fleet = isNamed
     ? wanted
-    : await findFleet({ ...session, memos: memoryMemos() }, wanted && ['active']);
-  const opened = new Map<Id, Pick<Account, 'client' | 'memos'>>();
+    : await findFleet({ ...session, pendingStore: memoryPendingStore() }, wanted && ['active']);
+  const opened = new Map<Id, Pick<Account, 'client' | 'pendingStore'>>();
   const accountAt = (id: Id, signal?: AbortSignal): Account => {
-    const memos = opened.get(id)?.memos ?? stores.memos(id);
-    const client = opened.get(id)?.client ?? new PasskeyClient({ ...session, fleet: id, memos });
-    opened.set(id, { client, memos });
+    const pendingStore = opened.get(id)?.pendingStore ?? stores.pendingStore(id);
+    const client = opened.get(id)?.client ?? new PasskeyClient({ ...session, fleet: id, pendingStore });
+    opened.set(id, { client, pendingStore });
     const at = fleetById(entry, id, tolerance);
     return {
       client: client.withSignal(signal),
       fleet: at.fleet,
       listed: at,
       isActive: at.state === 'active',
-      memos,
+      pendingStore,
+      memos: pendingStore,
       policy,
       tools: { random: systemRandom, ...(argon2id && { argon2id }) },
       signal,
@@ -150,7 +152,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
           .filter(({ state }) => states.some((candidate) => candidate === state))
           .map((other) => accountAt(other.fleet.id, signal)),
       home: async () => {
-        const find = () => findFleet({ ...session, memos: memoryMemos() }, ['active']);
+        const find = () => findFleet({ ...session, pendingStore: memoryPendingStore() }, ['active']);
         return accountAt(await abortable(find, signal), signal);
       },
     };
@@ -168,16 +170,18 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
 
 /** A crash may have come between a recovery and its confirmation. Until that arrives, the guess counts. */
 async function sendConfirmations(account: Account): Promise<void> {
-  const { client, memos } = account;
-  for (const way of [PASSCODE, RECOVERY_CODE]) {
-    const { confirmation } = await memos.load(client.slot(way)).catch((error: unknown): Memo => {
-      if (error instanceof HoldfastError && !error.code.startsWith('device-storage')) return {};
-      throw error;
-    });
+  const { client, pendingStore } = account;
+  for (const method of [PASSCODE, RECOVERY_CODE]) {
+    const { confirmation } = await pendingStore
+      .load(client.slot(method))
+      .catch((error: unknown): PendingOperations => {
+        if (error instanceof HoldfastError && !error.code.startsWith('device-storage')) return {};
+        throw error;
+      });
     if (confirmation === undefined) continue;
     try {
-      await settle(account, way);
-      await client.push(way);
+      await settle(account, method);
+      await client.push(method);
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
     }
@@ -198,9 +202,9 @@ function loginOf(options: ConnectOptions, { exchange }: Profile, clientKey: Clie
   const request = { nonce: nonceFor(clientKey.publicKey), clientKey: clientKeyJwk(clientKey.publicKey) };
   return async (refused?: Secret<string>): Promise<Secret<string>> => {
     const token = await login({ ...request, ...(refused && { refused: refused.reveal() }) });
-    const isPass = payloadOf(token)['cnf'] !== undefined;
+    const isAccessToken = payloadOf(token)['cnf'] !== undefined;
     return new Secret(
-      await passFor(token, { clientKey, fetch: send, exchange: isPass ? undefined : exchange }),
+      await accessTokenFor(token, { clientKey, fetch: send, exchange: isAccessToken ? undefined : exchange }),
     );
   };
 }

@@ -4,7 +4,7 @@
  */
 import { fail } from '#protocol/base';
 import { type Deposited, isAtMost } from '#protocol/client';
-import { PASSCODE, type Registration, type WayIn } from '#protocol/registration';
+import { PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import { mergeAppSecrets, openAppSecrets } from '../attachments/app-secrets.ts';
 import { sleep } from '../transport/abort.ts';
 import { randomFraction } from '../transport/call-fleet.ts';
@@ -22,14 +22,17 @@ export interface Held extends Slot {
 }
 
 /** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in a silent fleet */
-export async function read(account: Account, way: WayIn): Promise<Held> {
-  const slot = await readRecord(account, way);
+export async function read(account: Account, method: RecoveryMethodId): Promise<Held> {
+  const slot = await readRecord(account, method);
   if (slot.reports.length === 0)
-    fail('not-allowed', `these nodes run an earlier release, which keeps no ${way.kind}: tell the operator`);
+    fail(
+      'not-allowed',
+      `these nodes run an earlier release, which keeps no ${method.kind}: tell the operator`,
+    );
   const here = { ...slot, isSettled: isAtMost(account, slot, 'voted', slot.generation) };
   if (slot.registration !== undefined || slot.isRemoved) return here;
   for (const at of account.elsewhere('retiring')) {
-    const there = await readRecord(at, way);
+    const there = await readRecord(at, method);
     if (there.registration !== undefined) return { ...there, isSettled: true };
     if (endsOriginals(there) && !(await readSlot(at, PASSCODE)).isRemoved) break;
   }
@@ -38,10 +41,10 @@ export async function read(account: Account, way: WayIn): Promise<Held> {
 
 /** Deletes what an interrupted move has left of a slot. It would outlive a change of the copy, and undo a removal. */
 export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void> {
-  const { at: account, way, registration } = copy;
+  const { at: account, method, registration } = copy;
   if (!account.isActive || !(endsOriginals(copy) || isMadeWith(registration, key))) return;
   const deleteIn = async (at: Account): Promise<void> => {
-    const original = await readSlot(at, way);
+    const original = await readSlot(at, method);
     if (!isMadeWith(original.registration, key)) return;
     if (registration === undefined || isCopied(original.registration, registration, key))
       requireDeposited(await deleteSlot(original, key, account.fleet.id));
@@ -51,7 +54,7 @@ export async function deleteOriginals(copy: Slot, key: BackupKey): Promise<void>
 
 /** A newer code or list of contacts replaces the older one. Secrets add up. */
 function isCopied(original: Registration, copy: Registration, key: BackupKey): boolean {
-  if (original.core.place.way.kind !== 'secrets') return true;
+  if (original.core.place.method.kind !== 'secrets') return true;
   const before = openAppSecrets([key], original);
   const copied = openAppSecrets([key], copy);
   return (
@@ -65,16 +68,16 @@ function isCopied(original: Registration, copy: Registration, key: BackupKey): b
  */
 export async function rewrite(
   account: Account,
-  way: WayIn,
+  method: RecoveryMethodId,
   key: BackupKey,
   write: (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined> | undefined,
 ): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
-    const held = await read(account, way);
+    const held = await read(account, method);
     if (held.at !== account)
       fail(
         'held-elsewhere',
-        `the ${way.kind} are still in a fleet that is being retired: finish the move first`,
+        `the ${method.kind} are still in a fleet that is being retired: finish the move first`,
       );
     await deleteOriginals(held, key);
     const done = await write(held, tries === 0);
@@ -82,9 +85,9 @@ export async function rewrite(
     if (done.kind !== 'superseded') {
       requireDeposited(done);
       // Keeps a copy on this device, in case the nodes lose theirs.
-      return void (await account.client.status(way).catch(() => undefined));
+      return void (await account.client.status(method).catch(() => undefined));
     }
     await sleep(PAUSE_MS * 2 ** tries * randomFraction(), account.signal);
   }
-  fail('stale-generation', `other devices change the ${way.kind} all the time: try again`);
+  fail('stale-generation', `other devices change the ${method.kind} all the time: try again`);
 }

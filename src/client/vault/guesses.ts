@@ -35,7 +35,7 @@ export async function readStatus(account: Account): Promise<VaultStatus> {
     ...(outcomes[0] && { interrupted: outcomes[0] }),
     ...(outcomes[1] && { interruptedCode: outcomes[1] }),
     ...(fromSnapshot && { fromSnapshot }),
-    ...(await conflictsMember(account.memos, client.slot(PASSCODE))),
+    ...(await conflictsMember(account.pendingStore, client.slot(PASSCODE))),
   };
   if (!isStored) return { kind: 'nothing', ...notices };
   return locked ? { kind: 'locked', ...notices } : { kind: 'stored', guessesLeft: left, waitMs, ...notices };
@@ -129,7 +129,7 @@ async function knownRegistration(account: Account, key: BackupKey): Promise<Regi
   return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
 }
 
-async function keptPasscode({ client, memos, fleet }: Account): Promise<Registration | undefined> {
-  const kept = await loadKept(memos, client.slot(PASSCODE));
+async function keptPasscode({ client, pendingStore, fleet }: Account): Promise<Registration | undefined> {
+  const kept = await loadKept(pendingStore, client.slot(PASSCODE));
   return kept && parseRegistration(kept.registration, fleet);
 }

@@ -58,6 +58,8 @@ export interface StoreOptions extends CallOptions {
   /** With `replace: true`: the owner key of the other key, if this device keeps it. Then nothing waits. */
   readonly owner?: Owner;
   /** With `replace: true`: the tenant's order to reset the account, which names `owner`. */
+  readonly resetOrder?: ResetOrder;
+  /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
   /** For this passcode, in place of the app's policy. */
   readonly policy?: Partial<Policy>;

@@ -39,7 +39,7 @@ function write(
 ): Promise<Deposited> {
   const { client, tools } = slot.at;
   const credential = sealAppSecrets(keys, client.slot(SECRETS), secrets, tools.random);
-  return writeData({ ...slot, way: SECRETS }, keys[0], credential, policy);
+  return writeData({ ...slot, method: SECRETS }, keys[0], credential, policy);
 }
 
 /** @returns undefined if the slot is empty, or none of these keys opens it */
@@ -54,7 +54,9 @@ function withMissing(secrets: AppSecrets, added: AppSecrets): AppSecrets {
 
 /** @param slots of several fleets. Of two values for one name, the first counts. */
 export function secretsOfAll(slots: readonly Slot[], keys: readonly BackupKey[]): AppSecrets {
-  const each = slots.filter(({ way }) => way === SECRETS).flatMap((slot) => secretsIn(slot, keys) ?? []);
+  const each = slots
+    .filter(({ method }) => method === SECRETS)
+    .flatMap((slot) => secretsIn(slot, keys) ?? []);
   return each.reduce(withMissing, new Map());
 }
 

@@ -1,4 +1,5 @@
 /** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
+
 import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
 import {
   credibleMax,
@@ -12,6 +13,7 @@ import {
 } from '#protocol/client';
 import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
 import { DEFAULT_POLICY } from '../low-level/options.ts';
+import { withResetOrder } from '../old-names.ts';
 import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
 import type { NewPasskey } from '../passkeys/passkey-client.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
@@ -28,7 +30,7 @@ import { residualAccess } from './account/key-state.ts';
 import { readSlot } from './account/slots.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
-import { change, changeWay, loadNote, settle } from './interrupted.ts';
+import { change, changeMethod, loadNote, settle } from './interrupted.ts';
 import type { StoreOptions } from './results.ts';
 import { handOverSecrets } from './secrets.ts';
 
@@ -36,7 +38,13 @@ interface Storing extends Omit<StoreOptions, 'replace'> {
   readonly replace: BackupKey | boolean;
 }
 
-export async function store(account: Account, passcode: string, key: BackupKey, how: Storing): Promise<void> {
+export async function store(
+  account: Account,
+  passcode: string,
+  key: BackupKey,
+  given: Storing,
+): Promise<void> {
+  const how = withResetOrder(given);
   const { client } = account;
   const { pinDigits = PIN_DIGITS_MIN, ...asked } = account.policy;
   const input = await choosePasscode(withoutInvisible(passcode), how.about, pinDigits);
@@ -44,11 +52,11 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
   const old = typeof how.replace === 'boolean' ? undefined : how.replace;
   const tolerate = (error: unknown) => (how.replace ? unlessLost(error) : Promise.reject(error));
   await settle(account, PASSCODE).catch(tolerate);
-  const freed = how.freed?.statementsFor(account.fleet.id);
+  const resetOrder = how.resetOrder?.statementsFor(account.fleet.id);
   // Otherwise the stranger's other recovery methods would still control the account.
-  if (how.freed && freed)
+  if (how.resetOrder && resetOrder)
     await deleteAccount(account, {
-      freed: how.freed,
+      resetOrder: how.resetOrder,
       owners: [how.owner ?? ownerOf(key)],
       keepPasscode: true,
     });
@@ -58,14 +66,15 @@ export async function store(account: Account, passcode: string, key: BackupKey, 
     const status = (await client.status(PASSCODE).catch(tolerate)) ?? { reports: [], locked: false };
     const { registration, reports } = status;
     const core = registration?.core.tombstone === false ? registration.core : undefined;
-    const owner = (freed && how.owner) ?? approver(account, status, old ? [key, old] : [key], unreported);
+    const owner =
+      (resetOrder && how.owner) ?? approver(account, status, old ? [key, old] : [key], unreported);
     if (core !== undefined && owner === undefined && how.replace !== true)
       fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
     const isNew = !keeps(registration, key);
     if (old && isNew) await handOverSecrets(account, old, [old, key]);
     const options = {
       owner: owner ?? how.owner ?? ownerOf(key),
-      ...(freed && { freed }),
+      ...(resetOrder && { resetOrder }),
       policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy },
       note,
       pinDigits,
@@ -136,7 +145,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
   const options = { policy, kdf: { kind: 'none' } } as const;
   const deposit = () => client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
-  await changeWay(account, RECOVERY_CODE, async () => {
+  await changeMethod(account, RECOVERY_CODE, async () => {
     // The client would finish a deposit of its own in place of this one.
     await client.finish(RECOVERY_CODE);
     return deposit();
@@ -152,10 +161,12 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
 }
 
 export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {
-  for (const way of PASSKEYS) {
-    if ((await client.finish(way))?.kind !== 'deposited') continue;
+  for (const method of PASSKEYS) {
+    if ((await client.finish(method))?.kind !== 'deposited') continue;
     // An earlier call for this passkey was cut short.
-    if ((await client.passkeys()).some((passkey) => passkey.way === way && passkey.name === options.name))
+    if (
+      (await client.passkeys()).some((passkey) => passkey.method === method && passkey.name === options.name)
+    )
       return;
   }
   requireDeposited(await client.addPasskey(key, options));

@@ -203,10 +203,10 @@ export function decodeObject(mac: Mac, value: Uint8Array): VerifiedObject | unde
  * them.
  */
 function refuseFormat(found: string): never {
-  const ways = found === 'HFB1' ? NEW_FLEET_NEEDED : 'Start the release that wrote them';
+  const advice = found === 'HFB1' ? NEW_FLEET_NEEDED : 'Start the release that wrote them';
   return fail(
     'token-unsuitable',
-    `another release wrote the counters in this token, in a format that this one does not read. ${ways}`,
+    `another release wrote the counters in this token, in a format that this one does not read. ${advice}`,
     {
       found,
       expected: fromUtf8(MAGIC),

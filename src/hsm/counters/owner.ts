@@ -87,6 +87,6 @@ export function checkOwner(storage: TokenStorage, owner: Stored): void {
 export function requireReadable(found: readonly Found[]): void {
   const cause = found.find(({ unreadable }) => unreadable !== undefined)?.unreadable;
   if (cause === undefined) return;
-  const ways = 'If the HSM is healthy and this lasts, have the node heal: holdfast node start --heal';
-  fail('token-unavailable', `an object with counters cannot be read. ${ways}`, answerOf(cause), cause);
+  const advice = 'If the HSM is healthy and this lasts, have the node heal: holdfast node start --heal';
+  fail('token-unavailable', `an object with counters cannot be read. ${advice}`, answerOf(cause), cause);
 }

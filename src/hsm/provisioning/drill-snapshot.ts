@@ -107,7 +107,7 @@ async function tryShares(
   };
   for await (const proof of proofs) {
     const registration = tryVerify(
-      () => proof.standing && verifyProvenRegistration(verifier, proof.standing),
+      () => proof.activeRegistration && verifyProvenRegistration(verifier, proof.activeRegistration),
     );
     if (registration === undefined) continue;
     const { slot, generation, core } = registration;

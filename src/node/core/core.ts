@@ -8,10 +8,10 @@
 import { fail, type Id, NO_ID, systemRandom, toBase64url } from '#protocol/base';
 import { nodeOf } from '#protocol/fleet';
 import { requireNoTakeover, signStatement, startsId } from '#protocol/member';
-import { ALL_WAYS, slotId } from '#protocol/registration';
+import { ALL_METHODS, slotId } from '#protocol/registration';
 import { type Message, onFork, type Signed } from '#protocol/statements';
 import { readWithdrawal } from '#protocol/votes';
-import type { WayReport } from './accounts/support.ts';
+import type { MethodReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
 import type { KnownWithdrawals } from './fleet/withdrawals.ts';
 import type { SnapshotReply } from './fleet-snapshots/api.ts';
@@ -239,9 +239,11 @@ export class Core implements CorePort {
   }
 
   /** What support may know of an account (support.ts). */
-  async account(tenant: string, account: Id): Promise<readonly WayReport[]> {
-    const slots = ALL_WAYS.map((way) => slotId({ tenant, account, way }));
-    return (await Promise.all(slots.map((slot) => this.#driver.show(slot)))).flatMap((way) => way ?? []);
+  async account(tenant: string, account: Id): Promise<readonly MethodReport[]> {
+    const slots = ALL_METHODS.map((method) => slotId({ tenant, account, method }));
+    return (await Promise.all(slots.map((slot) => this.#driver.show(slot)))).flatMap(
+      (method) => method ?? [],
+    );
   }
 
   /** Ends the tasks until the next `start`. Resolves when no slot is in use any more. */

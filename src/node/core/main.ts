@@ -117,14 +117,14 @@ export async function startCore(
 }
 
 /** Opens the token for the first server, which has taken the store by then, and reads each server's store. */
-function opener(known: Omit<Setup, 'pin'>, pin: Promise<Setup['pin']>, heal: boolean) {
-  const { config, log, logEvent } = known;
+function opener(withoutPin: Omit<Setup, 'pin'>, pin: Promise<Setup['pin']>, heal: boolean) {
+  const { config, log, logEvent } = withoutPin;
   const link = serverLink();
   const identity = Promise.withResolvers<Identity>();
   let taking: Promise<Identity> | undefined;
   let opened: Awaited<ReturnType<typeof assemble>> | undefined;
   const open: Serving['open'] = async (serverHeals) => {
-    const setup = { ...known, pin: await pin };
+    const setup = { ...withoutPin, pin: await pin };
     // Only once, so that no server can have a refused PIN tried again. A server that heals gains nothing by
     // it: it cannot damage the counters, and new ones begin in quarantine.
     taking ??= takeToken(setup, heal || serverHeals);

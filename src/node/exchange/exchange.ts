@@ -27,7 +27,7 @@ interface Dependencies {
   readonly keys: Keys;
 }
 
-const PASS_SECONDS = 900;
+const ACCESS_TOKEN_SECONDS = 900;
 /** For the clocks of provider and exchange. It adds to the time in which a stolen ID token is of use. */
 const CLOCK_TOLERANCE_SECONDS = 30;
 const TOKEN_EXCHANGE = 'urn:ietf:params:oauth:grant-type:token-exchange';
@@ -99,8 +99,8 @@ async function exchangeIdToken(
     config.clientId ?? [claims.aud].flat().find((candidate) => audiences.includes(candidate ?? ''));
   const unfit = whyUnfit(config, claims);
   if (unfit !== undefined) return refusal('invalid_request', unfit);
-  const pass = await passOf(dependencies, claims, client, jkt);
-  return { status: 200, body: { ...pass, issued_token_type: tokenType('access_token') } };
+  const accessToken = await accessTokenOf(dependencies, claims, client, jkt);
+  return { status: 200, body: { ...accessToken, issued_token_type: tokenType('access_token') } };
 }
 
 async function relayGrant(
@@ -140,7 +140,7 @@ async function relayGrant(
   const tokens = {
     ...others,
     id_token: idToken,
-    ...(await passOf(dependencies, claims, clientId, jkt)),
+    ...(await accessTokenOf(dependencies, claims, clientId, jkt)),
     ...(refresh !== undefined && { refresh_token: await keys.seal({ refresh, jkt }) }),
   };
   return { status: 200, body: tokens };
@@ -184,7 +184,7 @@ function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload):
  * The access token keeps the provider's issuer and subject, so the account id is the same without an exchange.
  * It also keeps how the person signed in, for the nodes' `requiredClaims`.
  */
-async function passOf(
+async function accessTokenOf(
   { config, keys }: Dependencies,
   login: JWTPayload,
   client: string | undefined,
@@ -195,8 +195,8 @@ async function passOf(
   const aud = mayCreateAccount ? config.audience : existingAccountAudience(config.audience);
   const own = { iss: config.issuer, aud, client_id: client, cnf: { jkt } };
   const claims = { ...Object.fromEntries(kept), ...own };
-  const pass = await keys.sign(claims, `${PASS_SECONDS}s`);
-  return { access_token: pass, token_type: 'DPoP', expires_in: PASS_SECONDS };
+  const accessToken = await keys.sign(claims, `${ACCESS_TOKEN_SECONDS}s`);
+  return { access_token: accessToken, token_type: 'DPoP', expires_in: ACCESS_TOKEN_SECONDS };
 }
 
 /** @returns the refresh token of the provider, if it was issued for this key */

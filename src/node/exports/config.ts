@@ -1,6 +1,6 @@
 /** A node's configuration, and what its support route reports. */
 
-export type { WayReport } from '../core/accounts/support.ts';
+export type { MethodReport } from '../core/accounts/support.ts';
 export { type Config, type ConfigFile, configSchema, readConfig } from '../core/config/config.ts';
 export type { TenantConfig } from '../core/config/tenants.ts';
 export { describeProgress, type Repair, repairs } from '../core/tasks/repair-progress.ts';

@@ -276,14 +276,14 @@ async function showEvents(folder: string, json: true | undefined): Promise<void>
   if (events.length === 0) return print('Nothing happened to any account since the account service started.');
   printTable(
     ['TIME', 'PERSON', 'EVENT', 'METHOD', 'TOLD BY'],
-    events.map(({ time, person, event, way, attempt, skipped, nodes: by }) =>
+    events.map(({ time, person, event, way: method, attempt, skipped, nodes: by }) =>
       [
         new Date(time).toISOString().replace('T', ' ').slice(0, 19),
         person,
         attempt > 0
           ? `${event} ${attempt}${skipped ? ` (a readmission skipped ${skipped} numbers)` : ''}`
           : event,
-        way,
+        method,
         `${by.length} of ${nodes.length} nodes`,
       ].map((text) => ({ text })),
     ),

@@ -1,5 +1,5 @@
 /**
- * `holdfast tenant`: lets two people of a tenant erase an account, or free one that a stranger registered.
+ * `holdfast tenant`: lets two people of a tenant erase an account, or reset one that a stranger registered.
  */
 
 import { existsSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { publicKeyOf } from '#protocol/statements';
 
 const WEEK_SECONDS = 7 * 86_400;
 
-interface FreeOptions {
+interface ResetOptions {
   readonly key: string;
   readonly entry: string;
   readonly tenant: string;
@@ -43,7 +43,8 @@ export function tenantCommands(): Command {
       print(toBase64url(publicKeyOf(key)));
     });
   group
-    .command('free')
+    .command('reset')
+    .alias('free')
     .description(
       "sign an order that voids an account's registrations after the waiting time; it opens no backup",
     )
@@ -67,11 +68,11 @@ export function tenantCommands(): Command {
       `
 Examples:
   holdfast key --claim                             # by the person, on the device that presents the order later
-  holdfast tenant free --key ada.key --entry fleet-entry.json --tenant acme --issuer https://login.acme.org \\
+  holdfast tenant reset --key ada.key --entry fleet-entry.json --tenant acme --issuer https://login.acme.org \\
     --user carol --claim claim1qg... >> order
-  holdfast passcode set --new-key --freed order    # by the person, once two have signed`,
+  holdfast passcode set --new-key --reset-order order    # by the person, once two have signed`,
     )
-    .action(({ key, entry, within, claim, ...whose }: FreeOptions) => {
+    .action(({ key, entry, within, claim, ...whose }: ResetOptions) => {
       const scalar = new Secret(fromBase64url(readSecret(key, '--key').trim()));
       const until = Math.floor(systemClock() / 1000) + within;
       process.stdout.write(

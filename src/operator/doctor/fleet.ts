@@ -1,5 +1,5 @@
 /** Asks the nodes of a running fleet what they publish, as the status page does, and lists the duties. */
-import { learnFleet, memoryKnown } from '#client';
+import { learnFleet, memoryTrustStore } from '#client';
 import { fetchWith } from '#client/node';
 import { type Address, HttpClient } from '#platform/http';
 import { fastVerify } from '#platform/openssl';
@@ -117,7 +117,7 @@ async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: 
     root,
     urls: pinned.urls,
     policy: { thirdParties: pinned.thirdParties ?? 1, allowSimulated: true },
-    known: memoryKnown(),
+    trustStore: memoryTrustStore(),
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: web.fetch,
     verify: fastVerify(),

@@ -9,8 +9,8 @@ export function checkSpread(report: Report, sites: readonly Site[], spread: Spre
   const described = describeSpread(sites, threshold);
   if (violation !== undefined) {
     const { region, operator } = violation.evidence ?? {};
-    const way = operator === undefined ? '' : ', unless the root demands only a spread over regions';
-    const refusal = `A transparency log refuses this fleet${way}. The ceremony makes these names permanent`;
+    const advice = operator === undefined ? '' : ', unless the root demands only a spread over regions';
+    const refusal = `A transparency log refuses this fleet${advice}. The ceremony makes these names permanent`;
     report.add(level, 'spread', `${violation.words}: ${region ?? operator}. ${refusal}`);
   } else if (new Set(sharedOrganisation(sites, threshold)).size > 1)
     report.add('warning', 'spread', `${described} If so, give all its sites the same name`);

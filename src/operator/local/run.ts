@@ -172,6 +172,6 @@ function withModules(
 /** Adds instructions for starting over to an error. A half-finished fleet is never replaced automatically. */
 export function withRestartHint(error: unknown, folder: string): unknown {
   if (!(error instanceof HoldfastError)) return error;
-  const way = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;
-  return new HoldfastError(error.code, `${error.message}; ${way}`, error.evidence, error);
+  const advice = `the ceremony made no fleet: remove ${folder}, and begin the ceremony again`;
+  return new HoldfastError(error.code, `${error.message}; ${advice}`, error.evidence, error);
 }

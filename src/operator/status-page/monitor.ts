@@ -8,7 +8,7 @@
 import { readiness } from '#protocol/api';
 import type { Clock } from '#protocol/base';
 import type { EntryFleet, EntryNode } from '#protocol/fleet';
-import { withStanding } from '#protocol/registration';
+import { withOldMembershipName } from '#protocol/registration';
 import { parse } from '#protocol/schema';
 import { verifyP256 } from '#protocol/statements';
 import { verifyBundle } from '#protocol/trust';
@@ -103,7 +103,7 @@ export class FleetMonitor {
         ...(store === false && { store }),
         ...(troubles && { troubles }),
       };
-      return { node: { ...node, ...withStanding(state), ...about }, ...measured };
+      return { node: { ...node, ...withOldMembershipName(state), ...about }, ...measured };
     } catch (error) {
       const troubles = await this.#fetchTroubles(name);
       return { node: { ...node, ready: false, silent: reasonOf(error), ...(troubles && { troubles }) } };

@@ -25,15 +25,16 @@ import {
   point,
   provenRegistration,
   REGISTRATION_BYTES_MAX,
+  recoveryMethodId,
   signed,
   signedStatement,
   votes,
-  wayIn,
   withdrawals,
 } from './values.ts';
+import { WIRE_NAMES } from './wire-names.ts';
 
 /** Maximum length of an access token, which is a JWT. */
-export const PASS_LENGTH_MAX = 4096;
+export const ACCESS_TOKEN_LENGTH_MAX = 4096;
 /** Maximum length of a public request. An activation with all votes takes less than half of it. */
 export const PUBLIC_BODY_BYTES_MAX = 64 * 1024;
 /** Maximum length of an account's event feed from one node, as text. */
@@ -51,23 +52,26 @@ export const ACCEPTS_WITHDRAWALS: string = `${ACCEPTS_CHAINS}; withdrawals=1`;
  * The recovery method, for the account that the access token names, and the client key, whose thumbprint the
  * access token names.
  */
-const caller = { way: wayIn, clientKey: point };
+const caller = { way: recoveryMethodId, clientKey: point };
 /** Adds a client/request statement, which the client key signs. */
-const authorised = { ...caller, request: signedStatement };
+export const authorised = { ...caller, request: signedStatement };
 
 export const registration = binary(REGISTRATION_BYTES_MAX);
+
+export const requestBody = <const E extends Readonly<Record<string, v.Schema>>>(members: E) =>
+  v.renamed(WIRE_NAMES, v.strictObject(members));
 
 /**
  * The requests of clients. `activate`, `confirm` and `cancel` carry statements that prove themselves, so they
  * need no signed request.
  */
 export const requests = {
-  status: v.strictObject(authorised),
+  status: requestBody(authorised),
   /**
    * `owners`: what nodes of other fleets say about an account that begins here
    * (docs/spec/protocol.md, "Who controls an account").
    */
-  register: v.strictObject({
+  register: requestBody({
     ...authorised,
     registration,
     approval: v.exactOptional(signedStatement),
@@ -75,20 +79,20 @@ export const requests = {
     freed: v.exactOptional(votes),
     copies: v.exactOptional(copies),
   }),
-  activate: v.strictObject({ ...caller, standing: provenRegistration, copies: v.exactOptional(copies) }),
+  activate: requestBody({ ...caller, standing: provenRegistration, copies: v.exactOptional(copies) }),
   /**
    * `shown`: statuses that let members follow a number that they have not counted (docs/spec/protocol.md, "Choosing
    * numbers").
    */
-  attempt: v.strictObject({ ...authorised, element: checked, shown: v.exactOptional(votes) }),
-  confirm: v.strictObject({ ...caller, confirmed }),
-  cancel: v.strictObject({ ...caller, cancelled }),
-  events: v.strictObject(authorised),
-  wait: v.strictObject(authorised),
-  owners: v.strictObject(authorised),
-  nonce: v.strictObject(authorised),
+  attempt: requestBody({ ...authorised, element: checked, shown: v.exactOptional(votes) }),
+  confirm: requestBody({ ...caller, confirmed }),
+  cancel: requestBody({ ...caller, cancelled }),
+  events: requestBody(authorised),
+  wait: requestBody(authorised),
+  owners: requestBody(authorised),
+  nonce: requestBody(authorised),
   /** As `navigator.credentials.get` gives it (docs/spec/protocol.md, "Passkeys"). */
-  assert: v.strictObject({ ...authorised, element: checked, assertion }),
+  assert: requestBody({ ...authorised, element: checked, assertion }),
 } as const;
 
 export type PublicOperation = keyof typeof requests;
@@ -150,7 +154,7 @@ const refused = v.codec(
  * Clients ignore unknown members, because nobody signs the envelope, and the coordinator could leave them out
  * anyway.
  */
-export const envelope = v.object({
+const envelopeJson = v.object({
   /** The fleet bundle (docs/spec/formats.md), if the client asked for it. */
   bundle: v.exactOptional(v.text(256 * 1024)),
   said: v.pipe(v.array(nodeStatementJson), v.maxLength(NODES_MAX)),
@@ -176,6 +180,7 @@ export const envelope = v.object({
     v.pipe(v.array(v.strictObject({ node: id, events: v.text(EVENTS_LENGTH_MAX) })), v.maxLength(NODES_MAX)),
   ),
 });
+export const envelope = v.renamed(WIRE_NAMES, envelopeJson);
 export type Envelope = v.Output<typeof envelope>;
 
 /** The body of every response whose status is not 2xx. */

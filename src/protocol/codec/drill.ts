@@ -32,9 +32,13 @@ export type DrillShare = v.Output<typeof drillShare>;
 export const drillEnd = v.strictObject({ shares: v.int(0) });
 
 /** @returns undefined if the slot has no share of this member any more */
-export function drillShareOf(fleet: Fleet, node: Id, { standing, copies }: Proof): DrillShare | undefined {
-  if (standing === undefined) return undefined;
-  const { digest, core, shares } = registrationOf(standing, fleet);
+export function drillShareOf(
+  fleet: Fleet,
+  node: Id,
+  { activeRegistration, copies }: Proof,
+): DrillShare | undefined {
+  if (activeRegistration === undefined) return undefined;
+  const { digest, core, shares } = registrationOf(activeRegistration, fleet);
   const position = shareIndex(fleet, node) - 1;
   const share = shares[position];
   const publicShare = core.publicShares[position];

@@ -4,7 +4,7 @@
  * `membership` was `standing`, in `/ready`, in the status of a development fleet and in the operator's
  * overview.
  */
-export function withStanding<T extends { readonly membership?: string | undefined }>(
+export function withOldMembershipName<T extends { readonly membership?: string | undefined }>(
   state: T,
 ): T & { readonly standing?: T['membership'] } {
   return state.membership === undefined ? state : { ...state, standing: state.membership };

@@ -6,7 +6,13 @@
 
 import * as v from '../base/schema.ts';
 import { OBSTACLES, PAGE_BYTES_MAX, PAGE_ENTRIES, type Shown } from '../quorum/resync/list.ts';
-import { EVENTS_LENGTH_MAX, PASS_LENGTH_MAX, refusal, registration } from './client-api.ts';
+import {
+  ACCESS_TOKEN_LENGTH_MAX,
+  EVENTS_LENGTH_MAX,
+  refusal,
+  registration,
+  requestBody,
+} from './client-api.ts';
 import {
   assertion,
   binary,
@@ -23,11 +29,12 @@ import {
   point,
   proof,
   provenRegistration,
+  recoveryMethodId,
   signedStatement,
   votes,
-  wayIn,
   withdrawals,
 } from './values.ts';
+import { WIRE_NAMES } from './wire-names.ts';
 
 /** Maximum length of a request. The proofs of one slot with all parts take up to half of it. */
 export const PEER_BODY_BYTES_MAX = 256 * 1024;
@@ -37,18 +44,17 @@ export const PEER_REPLY_BYTES_MAX = 32 * 1024 * 1024;
 export const CHANGES_MAX = 200;
 const BUNDLE_LENGTH_MAX = 256 * 1024;
 
-const authorised = {
-  pass: v.text(PASS_LENGTH_MAX),
-  way: wayIn,
-  clientKey: point,
-  request: signedStatement,
-};
+const caller = { pass: v.text(ACCESS_TOKEN_LENGTH_MAX), way: recoveryMethodId, clientKey: point };
+const authorised = { ...caller, request: signedStatement };
+
+/** From these each node finds out for itself who calls. */
+export const credentials = requestBody(caller);
 
 /**
  * `MemberRequest` of quorum/requests.ts in JSON. The caller is given by access token, recovery method and
  * client key.
  */
-export const peerRequest = v.variant('op', [
+const peerRequestJson = v.variant('op', [
   v.strictObject({ op: v.literal('status'), ...authorised }),
   v.strictObject({ op: v.literal('wait'), ...authorised }),
   v.strictObject({ op: v.literal('owners'), ...authorised }),
@@ -74,6 +80,7 @@ export const peerRequest = v.variant('op', [
   v.strictObject({ op: v.literal('lock'), place }),
   v.strictObject({ op: v.literal('hello'), hello: signedStatement, memory }),
 ]);
+export const peerRequest = v.renamed(WIRE_NAMES, peerRequestJson);
 export type PeerRequest = v.Output<typeof peerRequest>;
 
 const reply = v.oneOf([signedStatement, helloReply, refusal], (value) =>
@@ -158,7 +165,7 @@ export const peerOperations = {
     reply: v.strictObject({}),
   },
   events: {
-    request: v.strictObject(authorised),
+    request: requestBody(authorised),
     reply: v.strictObject({ events: v.text(EVENTS_LENGTH_MAX), signed: signedStatement }),
   },
 } as const;

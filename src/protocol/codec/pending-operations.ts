@@ -2,7 +2,7 @@
 import * as v from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import { POINT } from '../oprf/element.ts';
-import type { Memo, Reconciled, UnreportedOwner } from '../quorum/client/effects.ts';
+import type { PendingOperations, Reconciled, UnreportedOwner } from '../quorum/client/effects.ts';
 import {
   binary,
   confirmed,
@@ -47,7 +47,7 @@ const reconciled: v.Schema<Reconciled> = v.strictObject({
   conflicts: v.array(conflict),
 });
 
-export const memoSchema = v.strictObject({
+export const pendingSchema = v.strictObject({
   deposit: v.exactOptional(deposit),
   attempt: v.exactOptional(
     v.strictObject({ generation: v.int(), digest: id, attempt: v.int(), element, blind: binary(32) }),
@@ -69,10 +69,10 @@ export const memoSchema = v.strictObject({
  * A memo of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
  * dropped. With votes only the activation is left, which every operation sends.
  */
-export const unversionedMemoSchema: v.Schema<Memo> = v.pipe(
-  v.strictObject({ ...memoSchema.entries, deposit: v.exactOptional(v.object(deposit.entries)) }),
+export const unversionedPendingSchema: v.Schema<PendingOperations> = v.pipe(
+  v.strictObject({ ...pendingSchema.entries, deposit: v.exactOptional(v.object(deposit.entries)) }),
   v.transform(
-    ({ deposit: begun, ...rest }): Memo =>
+    ({ deposit: begun, ...rest }): PendingOperations =>
       begun?.votes ? { ...rest, deposit: { ...begun, told: true } } : rest,
   ),
 );

@@ -53,7 +53,7 @@ export function signReset(
   { tenant, issuer, user, owner, until }: ResetParameters,
   key: Secret<Uint8Array>,
 ): string {
-  const slot = slotId({ tenant, account: accountId(namespace, issuer, user), way: PASSCODE });
+  const slot = slotId({ tenant, account: accountId(namespace, issuer, user), method: PASSCODE });
   const sign = (bytes: Uint8Array) => signWithUnlock(key, bytes);
   const says = { signer: keyId(publicKeyOf(key)), slot, owner, until: BigInt(until) };
   const lines = fleets
@@ -78,7 +78,7 @@ export interface ResetOrder {
 
 /**
  * Parses a reset order.
- * @param text what `holdfast tenant free` printed for each of the two people
+ * @param text what `holdfast tenant reset` printed for each of the two people
  * @returns the order, for all fleets
  * @throws `malformed`
  * @example

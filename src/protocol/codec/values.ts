@@ -14,6 +14,7 @@ import type { HelloReply } from '../quorum/requests.ts';
 import { PASSKEYS_MAX, type SlotAddress } from '../registration/slot.ts';
 import { INCARNATION_MAX, LINK_BYTES, WITHDRAWALS_MAX } from '../statements/chain.ts';
 import type { Signed } from '../statements/signed.ts';
+import { WIRE_NAMES } from './wire-names.ts';
 
 const base64url = v.rawTransform<string, Uint8Array>(({ dataset, addIssue, NEVER }) => {
   try {
@@ -100,7 +101,7 @@ export const helloReply: v.Schema<HelloReply> = v.codec(
   ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
 );
 
-export const wayIn = v.strictObject({
+export const recoveryMethodId = v.strictObject({
   kind: v.picklist(['passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history']),
   name: binary(32),
 });
@@ -113,11 +114,11 @@ export const assertion: v.Schema<Assertion> = v.strictObject({
   signature: binary(1024),
 });
 
-export const place: v.Schema<SlotAddress> = v.strictObject({
-  tenant: v.pipe(v.text(64), v.minLength(1)),
-  account: id,
-  way: wayIn,
-});
+export const place: v.Schema<SlotAddress> = v.codec(
+  v.strictObject({ tenant: v.pipe(v.text(64), v.minLength(1)), account: id, way: recoveryMethodId }),
+  v.transform(({ tenant, account, way }) => ({ tenant, account, method: way })),
+  ({ tenant, account, method }) => ({ tenant, account, way: method }),
+);
 
 export const provenRegistration: v.Schema<ProvenRegistration> = v.strictObject({
   registration: binary(REGISTRATION_BYTES_MAX),
@@ -147,4 +148,4 @@ export const proofParts = {
   copies: v.exactOptional(copies),
 };
 
-export const proof: v.Schema<Proof> = v.strictObject(proofParts);
+export const proof: v.Schema<Proof> = v.renamed(WIRE_NAMES, v.strictObject(proofParts));

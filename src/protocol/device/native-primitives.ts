@@ -53,8 +53,8 @@ const inUse = new WeakMap<VaultPrimitives, Verify>();
  * @throws `configuration`
  */
 export function usePrimitives(native: VaultPrimitives): Verify {
-  const known = inUse.get(native);
-  if (known !== undefined) return known;
+  const cached = inUse.get(native);
+  if (cached !== undefined) return cached;
   checkVaultPrimitives(native);
   const ecdh: Ecdh = (wiped) => {
     const scalar = wiped.slice();

@@ -11,7 +11,7 @@ import { addCheck, verifiedAnswer } from '../oprf/checked.ts';
 import { blind, evaluate, finalize, reblind } from '../oprf/oprf.ts';
 import { combineElements, type PartialEvaluation } from '../oprf/sharing.ts';
 import type { Answer, Opened, OpenResult, Owner } from '../quorum/client/effects.ts';
-import { type Argon2id, harden, type WayInKeys } from '../registration/hardening.ts';
+import { type Argon2id, harden, type MethodKeys } from '../registration/hardening.ts';
 import { openKept } from '../registration/kept-keys.ts';
 import { ownerScalar } from '../registration/owner-key.ts';
 import type { Registration } from '../registration/registration.ts';
@@ -115,7 +115,7 @@ export async function tryElement(
   return secret && { secret: secret.reveal(), sign: signerOf(keys), owner: ownerOf(secret) };
 }
 
-export function signerOf({ unlock }: WayInKeys): Opened['sign'] {
+export function signerOf({ unlock }: MethodKeys): Opened['sign'] {
   return (bytes) => signWithUnlock(unlock.scalar, bytes);
 }
 

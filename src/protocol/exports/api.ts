@@ -10,10 +10,10 @@ export {
 } from '../codec/bundle-api.ts';
 export {
   ACCEPTS_WITHDRAWALS,
+  ACCESS_TOKEN_LENGTH_MAX,
   type Envelope,
   envelope,
   errorBody,
-  PASS_LENGTH_MAX,
   PUBLIC_BODY_BYTES_MAX,
   type PublicOperation,
   publicOperations,
@@ -41,3 +41,4 @@ export {
   votes,
   withdrawals,
 } from '../codec/values.ts';
+export { WIRE_NAMES } from '../codec/wire-names.ts';

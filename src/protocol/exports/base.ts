@@ -24,6 +24,7 @@ export {
 export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
 export { readAtMost, whyFetchFailed } from '../base/fetch.ts';
 export { LruCache } from '../base/lru-cache.ts';
+export { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 export {
   type Clock,
   describeClock,

@@ -1,6 +1,6 @@
 /** A device's side of the protocol: the machines that deposit and recover, and the cryptography for their effects. */
 
-export { memoSchema, unversionedMemoSchema } from '../codec/pending-operations.ts';
+export { pendingSchema, unversionedPendingSchema } from '../codec/pending-operations.ts';
 export { dealAgain, dealRegistration, dealTombstone } from '../device/make-registration.ts';
 export {
   blindInput,
@@ -23,10 +23,10 @@ export type {
   ClientMachine,
   Conflict,
   Feed,
-  Memo,
   NewRegistration,
   Owner,
   PendingDeposit,
+  PendingOperations,
   Reconciled,
   UnreportedOwner,
 } from '../quorum/client/effects.ts';

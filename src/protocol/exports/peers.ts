@@ -2,6 +2,7 @@
 
 export {
   CHANGES_MAX,
+  credentials,
   PEER_BODY_BYTES_MAX,
   PEER_REPLY_BYTES_MAX,
   type PeerOperation,

@@ -1,6 +1,6 @@
 /** What a user deposits, and the slots of an account. */
 
-export { withStanding } from '../codec/old-names.ts';
+export { withOldMembershipName } from '../codec/old-names.ts';
 export { claimOf, parseResetOrder, type ResetOrder, readClaim, signReset } from '../codec/reset-order.ts';
 export {
   clientKeyId,
@@ -35,20 +35,20 @@ export {
 } from '../registration/registration.ts';
 export { type SealedShare, WRAPPED_BYTES } from '../registration/sealed-share.ts';
 export {
-  ALL_WAYS,
+  ALL_METHODS,
   accountId,
   CONTACTS,
   canonicalIssuer,
   isDataSlot,
   KEY_HISTORY,
+  type MethodKind,
   PASSCODE,
   PASSKEYS,
   PASSKEYS_MAX,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   SECRETS,
-  SINGLE_WAYS,
   type SlotAddress,
   slotId,
-  type WayIn,
-  type WayKind,
+  TYPED_METHODS,
 } from '../registration/slot.ts';

@@ -71,13 +71,13 @@ export function selectCopies(statements: readonly Signed[]): readonly Signed[] {
 function competesWithCopyInUse(
   member: Pick<Member, 'fleet' | 'self' | 'chain' | 'verify'>,
   signed: Signed,
-  known: readonly Signed[] = [],
+  stored: readonly Signed[] = [],
 ): boolean {
   if (!isByMember(signed)) return false;
   const { signer, incarnation } = readMemberCopy(signed);
   const inForce = signer === member.self ? incarnationOf(member) : knownInForce(member.fleet, signer);
   if (incarnation >= inForce) return false;
-  return copiesIn(known.filter(isByMember)).some(
+  return copiesIn(stored.filter(isByMember)).some(
     ({ node, recipient, to }) =>
       node === signer && recipient === incarnation + 1 && !isWithdrawn(member.fleet, node, recipient, to),
   );
@@ -91,24 +91,24 @@ function competesWithCopyInUse(
 export function mergeCopies(
   member: Pick<Member, 'fleet' | 'self' | 'chain' | 'verify'>,
   registration: Registration,
-  known: readonly Signed[] | undefined,
+  stored: readonly Signed[] | undefined,
   received: readonly Signed[] = [],
 ): readonly Signed[] | undefined {
   const share = registration.shares[shareIndex(member.fleet, member.self) - 1];
   // A tombstone has no shares, and a sender that has erased them has no copies.
-  if (received.length === 0 || share === undefined || 'hash' in share) return known;
+  if (received.length === 0 || share === undefined || 'hash' in share) return stored;
   // (Attack: an old token invents successors, whose copies displace the one that this token needs.)
   const isLaterSelf = (signed: Signed) =>
     isByMember(signed) &&
     readMemberCopy(signed).signer === member.self &&
     incarnationOf(signed) > incarnationOf(member);
   const candidates = received.filter(
-    (copy) => !isLaterSelf(copy) && !competesWithCopyInUse(member, copy, known),
+    (copy) => !isLaterSelf(copy) && !competesWithCopyInUse(member, copy, stored),
   );
-  const kept = selectCopies([...(known ?? []), ...candidates]);
-  const added = kept.filter((signed) => !known?.includes(signed));
+  const kept = selectCopies([...(stored ?? []), ...candidates]);
+  const added = kept.filter((signed) => !stored?.includes(signed));
   for (const signed of added) verifyCopy(member, registration, signed);
-  return added.length === 0 ? known : kept;
+  return added.length === 0 ? stored : kept;
 }
 
 /** @throws unless a member or the depositor signed it for this registration */

@@ -24,8 +24,8 @@ const parsed = new WeakMap<
 
 /** @throws the errors of `parseRegistration` */
 export function registrationOf(proven: ProvenRegistration, fleet: Fleet): Registration {
-  const known = parsed.get(proven);
-  if (known?.fleet === fleet) return known.registration;
+  const cached = parsed.get(proven);
+  if (cached?.fleet === fleet) return cached.registration;
   const registration = parseRegistration(proven.registration, fleet);
   parsed.set(proven, { fleet, registration });
   return registration;

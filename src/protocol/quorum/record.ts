@@ -71,7 +71,7 @@ export interface Cancelled {
 
 /** What catch-up sends of a slot. Each part carries its own proof. */
 export interface Proof {
-  readonly standing?: ProvenRegistration;
+  readonly activeRegistration?: ProvenRegistration;
   readonly attempt?: Certified;
   readonly confirmation?: Confirmed;
   /** node/lock-statement statements of a quorum. */
@@ -150,7 +150,7 @@ export interface SlotRecord extends Proof {
    * Only in the passcode's slot: the tenant frees the account (member/tenant-reset.ts). `digest` identifies
    * the tenant's statements, `for` the registration for which this member voted because of them.
    */
-  readonly freeing?: { readonly digest: Id; readonly waited: WaitProgress; readonly for?: Id };
+  readonly pendingReset?: { readonly digest: Id; readonly waited: WaitProgress; readonly for?: Id };
   /**
    * Set if a readmission raised the counters (member/readmission.ts): for which fleet entry, to which number,
    * and how many numbers it skipped.

@@ -25,7 +25,7 @@ export interface Caller {
   /** RFC 7638 thumbprint of the client key. */
   readonly clientKeyId: Id;
   /** The access token itself. Every member checks it. */
-  readonly pass: Secret<string>;
+  readonly accessToken: Secret<string>;
   /** The access token is that of a guest who may not create an account. */
   readonly existingAccountOnly?: true;
 }
@@ -51,7 +51,7 @@ export type MemberRequest =
       readonly registration: Registration;
       readonly approval?: Signed;
       readonly owners?: readonly Signed[];
-      readonly freed?: readonly Signed[];
+      readonly resetOrder?: readonly Signed[];
       readonly copies?: readonly Signed[];
     } & SignedRequest)
   /** `shown`: statuses of members that have counted the previous number (member/next-number.ts). */
@@ -69,7 +69,11 @@ export type MemberRequest =
   | ({ readonly op: 'nonce' } & SignedRequest)
   /** An answer in return for a passkey's assertion. Counts no guess (member/passkey.ts). */
   | ({ readonly op: 'assert'; readonly element: Uint8Array; readonly assertion: Assertion } & SignedRequest)
-  | { readonly op: 'activate'; readonly standing: ProvenRegistration; readonly copies?: readonly Signed[] }
+  | {
+      readonly op: 'activate';
+      readonly activeRegistration: ProvenRegistration;
+      readonly copies?: readonly Signed[];
+    }
   | { readonly op: 'confirm'; readonly confirmed: Confirmed }
   | { readonly op: 'cancel'; readonly place: SlotAddress; readonly cancelled: Cancelled }
   | { readonly op: 'lock'; readonly place: SlotAddress }

@@ -17,9 +17,9 @@ const starts = new Map<Id, Id>();
 
 /** Returns the id under which a member's starts are remembered. Its votes are under its own id. */
 export function startsId(node: Id): Id {
-  const known = starts.get(node) ?? hash(concatBytes(STARTS, idToBytes(node)));
-  starts.set(node, known);
-  return known;
+  const cached = starts.get(node) ?? hash(concatBytes(STARTS, idToBytes(node)));
+  starts.set(node, cached);
+  return cached;
 }
 
 /**

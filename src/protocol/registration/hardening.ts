@@ -32,7 +32,7 @@ export type Argon2id = (
   parameters: Argon2idParameters,
 ) => Promise<Uint8Array> | Uint8Array;
 
-export interface WayInKeys {
+export interface MethodKeys {
   /** 32 bytes. It encrypts one message. */
   readonly encryptionKey: Secret<Uint8Array>;
   /** 32 bytes, public. */
@@ -59,7 +59,7 @@ export async function harden(
   salt: Uint8Array,
   parameters: KdfParameters,
   argon2id: Argon2id = portableArgon2id,
-): Promise<WayInKeys> {
+): Promise<MethodKeys> {
   assert(output.reveal().length === OUTPUT_BYTES, 'an OPRF output has 32 bytes');
   if (salt.length !== SALT_BYTES) fail('malformed', 'expected a salt of 16 bytes', { got: salt.length });
   checkKdfParameters(parameters);

@@ -3,7 +3,7 @@
  * certified.
  */
 import { fail } from '../base/errors.ts';
-import type { WayKind } from './slot.ts';
+import type { MethodKind } from './slot.ts';
 
 /**
  * Ten guesses at a six-digit PIN succeed in one of 100,000 accounts. Apple, Google and Meta chose the same
@@ -34,7 +34,7 @@ export interface Policy {
 }
 
 /** @throws `malformed` */
-export function checkPolicy(kind: WayKind, policy: Policy): void {
+export function checkPolicy(kind: MethodKind, policy: Policy): void {
   within('guesses', policy.guesses, 1, kind === 'passcode' ? PASSCODE_GUESSES_MAX : UNLIMITED_GUESSES);
   within('cooling-off seconds', policy.coolingOffSeconds, 0, YEAR_SECONDS);
   within('grace seconds', policy.graceSeconds, 0, YEAR_SECONDS);

@@ -27,8 +27,10 @@
  * or src/client/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
  * the key moved. This tells the operator of the old fleet how many people are left.
  */
+
 import { concatBytes, equalBytes, type Id, idToBytes } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
+import { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 import { type Fleet, type FleetNode, SEALING_SUITES } from '../fleet/fleet.ts';
 import {
   bytes,
@@ -52,7 +54,8 @@ import { decodeCredential } from './passkey-credential.ts';
 import { checkPolicy } from './policy.ts';
 import { type SealedShare, WRAPPED_BYTES } from './sealed-share.ts';
 import { BOX_BYTES, KEPT_BYTES, SALT_BYTES } from './sizes.ts';
-import { checkWayIn, isDataSlot, slotAddress, slotId } from './slot.ts';
+import type { RecoveryMethodId } from './slot.ts';
+import { checkMethod, isDataSlot, slotAddress, slotId } from './slot.ts';
 
 /** The length of `credential` in the slots that carry data, and in all others. */
 const DATA_BYTES_MAX = 5120;
@@ -87,7 +90,7 @@ export type Share = SealedShare | { readonly hash: Id };
 
 /** A key as the fleet keeps it under one recovery method. `core` has its policy and its public owner key. */
 export interface Registration {
-  readonly core: Core;
+  readonly core: Core & { readonly place: AboutMethod<RecoveryMethodId> };
   readonly shares: readonly Share[];
   readonly slot: Id;
   readonly generation: number;
@@ -137,7 +140,7 @@ const context = struct({
 });
 
 function checkCredentialLength({ place, credential: { length } }: Omit<Core, 'suite'>): void {
-  if (!isDataSlot(place.way) && length > CREDENTIAL_BYTES_MAX)
+  if (!isDataSlot(place.method) && length > CREDENTIAL_BYTES_MAX)
     fail('too-large', `expected at most ${CREDENTIAL_BYTES_MAX} bytes`, { got: length });
 }
 
@@ -196,8 +199,8 @@ export function parseRegistration(encoded: Uint8Array, fleet: Fleet): Registrati
   const expected = value.tombstone ? 0 : fleet.nodes.length;
   if (value.publicShares.length !== expected)
     fail('malformed', `expected ${expected} public shares`, { got: value.publicShares.length });
-  checkWayIn(value.place.way);
-  checkPolicy(value.place.way.kind, value.policy);
+  checkMethod(value.place.method);
+  checkPolicy(value.place.method.kind, value.policy);
   checkContents(value);
   return withShares(value, coreBytes, from, encoded);
 }
@@ -215,7 +218,7 @@ export function withShares(
     concatBytes(DIGEST, id.write(hash(coreBytes)), ...shares.map((s) => id.write(shareHash(s)))),
   );
   return {
-    core: value,
+    core: { ...value, place: withOldMethodName(value.place) },
     shares,
     slot: slotId(value.place),
     generation: value.generation,
@@ -237,9 +240,9 @@ function checkContents({ tombstone, place: address, kdf, secret, ownerKey, kept,
   checkKdfParameters(kdf);
   if (kdf.salt.length !== SALT_BYTES)
     fail('malformed', `expected a salt of ${SALT_BYTES} bytes`, { got: kdf.salt.length });
-  if (address.way.kind === 'passcode' && kdf.kind === 'none')
+  if (address.method.kind === 'passcode' && kdf.kind === 'none')
     fail('malformed', 'a passcode needs a hardening function');
-  if (address.way.kind === 'passkey') decodeCredential(credential);
+  if (address.method.kind === 'passkey') decodeCredential(credential);
 }
 
 function isOwnerKey(bytes: Uint8Array, tombstone: boolean): boolean {
@@ -255,7 +258,7 @@ function isOwnerKey(bytes: Uint8Array, tombstone: boolean): boolean {
  */
 export function isFromRotation(registration: Registration | undefined): boolean {
   const core = registration?.core;
-  return core?.place.way.kind === 'passcode' && !core.tombstone && core.credential.length > 0;
+  return core?.place.method.kind === 'passcode' && !core.tombstone && core.credential.length > 0;
 }
 
 /** @returns the encoded core, as it was signed and hashed */

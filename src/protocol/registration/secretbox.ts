@@ -17,7 +17,7 @@ import { equalBytes } from '@noble/ciphers/utils.js';
 import { concatBytes } from '../base/bytes.ts';
 import { alarm, assert, fail } from '../base/errors.ts';
 import { Secret } from '../base/secret.ts';
-import type { WayInKeys } from './hardening.ts';
+import type { MethodKeys } from './hardening.ts';
 import { BOX_BYTES } from './sizes.ts';
 
 const SECRET_BYTES = 32;
@@ -25,7 +25,7 @@ const COMMITMENT_BYTES = 32;
 
 const ZERO_NONCE = new Uint8Array(12);
 
-type BoxKeys = Pick<WayInKeys, 'encryptionKey' | 'commitment'>;
+type BoxKeys = Pick<MethodKeys, 'encryptionKey' | 'commitment'>;
 
 /**
  * Encrypts the secret. Call it once per registration: with two secrets under one key, an attacker learns

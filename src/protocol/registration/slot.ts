@@ -13,15 +13,15 @@ import { hash } from '../statements/signed.ts';
 
 /** The position in this list is the encoded value, on which slot ids depend. Never reorder it. */
 const kind = choice('passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history');
-export type WayKind = ReturnType<(typeof kind)['read']>;
+export type MethodKind = ReturnType<(typeof kind)['read']>;
 
 /**
  * `name` tells passkeys apart: it is one byte, the index among those of the account. It is empty for the
  * other kinds.
  */
-export const wayIn = struct({ kind, name: bytes(32) });
+export const recoveryMethodId = struct({ kind, name: bytes(32) });
 /** A recovery method of an account: `PASSCODE`, `RECOVERY_CODE`, or one of its passkeys. */
-export type WayIn = ReturnType<(typeof wayIn)['read']>;
+export type RecoveryMethodId = ReturnType<(typeof recoveryMethodId)['read']>;
 
 /**
  * How many passkeys an account has at most. Each of these slots takes room in every token for good, and
@@ -35,7 +35,7 @@ export const PASSKEYS_MAX = 8;
  * token for good.)
  * @throws `malformed`
  */
-export function checkWayIn({ kind, name }: WayIn): void {
+export function checkMethod({ kind, name }: RecoveryMethodId): void {
   const expected = kind === 'passkey' ? 1 : 0;
   if (name.length !== expected)
     fail('malformed', `the name of a ${kind} has ${expected} bytes`, { got: name.length });
@@ -45,40 +45,41 @@ export function checkWayIn({ kind, name }: WayIn): void {
 }
 
 /** The recovery method with a passcode. It allows ten guesses, and then it is locked for good. */
-export const PASSCODE: WayIn = { kind: 'passcode', name: new Uint8Array() };
+export const PASSCODE: RecoveryMethodId = { kind: 'passcode', name: new Uint8Array() };
 /** The recovery method with a recovery code. Nobody can guess the code, so it is never locked. */
-export const RECOVERY_CODE: WayIn = { kind: 'recovery-code', name: new Uint8Array() };
+export const RECOVERY_CODE: RecoveryMethodId = { kind: 'recovery-code', name: new Uint8Array() };
 
 /** The recovery method with the help of recovery contacts. Nodes answer there only after a waiting time. */
-export const CONTACTS: WayIn = { kind: 'contacts', name: new Uint8Array() };
+export const CONTACTS: RecoveryMethodId = { kind: 'contacts', name: new Uint8Array() };
 /** The slot with the app's own secrets. It opens nothing, but is moved and deleted like a recovery method. */
-export const SECRETS: WayIn = { kind: 'secrets', name: new Uint8Array() };
+export const SECRETS: RecoveryMethodId = { kind: 'secrets', name: new Uint8Array() };
 /**
- * The slot with the account's earlier backup keys. It is not among `ALL_WAYS`, and gives no authority: clients
+ * The slot with the account's earlier backup keys. It is not among `ALL_METHODS`, and gives no authority: clients
  * that do not know it must be able to delete an account.
  */
-export const KEY_HISTORY: WayIn = { kind: 'key-history', name: new Uint8Array() };
+export const KEY_HISTORY: RecoveryMethodId = { kind: 'key-history', name: new Uint8Array() };
 
 /** Tells whether a slot only carries data. Nodes answer no guess there. */
-export const isDataSlot = ({ kind }: WayIn): boolean => kind === 'secrets' || kind === 'key-history';
+export const isDataSlot = ({ kind }: RecoveryMethodId): boolean =>
+  kind === 'secrets' || kind === 'key-history';
 
 /** The recovery methods that a person types. Only these can be registered without the owner key. */
-export const SINGLE_WAYS: readonly WayIn[] = [PASSCODE, RECOVERY_CODE];
+export const TYPED_METHODS: readonly RecoveryMethodId[] = [PASSCODE, RECOVERY_CODE];
 
 /** The recovery methods for passkeys. */
-export const PASSKEYS: readonly WayIn[] = Array.from({ length: PASSKEYS_MAX }, (_, i) => ({
+export const PASSKEYS: readonly RecoveryMethodId[] = Array.from({ length: PASSKEYS_MAX }, (_, i) => ({
   kind: 'passkey',
   name: Uint8Array.of(i),
 }));
 
 /** All recovery methods that an account can have, and `SECRETS`. The account alone determines their slots. */
-export const ALL_WAYS: readonly WayIn[] = [...SINGLE_WAYS, ...PASSKEYS, CONTACTS, SECRETS];
+export const ALL_METHODS: readonly RecoveryMethodId[] = [...TYPED_METHODS, ...PASSKEYS, CONTACTS, SECRETS];
 
 /**
  * The address of a slot: tenant, account and recovery method. A tenant is the organisation whose account
  * service issues the access tokens.
  */
-export const slotAddress = struct({ tenant: text(64), account: id, way: wayIn });
+export const slotAddress = struct({ tenant: text(64), account: id, method: recoveryMethodId });
 export type SlotAddress = ReturnType<(typeof slotAddress)['read']>;
 
 function tagged(domain: string, body: Uint8Array): Id {
@@ -101,6 +102,6 @@ const slotIds = new LruCache<string, Id>(1024);
 
 export function slotId(address: SlotAddress): Id {
   // Only the last part, the tenant, can contain a space. So no two addresses have the same cache key.
-  const name = `${address.account} ${address.way.kind} ${address.way.name.join()} ${address.tenant}`;
+  const name = `${address.account} ${address.method.kind} ${address.method.name.join()} ${address.tenant}`;
   return slotIds.get(name, () => tagged('holdfast/v1/slot', slotAddress.write(address)));
 }

@@ -33,22 +33,22 @@ export class Reader {
   }
 
   take(length: number): Uint8Array {
-    return this.#bytes.slice(this.#pass(length), this.#at);
+    return this.#bytes.slice(this.#skip(length), this.#at);
   }
 
   id(): Id {
-    return idAt(this.#bytes, this.#pass(32));
+    return idAt(this.#bytes, this.#skip(32));
   }
 
   /** Reads an unsigned big-endian integer of at most six bytes. */
   integer(width: number): number {
     let sum = 0;
-    for (let at = this.#pass(width); at < this.#at; at += 1) sum = sum * 256 + (this.#bytes[at] as number);
+    for (let at = this.#skip(width); at < this.#at; at += 1) sum = sum * 256 + (this.#bytes[at] as number);
     return sum;
   }
 
   /** @returns where these bytes begin */
-  #pass(length: number): number {
+  #skip(length: number): number {
     const at = this.#at;
     if (at + length > this.#bytes.length)
       fail('malformed', `the message ends early: ${length} more bytes expected`, { at });

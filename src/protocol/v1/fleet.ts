@@ -8,7 +8,7 @@
 import type { Id } from '../base/bytes.ts';
 import { fail, type HoldfastError } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
-import { requests } from '../codec/client-api.ts';
+import { authorised, registration as registrationBytes, requestBody } from '../codec/client-api.ts';
 import { parseEvents } from '../codec/events.ts';
 import { decodeText } from '../codec/json.ts';
 import { point, signedStatement } from '../codec/values.ts';
@@ -33,8 +33,12 @@ import { openAnswers } from './open-secret.ts';
 import { parseRegistration } from './registration.ts';
 import { remove } from './remove.ts';
 
-const attemptBody = v.strictObject({ ...requests.status.entries, element: point });
-const registerBody = v.strictObject({ ...requests.register.entries, replace: signedStatement });
+const attemptBody = requestBody({ ...authorised, element: point });
+const registerBody = requestBody({
+  ...authorised,
+  registration: registrationBytes,
+  replace: signedStatement,
+});
 
 /** What one session knows of such a fleet. */
 export class Version1Fleet {
@@ -67,10 +71,10 @@ export class Version1Fleet {
     const { registration } = yield* fetchStatus(client);
     const sign = registration && this.#unlockKeys.get(registration.digest);
     if (registration !== undefined && sign !== undefined) return yield* remove(client, registration, sign);
-    const way = client.place.way.kind.replace('-', ' ');
+    const method = client.place.method.kind.replace('-', ' ');
     return fail(
       'not-allowed',
-      `this fleet runs an older release, where only the ${way} itself deletes it: give the ${way} too`,
+      `this fleet runs an older release, where only the ${method} itself deletes it: give the ${method} too`,
     );
   }
 
@@ -89,10 +93,10 @@ function refuseDeposit(): never {
 /** @returns undefined if the registration is not proven, or is of another slot */
 export function readProven(
   client: Client,
-  standing: NonNullable<CallResult['standing']>,
+  activeRegistration: NonNullable<CallResult['activeRegistration']>,
 ): Registration | undefined {
-  const parse = () => parseRegistration(standing.registration, client.fleet);
-  const registration = tryVerify(() => verifyProvenRegistration(client, standing, parse()));
+  const parse = () => parseRegistration(activeRegistration.registration, client.fleet);
+  const registration = tryVerify(() => verifyProvenRegistration(client, activeRegistration, parse()));
   return registration?.slot === slotId(client.place) ? registration : undefined;
 }
 

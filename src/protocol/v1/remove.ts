@@ -48,12 +48,12 @@ export function* remove(client: Client, old: Registration, sign: Sign): ClientMa
   const votes = verifiedStatements(client, 'node/register-vote', voted.said, { digest });
   if (votes.length < fleet.quorum) return { kind: 'unfinished', ...explainRefusals(client, voted.refused) };
 
-  const standing = {
+  const activeRegistration = {
     registration,
     votes: votes.map((vote) => vote.as),
     activation: signMessage('unlock/activate', subject, sign),
   };
-  const activated = yield* perform('call', { call: { op: 'activate', standing } });
+  const activated = yield* perform('call', { call: { op: 'activate', activeRegistration } });
   const acks = verifiedStatements(client, 'node/activation-ack', activated.said, { digest });
   if (acks.length < fleet.quorum)
     return { kind: 'unfinished', ...explainRefusals(client, activated.refused) };

@@ -26,7 +26,7 @@ const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} d
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
   const early = held.waitSeconds < WAIT_SECONDS ? [`an image after only ${daysOf(held.waitSeconds)}`] : [];
-  return [...held.waysBack.map((way) => WAYS_BACK[way]), ...early];
+  return [...held.waysBack.map((method) => WAYS_BACK[method]), ...early];
 }
 
 export function auditCustody(fleet: EntryFleet, root: Root | undefined): Finding[] {
@@ -104,7 +104,7 @@ export function auditHeld(
     held.bound.waitSeconds === listed.waitSeconds &&
     (held.gate === undefined || held.gate.witness === listed.witness) &&
     held.storage === listed.storage &&
-    held.waysBack.every((way) => listed.waysBack.includes(way));
+    held.waysBack.every((method) => listed.waysBack.includes(method));
   if (!isTrue)
     return found('bad', 'Its host holds another token, or has another sealed policy, than the entry says.');
   const hidden = unpublished(fleet, node, held);

@@ -100,9 +100,9 @@ export function tileReader(size: number, fetchTile: FetchTile): HashReader {
   const fetched = new Map<string, Promise<Uint8Array>>();
   const bytesOf = async (tile: Tile): Promise<Uint8Array> => {
     const path = tilePath(tile);
-    const known = fetched.get(path) ?? fetchTile(tile);
-    fetched.set(path, known);
-    const bytes = await known;
+    const cached = fetched.get(path) ?? fetchTile(tile);
+    fetched.set(path, cached);
+    const bytes = await cached;
     const fits = bytes.length === tile.width * HASH_BYTES || bytes.length === TILE_WIDTH * HASH_BYTES;
     return fits
       ? bytes

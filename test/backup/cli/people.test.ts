@@ -411,11 +411,12 @@ describe(
   () => {
     it('is finished by the next command, with the passcode that was chosen then', async () => {
       const dave = await device('dave', 'laptop');
-      const memos = join(dave.home, 'memos');
+      const pendingStore = join(dave.home, 'memos');
       const begun = () =>
-        existsSync(memos) &&
-        (readdirSync(memos, { recursive: true }) as string[]).some(
-          (name) => name.endsWith('.json') && readFileSync(join(memos, name), 'utf8').includes('"deposit"'),
+        existsSync(pendingStore) &&
+        (readdirSync(pendingStore, { recursive: true }) as string[]).some(
+          (name) =>
+            name.endsWith('.json') && readFileSync(join(pendingStore, name), 'utf8').includes('"deposit"'),
         );
       await dave.kill(['passcode', 'set'], { passcode: PIN }, begun);
       await dave.json(backup('dave'), { passcode: NEW_PIN });

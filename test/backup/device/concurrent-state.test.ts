@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { knownIn } from '../../../src/backup/device/fleet/keys.ts';
-import { memosIn } from '../../../src/backup/device/fleet/pending-store.ts';
+import { trustStoreIn } from '../../../src/backup/device/fleet/keys.ts';
+import { pendingStoreIn } from '../../../src/backup/device/fleet/pending-store.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { ran } from '../../cli/holdfast.ts';
@@ -50,7 +50,10 @@ it('a command that saves the profile keeps what another one added or removed mea
 });
 
 it('a command that saves a memo keeps what another one added or removed meanwhile', async () => {
-  const [one, other] = [memosIn(new DeviceHome(folder), NO_ID), memosIn(new DeviceHome(folder), NO_ID)];
+  const [one, other] = [
+    pendingStoreIn(new DeviceHome(folder), NO_ID),
+    pendingStoreIn(new DeviceHome(folder), NO_ID),
+  ];
   const blind = new Uint8Array(32).fill(1);
   const attempt = { generation: 1, digest: NO_ID, attempt: 1, element: new Uint8Array(33), blind };
   await one.save(NO_ID, { begun: { before: 1 } });
@@ -62,7 +65,7 @@ it('a command that saves a memo keeps what another one added or removed meanwhil
 });
 
 it('a slow command does not set back what the device has seen of the log', async () => {
-  const known = knownIn(new DeviceHome(folder), 'root');
+  const known = trustStoreIn(new DeviceHome(folder), 'root');
   const at = (sequence: number, size: number, origin = 'log') => ({
     seen: { sequence, size, origin, digest: NO_ID, root: NO_ID, roots: '' },
     bundle: `${sequence} ${size}`,

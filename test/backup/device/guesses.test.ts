@@ -106,7 +106,7 @@ describe('while only a quorum is up', () => {
       /^all guesses are used, and 1 of 3 nodes is missing.*--recovery-code.*--passkey/,
     );
     await expect(
-      recoverKey(vault as unknown as Vault, { way: PASSCODE, ask: async () => '135790' }, (line) =>
+      recoverKey(vault as unknown as Vault, { method: PASSCODE, ask: async () => '135790' }, (line) =>
         logged.push(line),
       ),
     ).rejects.toMatchObject({ code: 'rate-limited', message: truth });

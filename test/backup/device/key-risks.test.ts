@@ -32,7 +32,7 @@ const PIN = '271828';
 const log = () => undefined;
 const progress = { log, bytes: log };
 const typing = (typed: string) => async () => typed;
-const withPin = (pin = PIN) => ({ way: PASSCODE, ask: typing(pin) });
+const withPin = (pin = PIN) => ({ method: PASSCODE, ask: typing(pin) });
 
 let fleet: TestFleet;
 const path = (...parts: string[]) => join(fleet.folder, ...parts);
@@ -97,7 +97,7 @@ it(
     expect((await backUpOn(laptop)).risks).toEqual([
       expect.stringMatching(/locked.*passcode change --recovery-code/),
     ]);
-    await changePasscode(laptop, { way: RECOVERY_CODE, ask: typing(codes.join()) }, typing(PIN), log);
+    await changePasscode(laptop, { method: RECOVERY_CODE, ask: typing(codes.join()) }, typing(PIN), log);
     expect((await backUpOn(laptop)).risks).toEqual([]);
     await laptop.save({ ...(await laptop.load()), accounts: 'http://127.0.0.1:1' });
     expect((await backUpOn(laptop)).risks).toEqual([]);
@@ -124,11 +124,15 @@ it(
         headers: { 'content-type': 'application/json' },
         body: await text(request),
       };
-      const { pass } = (await (await fetch(`${fleet.profile.accounts}/login`, asked)).json()) as {
+      const { pass: accessToken } = (await (
+        await fetch(`${fleet.profile.accounts}/login`, asked)
+      ).json()) as {
         pass: string;
       };
       logins += 1;
-      response.end(JSON.stringify({ pass: logins === 1 ? `${pass.slice(0, -10)}AAAAAAAAAA` : pass }));
+      response.end(
+        JSON.stringify({ pass: logins === 1 ? `${accessToken.slice(0, -10)}AAAAAAAAAA` : accessToken }),
+      );
     });
     await once(service.listen(0, '127.0.0.1'), 'listening');
     const phone = await device(

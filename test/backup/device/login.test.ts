@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { credentialsOf } from '../../../src/backup/device/login/login.ts';
-import { makePasses } from '../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { clientKeyJwk } from '../../../src/protocol/registration/client-key.ts';
@@ -31,8 +31,8 @@ const home = new DeviceHome(join(folder, 'home'));
 async function enter() {
   const { clientKey: keyOfDevice, login } = credentialsOf(home, await home.load(), fetch);
   const clientKey = await keyOfDevice();
-  const pass = await login({ nonce: '', clientKey: clientKeyJwk(clientKey.publicKey) });
-  return { clientKey, pass: new Secret(pass) };
+  const accessToken = await login({ nonce: '', clientKey: clientKeyJwk(clientKey.publicKey) });
+  return { clientKey, accessToken: new Secret(accessToken) };
 }
 const kept = { read: () => undefined, write: () => undefined };
 const keys = issuerKeys({ issuer }, { kept, keptMs: 60_000, onTrouble: () => undefined });
@@ -44,7 +44,7 @@ const service = {
   keys: keys.find,
   lifeMaxMs: 86_400_000,
 };
-const passes = makePasses('example.org', [service], Date.now);
+const accessTokens = accessTokenVerifier('example.org', [service], Date.now);
 
 test('holdfast setup signs in by a code in any browser', async () => {
   const profile = join(folder, 'profile.json');
@@ -75,11 +75,11 @@ test("after sign-in, commands get passes for this device's key, and concurrent c
   const before = await home.login();
   await home.saveLogin({ ...before!, login: { ...before!.login, untilMs: 0 } });
   const entered = [first, ...(await Promise.all([enter(), enter(), enter()]))];
-  for (const { pass, clientKey } of entered) {
-    const { place } = await passes.check(pass.reveal(), PASSCODE, clientKey.publicKey);
+  for (const { accessToken, clientKey } of entered) {
+    const { place } = await accessTokens.check(accessToken.reveal(), PASSCODE, clientKey.publicKey);
     expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
   }
-  expect(new Set(entered.map(({ pass }) => pass.reveal())).size).toBe(2);
+  expect(new Set(entered.map(({ accessToken }) => accessToken.reveal())).size).toBe(2);
 });
 
 test('a device whose clock is ten minutes off is told so, and not that the provider is away', async () => {

@@ -60,7 +60,12 @@ const move = (home: DeviceHome, code?: string) =>
 
 async function addRecoveryCode(home: DeviceHome): Promise<string> {
   const shown: string[] = [];
-  await makeRecoveryCode(home, { way: PASSCODE, ask: typing(PIN) }, (code) => shown.push(code), progress.log);
+  await makeRecoveryCode(
+    home,
+    { method: PASSCODE, ask: typing(PIN) },
+    (code) => shown.push(code),
+    progress.log,
+  );
   return shown[0]!;
 }
 
@@ -84,7 +89,9 @@ async function restores(home: DeviceHome, user: string, code?: string): Promise<
   restored += 1;
   const to = fleets.path(`restored-${restored}`);
   const unlock =
-    code === undefined ? { way: PASSCODE, ask: typing(PIN) } : { way: RECOVERY_CODE, ask: typing(code) };
+    code === undefined
+      ? { method: PASSCODE, ask: typing(PIN) }
+      : { method: RECOVERY_CODE, ask: typing(code) };
   await restoreBackup(home, backup(user), to, unlock, progress);
   return readFileSync(join(to, 'letter.txt'), 'utf8');
 }
@@ -113,7 +120,7 @@ describe(
       );
       const [old, newer] = [await sharesOf(fleets.old), await sharesOf(fleets.new)];
       expect(await device.json(['move'], { passcode: PIN })).toEqual({
-        moves: [{ way: 'passcode', from: idOf(fleets.old), to: idOf(fleets.new), done: true }],
+        moves: [{ method: 'passcode', from: idOf(fleets.old), to: idOf(fleets.new), done: true }],
         backups: [],
       });
       // The command waits for most nodes, and the others follow.
@@ -153,8 +160,8 @@ describe(
       const home = await fleets.home('dora', 'laptop', fleets.profiles.both);
       const at = { from: idOf(fleets.old), to: idOf(fleets.new) };
       expect(await move(home)).toEqual([
-        { way: 'passcode', ...at, done: true },
-        { way: 'recovery-code', ...at, done: true },
+        { method: 'passcode', ...at, done: true },
+        { method: 'recovery-code', ...at, done: true },
       ]);
       expect(await restoresElsewhere('dora', fleets.profiles.both, code)).toBe('Dear Bob,');
       expect(await move(home, code)).toEqual([]);
@@ -170,8 +177,8 @@ describe(
       const home = await fleets.home('iris', 'laptop', fleets.profiles.both);
       const at = { from: idOf(fleets.old), to: idOf(fleets.new), done: true };
       expect(await move(home)).toEqual([
-        { way: 'passcode', ...at },
-        { way: 'passkey', ...at },
+        { method: 'passcode', ...at },
+        { method: 'passkey', ...at },
       ]);
       const opened = await withSession(home, progress.log, ({ vault: { client } }) =>
         client.recoverByPasskey({ authenticators }),
@@ -206,7 +213,7 @@ describe(
         if (line.startsWith('deleting') && deletions.push(line) === 2) throw new Error('interrupted');
       });
       await expect(interrupted).rejects.toThrow('interrupted');
-      expect(await move(home)).toMatchObject([{ way: 'passcode', done: true }]);
+      expect(await move(home)).toMatchObject([{ method: 'passcode', done: true }]);
       expect(
         await withSession(home, progress.log, ({ vault: { client } }) => client.passkeys(), idOf(fleets.old)),
       ).toEqual([]);
@@ -224,16 +231,16 @@ describe(
       const home = await fleets.home('kate', 'laptop', fleets.profiles.both);
       await setPasscode(home, typing(PIN), progress.log, {}, { replace: true, given: key });
       expect(await moveKey(home, { recoveryCode: nothingAsked }, progress.log)).toMatchObject([
-        { way: 'passkey', done: false },
+        { method: 'passkey', done: false },
       ]);
-      expect(await move(home)).toMatchObject([{ way: 'passkey', done: true }]);
+      expect(await move(home)).toMatchObject([{ method: 'passkey', done: true }]);
     });
 
     it('the holder of the backup key moves every recovery method without the passcode, and passcode and code stay the same', async () => {
       const before = await fleets.home('grace', 'laptop', fleets.profiles.before);
       await backUpAt(before, 'grace');
       const code = await addRecoveryCode(before);
-      const { digits } = await exportKey(before, { way: PASSCODE, ask: typing(PIN) }, progress.log);
+      const { digits } = await exportKey(before, { method: PASSCODE, ask: typing(PIN) }, progress.log);
       const home = await fleets.home('grace', 'laptop', fleets.profiles.both);
       const wrong = new Secret(systemRandom(32));
       await expect(moveWithKey(home, wrong, progress.log)).rejects.toMatchObject({ code: 'not-allowed' });
@@ -241,8 +248,8 @@ describe(
       const device = new Device(home.path);
       expect(await device.json(['move', '--with-key'], { key: digits.reveal() })).toMatchObject({
         moves: [
-          { way: 'passcode', ...at },
-          { way: 'recovery-code', ...at },
+          { method: 'passcode', ...at },
+          { method: 'recovery-code', ...at },
         ],
       });
       expect((await sharesOf(fleets.old)).moved).toBeGreaterThanOrEqual(2);
@@ -300,8 +307,8 @@ describe(
         expect(
           await moveKey(home, { passcode: nothingAsked, recoveryCode: nothingAsked }, progress.log),
         ).toEqual([
-          { way: 'recovery-code', ...stays },
-          { way: 'passkey', ...stays },
+          { method: 'recovery-code', ...stays },
+          { method: 'passkey', ...stays },
         ]);
         await addRecoveryCode(home);
       },

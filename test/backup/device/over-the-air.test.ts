@@ -12,7 +12,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { withFleetKeys } from '../../../src/backup/device/fleet/connect.ts';
-import { knownIn, whyStale } from '../../../src/backup/device/fleet/keys.ts';
+import { trustStoreIn, whyStale } from '../../../src/backup/device/fleet/keys.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
 import { MAIN } from '../../cli/holdfast.ts';
@@ -88,7 +88,7 @@ it('a device learns the fleet from its nodes, and keeps what it saw where nobody
   );
   expect(kept).toHaveLength(1);
   expect(statSync(join(home.path, kept[0]!)).mode & 0o077).toBe(0);
-  expect((await knownIn(home, world.roots[0]!).load())?.bundle).toBe(served);
+  expect((await trustStoreIn(home, world.roots[0]!).load())?.bundle).toBe(served);
 });
 
 it('a device reports a bundle that does not verify, and continues with the one that it kept', async () => {

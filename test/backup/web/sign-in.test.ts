@@ -7,7 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../src/client/login/client-key.ts';
-import { makePasses } from '../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import { AUDIENCE, PAGE, startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
@@ -38,16 +38,18 @@ test("a standard OpenID provider issues access tokens that are bound to the devi
     keys: keys.find,
     lifeMaxMs: 86_400_000,
   };
-  const passes = makePasses('example.org', [service], Date.now);
+  const accessTokens = accessTokenVerifier('example.org', [service], Date.now);
   const { publicKey } = await clientKeyOf(key);
-  for (const pass of [login.pass, again?.pass ?? '']) {
-    const { place } = await passes.check(pass, PASSCODE, publicKey);
+  for (const accessToken of [login.accessToken, again?.accessToken ?? '']) {
+    const { place } = await accessTokens.check(accessToken, PASSCODE, publicKey);
     expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
   }
   const { publicKey: other } = await clientKeyOf(await generateClientKeyPair());
-  await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
-  const elsewhere = makePasses('example.org', [{ ...service, clients: ['another-app'] }], Date.now);
-  await expect(elsewhere.check(login.pass, PASSCODE, publicKey)).rejects.toMatchObject({
+  await expect(accessTokens.check(login.accessToken, PASSCODE, other)).rejects.toMatchObject({
+    code: 'pass-refused',
+  });
+  const elsewhere = accessTokenVerifier('example.org', [{ ...service, clients: ['another-app'] }], Date.now);
+  await expect(elsewhere.check(login.accessToken, PASSCODE, publicKey)).rejects.toMatchObject({
     code: 'pass-refused',
   });
 });

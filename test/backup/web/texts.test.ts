@@ -54,7 +54,7 @@ test.each([
   '<img alt="Logo" />',
   "throw new UserError('try again')",
   'say(`try again`)',
-  "import { wayName } from '../../device/format.ts'",
+  "import { methodName } from '../../device/format.ts'",
 ])('the search finds the words in %s', (code) => {
   expect(wordsOf(code)).toHaveLength(1);
 });

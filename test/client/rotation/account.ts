@@ -1,7 +1,7 @@
 /** An account in the fleet in memory, and devices whose requests a test can cut or come between. */
 import '../fast-signatures.ts';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   type ConnectOptions,
   generateKey,
   HoldfastError,
@@ -43,8 +43,8 @@ export function connectThrough(
   return fleet.connect('alice', {
     ...options,
     fetch: async (url, init) => {
-      const { way } = JSON.parse(String(init.body));
-      const answer = await before({ op: url.slice(url.lastIndexOf('/') + 1), kind: way?.kind, url, init });
+      const { method } = JSON.parse(String(init.body));
+      const answer = await before({ op: url.slice(url.lastIndexOf('/') + 1), kind: method?.kind, url, init });
       return answer instanceof Response ? answer : fetch(url, init);
     },
   });
@@ -117,10 +117,10 @@ export async function inForce(fleet: MemoryFleet) {
   const all: (Registration | undefined)[] = [];
   for (const one of (await fleet.connect('alice')).entry.fleets) {
     const { client } = await fleet.connect('alice', { fleet: one.fleet.id });
-    for (const way of [...ALL_WAYS, KEY_HISTORY]) all.push(await client.registration(way));
+    for (const method of [...ALL_METHODS, KEY_HISTORY]) all.push(await client.registration(method));
   }
   return all.filter((registration) => registration !== undefined);
 }
 
 export const kindsInForce = async (fleet: MemoryFleet) =>
-  (await inForce(fleet)).map(({ core }) => core.place.way.kind);
+  (await inForce(fleet)).map(({ core }) => core.place.method.kind);

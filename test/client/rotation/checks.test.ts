@@ -11,9 +11,9 @@ import {
   ownerOf,
   PASSCODE,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   SECRETS,
   type Vault,
-  type WayIn,
 } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
@@ -23,9 +23,14 @@ import { connectThrough, kindsInForce, offline, plainAccount, refused, SEED, sec
 
 const approvedBy = (key: string) => ({ owner: ownerOf(secret(key)) });
 
-async function plant({ client }: Vault, way: WayIn, key: string, approver = key): Promise<void> {
+async function plant(
+  { client }: Vault,
+  method: RecoveryMethodId,
+  key: string,
+  approver = key,
+): Promise<void> {
   const how = { kdf: { kind: 'none' }, ...approvedBy(approver) } as const;
-  expect(await client.deposit(way, secret(key), secret(generateKey()), how)).toMatchObject({
+  expect(await client.deposit(method, secret(key), secret(generateKey()), how)).toMatchObject({
     kind: 'deposited',
   });
 }
@@ -73,12 +78,12 @@ test('two nodes that lag in different slots leave the account unsettled', async 
 
 test('a thief who moves to the slot that was read already, in each reading, is found', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
-  let hideout: WayIn = CONTACTS;
+  let hideout: RecoveryMethodId = CONTACTS;
   await plant(thief, hideout, key);
-  const moveTo = async (way: WayIn) => {
-    await plant(thief, way, key);
+  const moveTo = async (method: RecoveryMethodId) => {
+    await plant(thief, method, key);
     await thief.client.remove(hideout, approvedBy(key));
-    hideout = way;
+    hideout = method;
   };
   let readingsLeft = 0;
   const vault = await connectThrough(fleet, async ({ op, kind }) => {

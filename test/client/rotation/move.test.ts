@@ -44,7 +44,7 @@ test('cut after any write, every method works, the owner can object in both flee
     };
     await expectAllToWork();
     expect(await (await device()).move(key)).toMatchObject({ left: [] });
-    expect(await old.client.activeWays()).toEqual([]);
+    expect(await old.client.activeMethods()).toEqual([]);
     await expectAllToWork();
     if (!(first instanceof Error)) break;
   }
@@ -133,7 +133,7 @@ test.each(['move', 'rotate'])('%s adapts waiting times that the tenant no longer
   coolingOff.minSeconds = 86_400;
   const vault = await fleet.connect('alice');
   const done = await (call === 'move' ? vault.move(key) : vault.rotate(key, NEW_PIN));
-  expect(await old.client.activeWays()).toEqual([]);
+  expect(await old.client.activeMethods()).toEqual([]);
   expect((await vault.secrets(Object(done).key ?? key)).get('seed')).toEqual(SEED);
 });
 

@@ -6,7 +6,7 @@ import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   CONTACTS,
   DEFAULT_POLICY,
   generateKey,
@@ -15,9 +15,9 @@ import {
   ownerOf,
   PASSCODE,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   SECRETS,
   type Vault,
-  type WayIn,
 } from '../../../src/client/index.ts';
 import { Coordinator } from '../../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
@@ -36,10 +36,10 @@ const RUNS = sample([2], [30]).at(-1)!;
 const [OLD, NEW, UNKNOWN] = [generateKey(), generateKey(), generateKey()];
 const BY_OLD = { kdf: { kind: 'none' }, owner: ownerOf(secret(OLD)) } as const;
 
-const plant = ({ client }: Vault, way: WayIn, key = OLD) =>
-  client.deposit(way, secret(key), secret(UNKNOWN), BY_OLD);
+const plant = ({ client }: Vault, method: RecoveryMethodId, key = OLD) =>
+  client.deposit(method, secret(key), secret(UNKNOWN), BY_OLD);
 
-async function hop(thief: Vault, from: WayIn, to: WayIn): Promise<void> {
+async function hop(thief: Vault, from: RecoveryMethodId, to: RecoveryMethodId): Promise<void> {
   if ((await plant(thief, to)).kind === 'deposited') await thief.client.remove(from, BY_OLD);
 }
 
@@ -146,14 +146,16 @@ async function race(
 async function expectRevoked(fleet: MemoryFleet, wasEarly: boolean): Promise<void> {
   const vault = await fleet.connect('alice');
   const behind = new Set<string>();
-  for (const way of [...ALL_WAYS, KEY_HISTORY]) {
-    const { reports } = await vault.client.status(way);
+  for (const method of [...ALL_METHODS, KEY_HISTORY]) {
+    const { reports } = await vault.client.status(method);
     const latest = Math.max(...reports.map(({ generation }) => generation));
     for (const one of reports) if (one.generation < latest || one.voted > latest) behind.add(one.signer);
   }
   expect(behind.size, 'law 1: one quorum has all slots, and no open vote').toBeLessThan(2);
   fleet.start(1, 2, 3);
-  const slots = (await inForce(fleet)).map((one) => isMadeWith(one, secret(NEW)) && one.core.place.way.kind);
+  const slots = (await inForce(fleet)).map(
+    (one) => isMadeWith(one, secret(NEW)) && one.core.place.method.kind,
+  );
   expect(slots, 'laws 1 and 3').toEqual(['passcode', 'secrets', 'key-history']);
   expect((await vault.client.registration(PASSCODE))?.core.policy, 'law 1').toEqual(DEFAULT_POLICY);
   expect((await vault.secrets(NEW)).get('seed'), 'law 3').toEqual(SEED);

@@ -56,7 +56,7 @@ test('removals outlast closed votes, and the retirement of their own fleet', asy
   await expect((await device()).move(key, { beforeDeletion: offline })).rejects.toThrow('offline');
   const { account } = await connectThrough(fleet, silencing(oldest));
   for (const method of await account.methods())
-    if (!['passcode', 'secrets'].includes(method.way.kind))
+    if (!['passcode', 'secrets'].includes(method.method.kind))
       await account.remove(method, ownerOf(secret(key)));
   await attempt((await connectThrough(fleet, neverActivating('recovery-code'))).addRecoveryCode(key));
   const closing = await connectThrough(
@@ -81,8 +81,8 @@ test('the tombstones of a deleted account remove nothing from the next one', asy
   const vault = await device({ fleet: 'active' });
   await vault.store(PIN, key);
   await vault.addRecoveryCode(key);
-  for (const { way } of (await vault.client.activeWays()).toReversed())
-    await vault.client.remove(way, { owner: ownerOf(secret(key)) });
+  for (const { method } of (await vault.client.activeMethods()).toReversed())
+    await vault.client.remove(method, { owner: ownerOf(secret(key)) });
   const code = await old.addRecoveryCode(key);
   expect(await vault.move(key)).toMatchObject({ ended: [], left: [] });
   expect(await vault.recoverWithCode(code)).toMatchObject({ key });
@@ -139,6 +139,6 @@ test.each(['a removal', 'another code'])(
     });
     expect(await vault.recoverWithCode(code)).toMatchObject({ key });
     await vault.addRecoveryCode(key);
-    expect(await stale.client.activeWays()).toEqual([]);
+    expect(await stale.client.activeMethods()).toEqual([]);
   },
 );

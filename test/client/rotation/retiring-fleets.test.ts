@@ -80,17 +80,22 @@ test('the fleet that began to retire last decides, wherever the entry lists it',
   expect(otherFleets.map((one) => one.fleet.id)).toEqual([newer, first.id]);
 });
 
-test.each([PASSCODE, RECOVERY_CODE])('a move never overwrites the $kind of an unknown key', async (way) => {
-  const { fleet, vault: oldest, key: old, device } = await plainAccount();
-  await oldest.addRecoveryCode(old);
-  const [unknown, input] = [secret(generateKey()), normalisePasscode(PIN)];
-  const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
-  for (const client of way === PASSCODE ? [oldest.client] : [oldest.client, holding])
-    await attempt(client.deposit(way, unknown, input, { owner: ownerOf(secret(old)) }));
-  fleet.replace();
-  await (await device({ fleet: 'active' })).store(PIN, old);
-  const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
-  fleet.replace();
-  await attempt((await device()).move(key));
-  expect(await oldest.client.recover(way, input)).toMatchObject({ opened: { secret: unknown.reveal() } });
-});
+test.each([PASSCODE, RECOVERY_CODE])(
+  'a move never overwrites the $kind of an unknown key',
+  async (method) => {
+    const { fleet, vault: oldest, key: old, device } = await plainAccount();
+    await oldest.addRecoveryCode(old);
+    const [unknown, input] = [secret(generateKey()), normalisePasscode(PIN)];
+    const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
+    for (const client of method === PASSCODE ? [oldest.client] : [oldest.client, holding])
+      await attempt(client.deposit(method, unknown, input, { owner: ownerOf(secret(old)) }));
+    fleet.replace();
+    await (await device({ fleet: 'active' })).store(PIN, old);
+    const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
+    fleet.replace();
+    await attempt((await device()).move(key));
+    expect(await oldest.client.recover(method, input)).toMatchObject({
+      opened: { secret: unknown.reveal() },
+    });
+  },
+);

@@ -4,7 +4,7 @@ import { SoftwareAuthenticator } from '../authenticator.ts';
 import '../fast-signatures.ts';
 import { expect, test, vi } from 'vitest';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   CONTACTS,
   generateKey,
   normalisePasscode,
@@ -208,7 +208,7 @@ test('a fleet that cannot be reached is reported, and a later call empties it', 
     unfinished: [],
     ended: { length: 3 },
   });
-  expect(await vault.client.activeWays()).toEqual([]);
+  expect(await vault.client.activeMethods()).toEqual([]);
   expect((await other.secrets(done.key)).get('seed')).toEqual(SEED);
 });
 
@@ -243,7 +243,8 @@ test('the history gives no authority, answers no guess, and a login cannot delet
   expect(await client.remove(KEY_HISTORY)).toMatchObject({ kind: 'refused' });
 
   // As a client of 0.4 deletes an account.
-  for (const way of ALL_WAYS) if (await client.registration(way)) await client.remove(way, { owner });
+  for (const method of ALL_METHODS)
+    if (await client.registration(method)) await client.remove(method, { owner });
   await vault.store(PIN, generateKey());
   expect(await client.remove(PASSCODE, { owner })).toMatchObject({ kind: 'waiting' });
   expect(await (await device()).client.remove(KEY_HISTORY, { owner })).toMatchObject({ kind: 'refused' });
@@ -277,15 +278,15 @@ test.each([false, true])(
     const { fleet, vault, key, device } = await plainAccount();
     const { client: holding } = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
     const how = { kdf: { kind: 'none' }, owner: ownerOf(secret(key)) } as const;
-    for (const way of [RECOVERY_CODE, CONTACTS]) {
+    for (const method of [RECOVERY_CODE, CONTACTS]) {
       const own = secret(generateKey());
-      for (const client of [vault.client, holding]) await attempt(client.deposit(way, own, own, how));
+      for (const client of [vault.client, holding]) await attempt(client.deposit(method, own, own, how));
     }
     if (isRetiring) fleet.replace();
     expect(await (await device()).rotate(key, NEW_PIN, { deleteUnopened: true })).toMatchObject({
       unfinished: [],
     });
-    for (const way of [RECOVERY_CODE, CONTACTS]) expect(await vault.client.holds(way)).toBe('nothing');
+    for (const method of [RECOVERY_CODE, CONTACTS]) expect(await vault.client.holds(method)).toBe('nothing');
   },
 );
 

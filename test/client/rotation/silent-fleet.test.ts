@@ -34,7 +34,7 @@ async function halfMoved() {
 }
 
 const methodOf = async ({ account }: Vault, kind: string) =>
-  (await account.methods()).find(({ way }) => way.kind === kind)!;
+  (await account.methods()).find(({ method }) => method.kind === kind)!;
 
 test('reading and objecting work', async () => {
   const { vault, key, device, reported } = await halfMoved();
@@ -60,7 +60,7 @@ test.each(['removed', 'replaced'])(
     expect(superseded).toMatchObject([{ kind: 'recovery-code' }, { name: 'Bob' }]);
     const { ended, left } = await later.move(key, { endSuperseded: true });
     expect(ended).toEqual(superseded);
-    expect([left, await old.client.activeWays()]).toEqual([[], []]);
+    expect([left, await old.client.activeMethods()]).toEqual([[], []]);
     expect((await later.recoverWithCode(code)).kind).not.toBe('opened');
     expect(await later.recoverWithContacts([contact])).toEqual({ kind: 'nothing' });
   },
@@ -83,7 +83,7 @@ test.each([false, true])(
     const later = await device();
     expect(await later.move(key)).toMatchObject({ left: [{ kind: 'passkey', name: 'phone' }] });
     await later.account.remove(passkey, owner);
-    expect(await old.client.activeWays()).toEqual([]);
+    expect(await old.client.activeMethods()).toEqual([]);
   },
 );
 
@@ -112,7 +112,7 @@ test('cancel stops all that it can, and names what waits under an unknown key', 
   const later = await device();
   const skipped: unknown[] = [];
   expect(await later.cancel(key, { onSkipped: (one) => skipped.push(one) })).toBe(1);
-  expect(skipped).toMatchObject([{ way: { kind: 'contacts' }, fleet: old.client.fleet }]);
+  expect(skipped).toMatchObject([{ method: { kind: 'contacts' }, fleet: old.client.fleet }]);
   await expect(later.cancel(generateKey())).rejects.toMatchObject(refused('not-allowed'));
   expect(await later.cancel(first)).toBe(1);
   expect(await later.announced()).toEqual([]);

@@ -2,7 +2,7 @@
 
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   generateKey,
   generateRecoveryCode,
   normalisePasscode,
@@ -60,7 +60,7 @@ const QUIET = {
 const DESTRUCTIVE = {
   releaseVotes: (vault, thief) => thief.releaseVotes(vault),
   finish: async ({ client }) => {
-    for (const way of ALL_WAYS) await attempt(client.finish(way));
+    for (const method of ALL_METHODS) await attempt(client.finish(method));
   },
   resume: ({ account }) => account.resume(),
   deleteAsOwner: ({ account }, { key }) => account.delete({ owners: [ownerOf(secret(key))] }),

@@ -160,7 +160,7 @@ export class World {
       cancelAsOwner: () => vault.account.cancel(ownerOf(secret(key))),
       removeCode: async () => {
         this.#methods.code = undefined;
-        const code = (await vault.account.methods()).find(({ way }) => way.kind === 'recovery-code');
+        const code = (await vault.account.methods()).find(({ method }) => method.kind === 'recovery-code');
         if (code && key === this.#key) await vault.account.remove(code, ownerOf(secret(key)));
       },
       move: () => vault.move(key),
@@ -186,7 +186,7 @@ export class World {
   async #attack(attack: Attack): Promise<void> {
     const contents = async () =>
       (await inForce(this.#fleet))
-        .filter(({ core }) => ['passcode', 'secrets', 'key-history'].includes(core.place.way.kind))
+        .filter(({ core }) => ['passcode', 'secrets', 'key-history'].includes(core.place.method.kind))
         .map(({ core }) => Buffer.from(core.unlockKey).toString('hex'));
     const before = new Set(await contents());
     await this.#thief.act(attack);
@@ -238,7 +238,7 @@ export class World {
   async #checkPowerless(attacks: readonly Attack[]): Promise<void> {
     const before = await inForce(this.#fleet);
     const stolen = [this.#thief.key, this.#thief.ownKey].map((key) => ownerOf(secret(key)).publicKey);
-    for (const { core } of before.filter(({ core }) => core.place.way.kind !== 'key-history'))
+    for (const { core } of before.filter(({ core }) => core.place.method.kind !== 'key-history'))
       expect(stolen, 'law 1: no slot names a key of the thief').not.toContainEqual(core.ownerKey);
     for (const attack of attacks)
       expect(await this.#thief.act(attack), `law 2: ${attack.action} gives no key`).toBeUndefined();

@@ -28,7 +28,7 @@ setUpFleet();
 closeAfterEach();
 
 const head = (more: string) =>
-  `POST /v1/status HTTP/1.1\r\nhost: node\r\nauthorization: Bearer ${alice.raw.pass}\r\ncontent-type: application/json\r\n${more}`;
+  `POST /v1/status HTTP/1.1\r\nhost: node\r\nauthorization: Bearer ${alice.raw.accessToken}\r\ncontent-type: application/json\r\n${more}`;
 
 describe('a node cuts off', () => {
   it('a body that comes too slowly', async () => {
@@ -132,17 +132,21 @@ describe('requests without a pass', () => {
   ];
 
   it('cost no call of the token and no write, however many come', async () => {
-    const ask = async (pass: string): Promise<void> => {
+    const ask = async (accessToken: string): Promise<void> => {
       for (const [operation, body] of await bodies()) {
         const said = await Promise.all(
-          Array.from({ length: 5 }, () => alice.raw.ask(operation, body, { authorization: pass })),
+          Array.from({ length: 5 }, () => alice.raw.ask(operation, body, { authorization: accessToken })),
         );
         for (const one of said) expect(verdict(one)).toBe('401 pass-refused');
       }
     };
     await expectFree(async () => {
-      for (const pass of ['Basic YTpi', 'Bearer a.b.c', `Bearer ${alice.raw.pass.slice(0, -8)}AAAAAAAA`])
-        await ask(pass);
+      for (const accessToken of [
+        'Basic YTpi',
+        'Bearer a.b.c',
+        `Bearer ${alice.raw.accessToken.slice(0, -8)}AAAAAAAA`,
+      ])
+        await ask(accessToken);
     });
     const before = await numbers();
     // A request with a pass does cost a call, so these numbers can tell the difference.

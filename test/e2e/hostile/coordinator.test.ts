@@ -4,7 +4,7 @@
  * or lost, and the client believes nothing false.
  */
 import { describe, expect, it } from 'vitest';
-import { memoryMemos, PASSCODE, Secret, type VaultClient } from '../../../src/client/index.ts';
+import { memoryPendingStore, PASSCODE, Secret, type VaultClient } from '../../../src/client/index.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { QUICK } from '../fleet.ts';
 import type { Json } from '../raw.ts';
@@ -26,10 +26,10 @@ interface Carried {
 const faithful: Carry = (_, answer) => answer;
 
 /** A device whose messages all pass through this coordinator, whichever node it asks. */
-async function carried(user: string, memos = memoryMemos()): Promise<Carried> {
+async function carried(user: string, pendingStore = memoryPendingStore()): Promise<Carried> {
   const hands: { carry: Carry } = { carry: faithful };
   const device = await fleet.device(user, 0, {
-    memos,
+    pendingStore,
     fetch: async (url, init) => {
       const response = await fleet.fetch(url, init);
       const answer = hands.carry(url.split('/').at(-1) ?? '', (await response.json()) as Json);

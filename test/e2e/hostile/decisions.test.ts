@@ -3,7 +3,7 @@
  * any byte changed.
  */
 import { describe, expect, it } from 'vitest';
-import { memoryMemos, PASSCODE, Secret } from '../../../src/client/index.ts';
+import { memoryPendingStore, PASSCODE, Secret } from '../../../src/client/index.ts';
 import { nativeArgon2id } from '../../../src/client/node/index.ts';
 import { fromBase64url, type Id, toBase64url, toHex } from '../../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
@@ -19,6 +19,7 @@ import { QUICK } from '../fleet.ts';
 import { type Json, overheard, type Raw, type Spelled, spell, urlOf, verdict } from '../raw.ts';
 import {
   type Account,
+  activeRegistration,
   alice,
   asked,
   bob,
@@ -33,7 +34,6 @@ import {
   random,
   refused,
   setUpFleet,
-  standing,
   standingOf,
   votesOf,
   WRONG,
@@ -179,14 +179,14 @@ describe('an activation', () => {
   ]);
 
   it('of the generation in force, sent again after guesses, is acknowledged and refills nothing', async () => {
-    const before = await standing();
+    const before = await activeRegistration();
     expect(before.reports.map(({ tried, cleared }) => [tried, cleared])).toEqual(Array(3).fill([3, 2]));
     expect(verdict(await alice.raw.ask('activate', { standing: standingOf(alice) }))).toBe('said by 3');
     expect(verdict(await mallory.ask('activate', { standing: standingOf(alice) }))).toBe('401 pass-refused');
     expect(verdict(await mallory.ask('confirm', { confirmed: asked(alice, 'confirm')['confirmed'] }))).toBe(
       '401 pass-refused',
     );
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 
   it('of a generation that was replaced changes nothing', async () => {
@@ -308,7 +308,7 @@ describe('an objection', () => {
   const through = async (lies: (url: string) => boolean) => {
     let dropped = 0;
     const device = await fleet.device('alice', 0, {
-      memos: memoryMemos(),
+      pendingStore: memoryPendingStore(),
       fetch: (url, init) => {
         if (!url.endsWith('/cancel') || !lies(url)) return fleet.fetch(url, init);
         dropped += 1;
@@ -379,7 +379,7 @@ describe('a statement with any byte changed, cut or added', () => {
   };
 
   it.each(bodies)('is refused: %s', async (_, make) => {
-    const before = await standing();
+    const before = await activeRegistration();
     const [operation, body, path] = await make();
     for (const part of ['signed', 'signature'] as const) {
       const bytes = fromBase64url(within(body, path)[part] ?? '');
@@ -392,7 +392,7 @@ describe('a statement with any byte changed, cut or added', () => {
         );
       }
     }
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 });
 

@@ -106,7 +106,7 @@ export async function deposit(user: string, guesses: readonly Secret<Uint8Array>
  * What all nodes say of Alice's slot, without the nonce. It includes the commit sequence, which rises with
  * any commit.
  */
-export async function standing() {
+export async function activeRegistration() {
   const { reports, registration } = await observer.status(PASSCODE);
   const sorted = reports
     .map((report) => ({ ...report, nonce: undefined, as: undefined }))
@@ -121,9 +121,9 @@ type Row = readonly [what: string, heard: string, make: Make];
 /** Expects that each row is refused with exactly this answer, and that Alice's slot does not change. */
 export function refused(rows: readonly Row[]): void {
   it.each(rows)('%s: %s', async (_, heard, make) => {
-    const before = await standing();
+    const before = await activeRegistration();
     expect(verdict(await make())).toBe(heard);
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 }
 

@@ -28,10 +28,10 @@ export function checkLogs(refusal: string): void {
         ...Object.values(PINS),
 
         ...pins,
-        ...[alice.raw, bob.raw, mallory].flatMap(({ pass }) => [
-          pass,
-          pass.split('.')[2] ?? '',
-          pass.split('.')[1] ?? '',
+        ...[alice.raw, bob.raw, mallory].flatMap(({ accessToken }) => [
+          accessToken,
+          accessToken.split('.')[2] ?? '',
+          accessToken.split('.')[1] ?? '',
         ]),
         ...made.flatMap(spellings),
         ...[alice, bob].flatMap(({ authority }) => spellings(authority.opened.secret)),

@@ -124,12 +124,12 @@ describe('at the peer listener, a node of the fleet', () => {
   it('causes no call of the token and no write with questions that lack a valid pass', async () => {
     const { place, clientKey } = alice.raw;
     const { signed, signature } = await alice.raw.request();
-    const pass = new Secret(`${alice.raw.pass.slice(0, -8)}AAAAAAAA`);
+    const accessToken = new Secret(`${alice.raw.accessToken.slice(0, -8)}AAAAAAAA`);
     const caller = {
       place,
       clientKey: clientKey.publicKey,
       clientKeyId: clientKeyId(clientKey.publicKey),
-      pass,
+      accessToken,
     };
     const request = { bytes: fromBase64url(signed), signature: fromBase64url(signature) };
     const node1 = await traitor.at(1);
@@ -142,7 +142,11 @@ describe('at the peer listener, a node of the fleet', () => {
     await expectFree(ask);
     const before = await numbers();
     // A question with a valid pass does cost a call, so these numbers can tell the difference.
-    await node1.ask({ op: 'status', caller: { ...caller, pass: new Secret(alice.raw.pass) }, request });
+    await node1.ask({
+      op: 'status',
+      caller: { ...caller, accessToken: new Secret(alice.raw.accessToken) },
+      request,
+    });
     expect((await numbers()).tokenCalls).toBeGreaterThan(before.tokenCalls);
   });
 });

@@ -8,6 +8,7 @@ import { hash } from '../../../src/protocol/statements/signed.ts';
 import { thumbprint } from '../../node/server/http/passes.ts';
 import { accountsFile, type Json, type Raw, verdict } from '../raw.ts';
 import {
+  activeRegistration,
   alice,
   asked,
   bob,
@@ -18,15 +19,14 @@ import {
   otherId,
   refused,
   setUpFleet,
-  standing,
 } from './fixture.ts';
 import { checkLogs } from './log-checks.ts';
 
 setUpFleet();
 
 describe('a pass', () => {
-  const status = async (pass: string | undefined, by: Raw = alice.raw) => {
-    const headers = { authorization: pass === undefined ? 'Basic YTpi' : `Bearer ${pass}` };
+  const status = async (accessToken: string | undefined, by: Raw = alice.raw) => {
+    const headers = { authorization: accessToken === undefined ? 'Basic YTpi' : `Bearer ${accessToken}` };
     return by.ask('status', { request: await by.request() }, headers);
   };
   const mint = async (
@@ -64,8 +64,12 @@ describe('a pass', () => {
   refused([
     ['that is missing', '401 pass-refused', () => status(undefined)],
     ['that is no JWT', '401 pass-refused', () => status('a.b.c')],
-    ['of another person', '401 pass-refused', () => status(mallory.pass)],
-    ['with a changed byte', '401 pass-refused', () => status(`${alice.raw.pass.slice(0, -10)}AAAAAAAAAA`)],
+    ['of another person', '401 pass-refused', () => status(mallory.accessToken)],
+    [
+      'with a changed byte',
+      '401 pass-refused',
+      () => status(`${alice.raw.accessToken.slice(0, -10)}AAAAAAAAAA`),
+    ],
     [
       'that has expired',
       '401 pass-refused',
@@ -93,7 +97,7 @@ describe('a pass', () => {
     [
       'with another client key than it names',
       '401 pass-refused',
-      async () => status(alice.raw.pass, mallory),
+      async () => status(alice.raw.accessToken, mallory),
     ],
     ['that is enormous', '401 pass-refused', () => status('a'.repeat(5000))],
   ]);
@@ -138,7 +142,7 @@ describe('a request', () => {
     [
       'for another way in of the same person',
       'pass-refused by 3',
-      () => status({ slot: slotId({ ...alice.raw.place, way: RECOVERY_CODE }) }),
+      () => status({ slot: slotId({ ...alice.raw.place, method: RECOVERY_CODE }) }),
     ],
     ['for another operation', 'malformed by 3', () => status({ operation: 'events' })],
     ['for the status, sent as a guess', 'malformed by 3', () => attempt({ operation: 'status' })],
@@ -177,11 +181,11 @@ describe('a request', () => {
   ]);
 
   it('sent again is the same guess: it is answered and counted once', async () => {
-    const before = await standing();
+    const before = await activeRegistration();
     expect(verdict(await again('attempt', 2))).toBe('said by 3');
     expect(verdict(await again('status', 0))).toBe('said by 3');
     expect(verdict(await again('register'))).toBe('said by 3');
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 });
 

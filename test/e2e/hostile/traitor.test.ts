@@ -45,7 +45,7 @@ beforeAll(async () => {
 afterAll(() => traitor?.close());
 
 /** What the two honest nodes say of Alice's slot, including the commit sequence. */
-async function standing() {
+async function activeRegistration() {
   const { reports } = await (await fleet.device('alice')).status(PASSCODE);
   const sorted = reports
     .map((report) => ({ ...report, nonce: undefined, as: undefined }))
@@ -89,7 +89,7 @@ async function usurped(generation: number, others: readonly Signed[]): Promise<P
     sign,
   );
   const own = await traitor.says('node/register-vote', { slot, generation, digest, sequence: 1n });
-  return { standing: { registration, votes: [own, ...others], activation } };
+  return { activeRegistration: { registration, votes: [own, ...others], activation } };
 }
 
 const wrong = async (): Promise<readonly (readonly [what: string, code: string, proof: Proof])[]> => {
@@ -158,7 +158,7 @@ const wrong = async (): Promise<readonly (readonly [what: string, code: string, 
       'an activation cut short',
       'malformed',
       {
-        standing: {
+        activeRegistration: {
           registration: fromBase64url(standingOf(alice).registration),
           votes: standingOf(alice).votes.map(real),
           activation: cut(activation),
@@ -170,11 +170,11 @@ const wrong = async (): Promise<readonly (readonly [what: string, code: string, 
 
 describe('a node that an attacker controls', () => {
   it('cannot make the others accept anything that no quorum signed', async () => {
-    const before = await standing();
+    const before = await activeRegistration();
     for (const [what, code, proof] of await wrong()) {
       for (const node of [1, 2])
         await expect((await traitor.at(node)).teach(proof), what).rejects.toMatchObject({ code });
-      expect(await standing(), what).toEqual(before);
+      expect(await activeRegistration(), what).toEqual(before);
     }
     // Counts of zero say less than is known, so the nodes ignore them.
     await (await traitor.at(1)).teach({
@@ -182,11 +182,11 @@ describe('a node that an attacker controls', () => {
     });
     // The nodes accept from it what a quorum signed, as from anyone.
     await (await traitor.at(1)).teach({ attempt: { votes: votesOf(alice, 3).map(real) } });
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 
   it('cannot make the others lock a slot early, or accept a swapped element or a forged pass', async () => {
-    const before = await standing();
+    const before = await activeRegistration();
     const { place } = alice.raw;
     const peer = await traitor.at(1);
     expect(await peer.ask({ op: 'lock', place })).toMatchObject({ refused: 'attempt-out-of-range' });
@@ -194,7 +194,7 @@ describe('a node that an attacker controls', () => {
       place,
       clientKey: alice.raw.clientKey.publicKey,
       clientKeyId: element,
-      pass: new Secret(alice.raw.pass),
+      accessToken: new Secret(alice.raw.accessToken),
     };
     const { signed, signature } = await alice.raw.request({
       operation: 'attempt',
@@ -212,14 +212,14 @@ describe('a node that an attacker controls', () => {
     await expect(peer.ask(swapped)).rejects.toMatchObject({ code: 'malformed' });
     const forged = {
       ...swapped,
-      caller: { ...caller, pass: new Secret(`${alice.raw.pass.slice(0, -8)}AAAAAAAA`) },
+      caller: { ...caller, accessToken: new Secret(`${alice.raw.accessToken.slice(0, -8)}AAAAAAAA`) },
     };
     await expect(peer.ask(forged)).rejects.toMatchObject({ code: 'pass-refused' });
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 
   it('is not believed when others ask it for what they missed, and cannot make them skip its feed', async () => {
-    const before = await standing();
+    const before = await activeRegistration();
     const rows = await wrong();
     const cursors: number[] = [];
     const changes: Change[] = rows.map(([, , proof], i) => ({ cursor: i + 1, slot: alice.raw.slot, proof }));
@@ -250,7 +250,7 @@ describe('a node that an attacker controls', () => {
         cursors.slice(cursors.indexOf(largest)).filter((after) => after === 0).length,
       ).toBeGreaterThanOrEqual(2);
     }, 60_000);
-    expect(await standing()).toEqual(before);
+    expect(await activeRegistration()).toEqual(before);
   });
 
   it("does not count twice by repeating another node's statement", async () => {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
 import { openSigners, type Signers } from '../../../src/hsm/pkcs11/signers.ts';
 import type { TenantConfig } from '../../../src/node/core/config/tenants.ts';
-import { makePasses } from '../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import type { MemberPort } from '../../../src/node/core/member/ports.ts';
 import { issueLeaf } from '../../../src/node/core/tls.ts';
 import { connectPeers, type Peers } from '../../../src/node/server/peers/client.ts';
@@ -119,7 +119,7 @@ export class Traitor {
     const jwks = {
       keys: [{ kty: kty ?? '', crv: crv ?? '', x: x ?? '', y: y ?? '', kid: kid ?? '', alg: 'ES256' }],
     };
-    const passes = makePasses(
+    const accessTokens = accessTokenVerifier(
       this.#fleet.entry.namespace,
       [issuerWith(jwks, { issuer, audience, tenant })],
       Date.now,
@@ -131,8 +131,8 @@ export class Traitor {
     this.#listener = await startPeerListener(vault, {
       address,
       credentials: this.credentials,
-      passes,
-      forward: forwardTo(vault, passes),
+      accessTokens,
+      forward: forwardTo(vault, accessTokens),
       publication: unpublished,
       logger,
       ...LISTENER,

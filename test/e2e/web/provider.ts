@@ -25,7 +25,7 @@ export const WITH_DPOP = {
 const DEVICE = 'urn:ietf:params:oauth:grant-type:device_code';
 
 // It reminds of what a real deployment sets.
-for (const way of ['info', 'warn'] as const) vi.spyOn(console, way).mockImplementation(() => undefined);
+for (const method of ['info', 'warn'] as const) vi.spyOn(console, method).mockImplementation(() => undefined);
 
 /** @param features of oidc-provider @param client what differs from a public client */
 export async function startProvider(

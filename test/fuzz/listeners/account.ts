@@ -27,8 +27,8 @@ const DEALS = [
   [2, false, {}],
   [2, false, { by: 'thief' }],
   [3, true, {}],
-  [1, false, { way: RECOVERY_CODE, guesses: 0x7fff_ffff }],
-  [1, false, { way: pick(PASSKEYS), guesses: 0x7fff_ffff, credential: CREDENTIAL }],
+  [1, false, { method: RECOVERY_CODE, guesses: 0x7fff_ffff }],
+  [1, false, { method: pick(PASSKEYS), guesses: 0x7fff_ffff, credential: CREDENTIAL }],
 ] as const;
 const ELEMENTS = [1, 2].map((guess) => blindInput(new Secret(Uint8Array.of(guess)), systemRandom).element);
 const NONCE = new Uint8Array(32);
@@ -72,7 +72,7 @@ export class Account {
         return { op, ...this.authorised('register', step, digest), registration, ...approval };
       }
       case 'activate':
-        return { op, standing: this.#standing(step) };
+        return { op, activeRegistration: this.#activeRegistration(step) };
       case 'attempt-vote':
         return {
           op,
@@ -134,7 +134,7 @@ export class Account {
   proof(step: Step): Proof {
     const { digest } = this.deal(step.deal).registration;
     return {
-      ...(step.choice & 4 && { standing: this.#standing(step) }),
+      ...(step.choice & 4 && { activeRegistration: this.#activeRegistration(step) }),
       ...(step.choice & 8 && { attempt: { votes: this.#votes(step) } }),
       ...(step.choice & 16 && { confirmation: this.#confirmed(step) }),
       ...(step.choice & 32 && { lock: this.said.of('node/lock-statement', { digest, tried: step.attempt }) }),
@@ -149,7 +149,7 @@ export class Account {
     this.said.add(this.#sign('node/lock-statement', key, { ...step, damage: 'none' }, fields));
   }
 
-  #standing(step: Step): ProvenRegistration {
+  #activeRegistration(step: Step): ProvenRegistration {
     const { registration, unlock } = this.deal(step.deal);
     const votes = this.said.of('node/register-vote', { digest: registration.digest });
     return {

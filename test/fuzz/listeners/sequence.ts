@@ -40,8 +40,8 @@ export async function play(
 ): Promise<{ account: Account; served: readonly string[] }> {
   const { bench, traces, body, driver } = site.node;
   const client = bench.keys.make(CLIENT);
-  const own = await site.passFor(randomUUID(), client.publicKey);
-  const account = new Account(bench, await site.passes.check(own, PASSCODE, client.publicKey), client);
+  const own = await site.accessTokenFor(randomUUID(), client.publicKey);
+  const account = new Account(bench, await site.accessTokens.check(own, PASSCODE, client.publicKey), client);
   const served: string[] = [];
   for (const step of decodeSteps(input)) {
     if (step.what === 'time passes') bench.pass(step.value * 1000);
@@ -57,13 +57,17 @@ export async function play(
     const { slot, core } = account.deal(step.deal).registration;
     const open =
       step.to === 'public' && publicOperations.find((name) => name === step.what.replace('-vote', ''));
-    const isStranger = step.damage === 'pass of a stranger' && (open || 'pass' in call.body);
-    const pass = isStranger ? await site.passFor('stranger', client.publicKey) : own;
+    const isStranger = step.damage === 'pass of a stranger' && (open || 'accessToken' in call.body);
+    const accessToken = isStranger ? await site.accessTokenFor('stranger', client.publicKey) : own;
     const { path, request, reply, value } = open
-      ? asClient(open, { way: core.place.way, clientKey: client.publicKey, ...call.body })
-      : asPeer(call, pass);
+      ? asClient(open, { method: core.place.method, clientKey: client.publicKey, ...call.body })
+      : asPeer(call, accessToken);
     const before = await body.token.counters.read(slot);
-    const { status, text } = await site.post(path, pass, damaged(encodeJson<unknown>(request, value), step));
+    const { status, text } = await site.post(
+      path,
+      accessToken,
+      damaged(encodeJson<unknown>(request, value), step),
+    );
     // A coordinator does not wait until its own member has stored the acknowledgements of a success.
     await driver.locks.free();
     const story = `${JSON.stringify(step)} got ${status} ${text.slice(0, 1000)} ${site.errors.join('')}`;
@@ -123,11 +127,11 @@ function asClient(operation: PublicOperation, body: object) {
   return { path: `/v1/${operation}`, request, reply: envelope, value };
 }
 
-function asPeer({ operation, body }: Call, pass: string) {
+function asPeer({ operation, body }: Call, accessToken: string) {
   return {
     path: `/peer/v1/${operation}`,
     ...peerOperations[operation],
-    value: { ...body, ...('pass' in body && { pass }) },
+    value: { ...body, ...('accessToken' in body && { accessToken }) },
   };
 }
 

@@ -17,7 +17,7 @@ import {
   unpublished,
   vaultOf,
 } from '../../node/server/http/fleet.ts';
-import { claims, newIssuer, passesWith } from '../../node/server/http/passes.ts';
+import { claims, newIssuer, verifierWith } from '../../node/server/http/passes.ts';
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 
@@ -38,7 +38,7 @@ export async function openSite() {
   const clients = new Coordinator(node.serverParts, node.floor, limits, new AbortController().signal);
   const vault = vaultOf(fleet, self, {}, { member: node.member, clients });
   const issuer = await newIssuer();
-  const passes = passesWith(issuer.jwks, fleet.namespace, () => bench.began.wallMs);
+  const accessTokens = verifierWith(issuer.jwks, fleet.namespace, () => bench.began.wallMs);
   const errors: string[] = [];
   const logger = pino({ level: 'error' }, { write: (line: string) => void errors.push(line) });
   const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
@@ -54,7 +54,7 @@ export async function openSite() {
     {
       ...calm,
       vault,
-      passes,
+      accessTokens,
       token,
       publication: unpublished,
       entryLine: '{}',
@@ -72,8 +72,8 @@ export async function openSite() {
   );
   const forPeers = await startPeerListener(vault, {
     ...both,
-    passes,
-    forward: forwardTo(vault, passes),
+    accessTokens,
+    forward: forwardTo(vault, accessTokens),
     publication: unpublished,
     strangersPerAddressMax: 100,
     handshakeLimitMs: LONG_MS,
@@ -83,14 +83,18 @@ export async function openSite() {
   });
   return {
     node,
-    passes,
+    accessTokens,
     /** What the listeners traced as errors. */
     errors,
-    passFor: (subject: string, clientKey: Uint8Array) =>
+    accessTokenFor: (subject: string, clientKey: Uint8Array) =>
       issuer.sign(claims(clientKey, bench.began.wallMs, subject)),
-    async post(path: string, pass: string, body: Uint8Array): Promise<{ status: number; text: string }> {
+    async post(
+      path: string,
+      accessToken: string,
+      body: Uint8Array,
+    ): Promise<{ status: number; text: string }> {
       const { port } = (path.startsWith('/peer/') ? forPeers : forClients).address;
-      const headers = { 'content-type': 'application/json', authorization: `Bearer ${pass}` };
+      const headers = { 'content-type': 'application/json', authorization: `Bearer ${accessToken}` };
       const response = await request(`https://127.0.0.1:${port}${path}`, {
         method: 'POST',
         headers,

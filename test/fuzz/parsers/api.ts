@@ -1,7 +1,7 @@
 /** JSON that travels between clients, nodes and operators, or is stored. */
 import { readFileSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { parseMemo, spellMemo } from '../../../src/client/device-state/pending-store.ts';
+import { parsePending, serialisePending } from '../../../src/client/device-state/pending-store.ts';
 import { decodeRow, encodeRow } from '../../../src/node/core/store/row.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import type { Schema } from '../../../src/protocol/base/schema.ts';
@@ -25,12 +25,12 @@ const golden = JSON.parse(
 };
 type Body = Readonly<Record<string, unknown>>;
 
-const { way, clientKey, request, element } = golden.attempt;
-const caller = { way, clientKey };
-const { standing, votes } = golden.reply;
+const { way: method, clientKey, request, element } = golden.attempt;
+const caller = { way: method, clientKey };
+const { standing: activeRegistration, votes } = golden.reply;
 const proof = golden.changes.changes[0]?.proof ?? {};
 const id = 'ab'.repeat(32);
-const by = { tenant: 'example', account: id, way };
+const by = { tenant: 'example', account: id, way: method };
 
 /**
  * Reads as the listeners do: first JSON, then the schema of a path. Any of the schemas may accept it.
@@ -69,27 +69,27 @@ function bodies(schemas: readonly Schema[], seeds: readonly object[], ignores = 
 const requestBodies = bodies(Object.values(requests), [
   { ...caller, request },
   { ...caller, request, registration: 'CQk', replace: request },
-  { ...caller, standing },
+  { ...caller, standing: activeRegistration },
   golden.attempt,
   { ...caller, confirmed: proof['confirmation'] },
   { ...caller, cancelled: { by, cancel: request } },
 ]);
 
-const pass = 'a.b.c';
+const accessToken = 'a.b.c';
 const peerRequests = bodies(
   Object.values(peerOperations).map((one) => one.request),
   [
     golden.ask,
     ...['status', 'register-vote', 'attempt-vote', 'answer'].map((op) => ({
       op,
-      pass,
+      pass: accessToken,
       ...caller,
       request,
       ...(op === 'register-vote' && { registration: 'CQk' }),
       ...((op === 'attempt-vote' || op === 'answer') && { element }),
       ...(op === 'answer' && { votes }),
     })),
-    { op: 'activate', standing },
+    { op: 'activate', standing: activeRegistration },
     { op: 'confirm', confirmed: proof['confirmation'] },
     { op: 'hello', hello: request },
     { place: by, cancelled: { by, cancel: request } },
@@ -167,7 +167,7 @@ const events: Parser = {
   read: (bytes) => JSON.stringify(parseEvents(textOf(bytes))),
 };
 
-const place: SlotAddress = { tenant: 'example', account: ACCOUNT, way: PASSCODE };
+const place: SlotAddress = { tenant: 'example', account: ACCOUNT, method: PASSCODE };
 const row: Parser = {
   spelling: 'many',
   refuses: ['malformed'],
@@ -197,7 +197,7 @@ const memo: Parser = {
       confirmation: proof['confirmation'],
     }),
   ],
-  read: (bytes) => spellMemo(parseMemo(textOf(bytes))),
+  read: (bytes) => serialisePending(parsePending(textOf(bytes))),
 };
 
 export const api = {

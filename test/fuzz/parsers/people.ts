@@ -24,7 +24,7 @@ import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { formatLink, parseLink } from '../../../src/transparency/web/link.ts';
-import { claims, newClientKey, newIssuer, passesWith } from '../../node/server/http/passes.ts';
+import { claims, newClientKey, newIssuer, verifierWith } from '../../node/server/http/passes.ts';
 import { type Parser, textOf } from '../parser.ts';
 
 const random = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 37 + 11) & 255);
@@ -132,15 +132,15 @@ const transcript: Parser = {
 
 const clientKey = newClientKey();
 const issuer = newIssuer();
-const passes = issuer.then(({ jwks }) => passesWith(jwks, 'example'));
-const pass: Parser = {
+const accessTokens = issuer.then(({ jwks }) => verifierWith(jwks, 'example'));
+const accessToken: Parser = {
   spelling: 'one',
   refuses: ['pass-refused'],
   seeds: async () => [await (await issuer).sign(claims(clientKey, Date.now()))],
   async read(bytes) {
     return (
-      await (await passes).check(new TextDecoder('latin1').decode(bytes), PASSCODE, clientKey)
-    ).pass.reveal();
+      await (await accessTokens).check(new TextDecoder('latin1').decode(bytes), PASSCODE, clientKey)
+    ).accessToken.reveal();
   },
 };
 
@@ -177,7 +177,7 @@ export const people = {
   code,
   'desk-line': deskLine,
   transcript,
-  pass,
+  accessToken,
   link,
   errand,
 };

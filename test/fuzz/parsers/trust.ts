@@ -1,6 +1,6 @@
 /** What decides whom clients believe: entries, bundles, roots, and what a client remembers of them. */
 import { readFileSync } from 'node:fs';
-import { parseKnown, spellKnown } from '../../../src/client/device-state/trust-store.ts';
+import { parseTrustState, serialiseTrustState } from '../../../src/client/device-state/trust-store.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { parseBundle } from '../../../src/protocol/trust/bundle.ts';
@@ -72,7 +72,7 @@ const known: Parser = {
   spelling: 'many',
   refuses: ['malformed', 'unrecognised'],
   seeds: () => [JSON.stringify({ version: 1, seen: JSON.stringify(view), bundle: '{}' })],
-  read: (bytes) => spellKnown(parseKnown(textOf(bytes))),
+  read: (bytes) => serialiseTrustState(parseTrustState(textOf(bytes))),
 };
 
 /** The whole verification. It throws nothing, and trusts only what was really made. */

@@ -33,7 +33,7 @@ export class Registrations extends Walk {
         const voters = chance.pick(QUORUMS);
         const certificate = voters.flatMap((voter) => votes.get(voter) ?? []);
         if (certificate.length < voters.length) return [];
-        bench.members[at].handle({ op: 'activate', standing: bench.activated(deal, certificate) });
+        bench.members[at].handle({ op: 'activate', activeRegistration: bench.activated(deal, certificate) });
         return [`ACTIVATES(${name}, ${voters.join(', ')})`];
       }
       case 'rejoin':
@@ -49,10 +49,11 @@ export class Registrations extends Walk {
       this.#rivals.map(({ name, votes }) => [`voted[${name}]`, bits([...votes.keys()])]),
     );
     for (const [at, { member, token }] of this.hosts.entries()) {
-      const { standing, registerVote } = member.records.get(this.#earlier.registration.slot) ?? {};
+      const { activeRegistration, registerVote } = member.records.get(this.#earlier.registration.slot) ?? {};
       state[`members[${at}].voted`] = isNew(registerVote);
       state[`members[${at}].inForce`] =
-        1 + this.#rivals.findIndex(({ deal }) => deal.registration.bytes === standing?.registration);
+        1 +
+        this.#rivals.findIndex(({ deal }) => deal.registration.bytes === activeRegistration?.registration);
       state[`members[${at}].asks`] = member.membership === 'none';
       state[`members[${at}].seen`] = bits(
         POSITIONS.filter((voter) => isNew(member.memory.get(this.bench.members[voter].key.id))),

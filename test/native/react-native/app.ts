@@ -81,7 +81,7 @@ export async function openApp(
 
     await vault.setSecret(key, 'seed', Uint8Array.of(0, 255, 128));
     const { methods } = await vault.account.overview();
-    seen.methods = methods.map(({ way }) => way.kind).sort();
+    seen.methods = methods.map(({ method }) => method.kind).sort();
     await vault.account.remove(methods.find(({ passkey }) => passkey)!, ownerOfKey(key));
 
     const { key: newKey, ended } = await vault.rotate(key, '55190273');

@@ -10,7 +10,7 @@ import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../src/client/login/client-key.ts';
-import { makePasses } from '../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { type ConfigFile, readConfig } from '../../../src/node/exchange/config.ts';
 import { startExchange } from '../../../src/node/exchange/main.ts';
@@ -56,7 +56,7 @@ const service = {
   keys: keys.find,
   lifeMaxMs: 86_400_000,
 };
-const passes = makePasses('example.org', [service], Date.now);
+const accessTokens = accessTokenVerifier('example.org', [service], Date.now);
 
 async function signIn(name: string) {
   const key = await generateClientKeyPair();
@@ -70,12 +70,14 @@ test('through the exchange, nodes accept logins from a provider that cannot bind
   exchange = await startExchange(readConfig(file));
   const again = await refreshLogin(provider, key, login);
   const { publicKey } = await clientKeyOf(key);
-  for (const pass of [login.pass, again?.pass ?? '']) {
-    const { place } = await passes.check(pass, PASSCODE, publicKey);
+  for (const accessToken of [login.accessToken, again?.accessToken ?? '']) {
+    const { place } = await accessTokens.check(accessToken, PASSCODE, publicKey);
     expect(place.account).toBe(accountId('example.org', issuer, 'alice'));
   }
   const { publicKey: other } = await clientKeyOf(await generateClientKeyPair());
-  await expect(passes.check(login.pass, PASSCODE, other)).rejects.toMatchObject({ code: 'pass-refused' });
+  await expect(accessTokens.check(login.accessToken, PASSCODE, other)).rejects.toMatchObject({
+    code: 'pass-refused',
+  });
 });
 
 test('a stolen refresh token gives no access token for another key', async () => {

@@ -14,7 +14,7 @@ import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { parseProfile } from '../../../src/client/fleet-keys/profile.ts';
 import { claimsOf } from '../../../src/client/login/access-token.ts';
 import { type ClientKey, clientKeyOf, generateClientKey } from '../../../src/client/login/client-key.ts';
-import { nonceFor, passFor } from '../../../src/client/login/id-token.ts';
+import { accessTokenFor, nonceFor } from '../../../src/client/login/id-token.ts';
 import { tenants } from '../../../src/node/core/config/tenants.ts';
 import { accountServices } from '../../../src/node/core/login/account-services.ts';
 import { readConfig } from '../../../src/node/exchange/config.ts';
@@ -90,7 +90,7 @@ async function deploy(name: string, { realIssuer = '', byFile = false, ...change
     writeFileSync(file, JSON.stringify({ ...exchange, port, dataDir, trace: { level: 'error' } }));
     onTestFinished((await startExchange(readConfig(file))).close);
   }
-  const { passes, stop } = await accountServices({
+  const { accessTokens, stop } = await accountServices({
     tenants: v.parse(tenants, [
       { name: 'example', accountServices: [{ ...accountService, ...changes.node }] },
     ]),
@@ -107,9 +107,9 @@ async function deploy(name: string, { realIssuer = '', byFile = false, ...change
     exchange: app.exchange,
     idOf: (user: string) => accountId('example.org', accountService.issuer, user),
     /** The account that a node sees. The client must compute the same one. */
-    async accountOf(pass: string, { publicKey }: ClientKey) {
-      const { account } = (await passes.check(pass, PASSCODE, publicKey)).place;
-      const { issuer, subject } = claimsOf(new Secret(pass), app.subjectClaim);
+    async accountOf(accessToken: string, { publicKey }: ClientKey) {
+      const { account } = (await accessTokens.check(accessToken, PASSCODE, publicKey)).place;
+      const { issuer, subject } = claimsOf(new Secret(accessToken), app.subjectClaim);
       expect(accountId('example.org', issuer, subject)).toBe(account);
       return account;
     },
@@ -135,7 +135,9 @@ async function byCommand(
   };
   const renewed = await refreshLogin(accounts, pair, login);
   const clientKey = await clientKeyOf(pair);
-  return Promise.all([login.pass, renewed?.pass ?? ''].map((pass) => accountOf(pass, clientKey)));
+  return Promise.all(
+    [login.accessToken, renewed?.accessToken ?? ''].map((accessToken) => accountOf(accessToken, clientKey)),
+  );
 }
 
 const idToken = (name: string, { publicKey }: ClientKey, changed: JWTPayload = {}) =>
@@ -167,10 +169,10 @@ test.each(bothWays(IN_APPS))(
     const { exchange, accountOf, idOf } = await deploy(name, { byFile });
     const [clientKey, other] = [await generateClientKey(), await generateClientKey()];
     const enter = async (changed: JWTPayload = {}) =>
-      passFor(await idToken(name, clientKey, changed), { clientKey, fetch, exchange });
-    const pass = await enter();
-    expect(await accountOf(pass, clientKey)).toBe(idOf(PLAYED[name]!.user));
-    await expect(accountOf(pass, other)).rejects.toMatchObject(REFUSED);
+      accessTokenFor(await idToken(name, clientKey, changed), { clientKey, fetch, exchange });
+    const accessToken = await enter();
+    expect(await accountOf(accessToken, clientKey)).toBe(idOf(PLAYED[name]!.user));
+    await expect(accountOf(accessToken, other)).rejects.toMatchObject(REFUSED);
     for (const wrong of [{ aud: 'another app' }, { iss: `${played.base}other` }, { exp: 1 }])
       await expect(enter(wrong).then((one) => accountOf(one, clientKey))).rejects.toMatchObject(REFUSED);
     for (const nonce of [undefined, 'of an ordinary login'])
@@ -205,7 +207,10 @@ test('oidc-provider: a client with a secret signs in, through an exchange or wit
     signIn({ ...direct, clientSecret: SECRET }, agree),
   ]);
   expect(accounts).toEqual([deployed.idOf('alice'), deployed.idOf('alice')]);
-  expect(decodeJwt(stored.login.pass)).toMatchObject({ sub: 'alice', cnf: { jkt: expect.any(String) } });
+  expect(decodeJwt(stored.login.accessToken)).toMatchObject({
+    sub: 'alice',
+    cnf: { jkt: expect.any(String) },
+  });
   await expect(signIn(direct, agree)).rejects.toThrow(/refuses the client vault: .* has a secret/);
 });
 
@@ -218,7 +223,7 @@ test('a profile that lacks what the provider needs fails at the sign-in, and say
 test('the exchange refuses an ID token that is old, bound to another key, or not signed by the provider', async () => {
   const { exchange } = await deploy('Firebase');
   const clientKey = await generateClientKey();
-  const enter = (token: string) => passFor(token, { clientKey, fetch, exchange });
+  const enter = (token: string) => accessTokenFor(token, { clientKey, fetch, exchange });
   const aged = (seconds: number) => idToken('Firebase', clientKey, { iat: Date.now() / 1000 - seconds });
   await enter(await aged(500));
   await expect(enter(await aged(700))).rejects.toThrow('it is too old: ask the provider for a fresh one');
@@ -228,15 +233,17 @@ test('the exchange refuses an ID token that is old, bound to another key, or not
   const shared = new SignJWT(decodeJwt(await aged(0))).setProtectedHeader({ alg: 'HS256' });
   await expect(enter(await shared.sign(new Uint8Array(32)))).rejects.toThrow('no public key of the provider');
   await expect(enter('opaque')).rejects.toThrow('not a JWT');
-  await expect(passFor(await aged(0), { clientKey, fetch })).rejects.toThrow('not bound to this device');
+  await expect(accessTokenFor(await aged(0), { clientKey, fetch })).rejects.toThrow(
+    'not bound to this device',
+  );
 });
 
 test('an exchange that demands the nonce gives no access token for the ID token of another device', async () => {
   const { exchange } = await deploy('Google with the command');
   const token = await idToken('Google with the command', await generateClientKey());
-  await expect(passFor(token, { clientKey: await generateClientKey(), fetch, exchange })).rejects.toThrow(
-    'its nonce does not name the key of this device',
-  );
+  await expect(
+    accessTokenFor(token, { clientKey: await generateClientKey(), fetch, exchange }),
+  ).rejects.toThrow('its nonce does not name the key of this device');
 });
 
 test('a phone whose clock is an hour fast gets an access token', async () => {
@@ -246,9 +253,9 @@ test('a phone whose clock is an hour fast gets an access token', async () => {
   const now = vi.spyOn(Date, 'now').mockReturnValueOnce(Date.now() + 3_600_000);
   onTestFinished(() => now.mockRestore());
   const counted = vi.fn(fetch);
-  const pass = await passFor(token, { clientKey, fetch: counted, exchange });
+  const accessToken = await accessTokenFor(token, { clientKey, fetch: counted, exchange });
   expect(counted).toHaveBeenCalledTimes(2);
-  expect(await accountOf(pass, clientKey)).toBe(idOf(PLAYED['Firebase']!.user));
+  expect(await accountOf(accessToken, clientKey)).toBe(idOf(PLAYED['Firebase']!.user));
 });
 
 /** @returns a function that takes an ID token with these claims to a node */
@@ -257,7 +264,7 @@ async function door(name: string, changes: Changes) {
   const clientKey = await generateClientKey();
   return async (claims: JWTPayload) =>
     accountOf(
-      await passFor(await idToken(name, clientKey, claims), { clientKey, fetch, exchange }),
+      await accessTokenFor(await idToken(name, clientKey, claims), { clientKey, fetch, exchange }),
       clientKey,
     );
 }

@@ -11,7 +11,8 @@ import { generationIn, type User, WAYS } from './user.ts';
 const POLL = { timeout: 90_000, interval: 300 };
 
 const digestIn = (proof: Proof | undefined): string | undefined =>
-  proof?.standing && decodeMessage('unlock/activate', proof.standing.activation.bytes).digest;
+  proof?.activeRegistration &&
+  decodeMessage('unlock/activate', proof.activeRegistration.activation.bytes).digest;
 
 class Accounts {
   readonly users: readonly User[];
@@ -36,7 +37,7 @@ class Accounts {
   shownAt(site: number, user: User): Promise<(string | undefined)[]> {
     const { member } = this.#disaster.fleet.first.core(site);
     return Promise.all(
-      WAYS.map(async (way) => digestIn(await member.proofOf(slotId(placeOf(user.name, way))))),
+      WAYS.map(async (method) => digestIn(await member.proofOf(slotId(placeOf(user.name, method))))),
     );
   }
 
@@ -106,8 +107,11 @@ export function testAftermath(plan: Plan): void {
         expect((await member.changes(0, 100)).changes).toEqual([]);
         for (const user of accounts.users)
           expect((await accounts.shownAt(site, user)).filter(Boolean)).toEqual([]);
-        const standing = accounts.users[0]!.left.find((proof) => proof?.standing)!.standing!;
-        expect(await member.ask({ op: 'activate', standing })).toMatchObject({ refused: 'no-quorum' });
+        const activeRegistration = accounts.users[0]!.left.find((proof) => proof?.activeRegistration)!
+          .activeRegistration!;
+        expect(await member.ask({ op: 'activate', activeRegistration })).toMatchObject({
+          refused: 'no-quorum',
+        });
         await nodes.stop(site);
         nodes.join(site);
       }

@@ -76,14 +76,14 @@ beforeAll(async () => {
     const person = people[i]!;
     for (let n = 0; n < deposits; n += 1) await person.deposit('right', KEY);
     for (let n = 0; n < wrong; n += 1) await person.recover(`wrong ${n}`);
-    const { proof: standing, copies } = await person.status();
+    const { proof: activeRegistration, copies } = await person.status();
     const active = deposits + Number(isInCopy);
     lost.push({
       name: `user ${i}`,
       slot: person.slot,
       active,
       tried: wrong,
-      proof: { standing: standing!, copies: copies! },
+      proof: { activeRegistration: activeRegistration!, copies: copies! },
     });
   }
   await expectCounters(SITES);
@@ -141,7 +141,7 @@ test('after a restore no lost account looks empty, and the other key opens', asy
 test('a record that a device brings back opens, with no more guesses than it had', async () => {
   for (const { name, tried, proof } of lost) {
     const person = await Person.of(nodes(), name);
-    await nodes().service(1).clients.activate(proof.standing!, person.place, proof.copies);
+    await nodes().service(1).clients.activate(proof.activeRegistration!, person.place, proof.copies);
     expect((await person.status()).reports).toMatchObject([1, 2].map(() => ({ tried: Math.max(tried, 7) })));
     expect(await person.recover('right')).toMatchObject({ kind: 'opened' });
   }

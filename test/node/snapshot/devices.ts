@@ -17,8 +17,8 @@ import { Secret, toBase64url, utf8 } from '../../../src/protocol/exports/base.ts
 import {
   accountId,
   clientKeyId,
+  type RecoveryMethodId,
   type SlotAddress,
-  type WayIn,
 } from '../../../src/protocol/exports/registration.ts';
 import type { SparedFleet } from './spared-fleet.ts';
 
@@ -28,10 +28,10 @@ const YEAR_SECONDS = 365 * 86_400;
 const defaults = new MemoryFleet();
 const verify = fastVerify();
 
-export const placeOf = (user: string, way: WayIn): SlotAddress => ({
+export const placeOf = (user: string, method: RecoveryMethodId): SlotAddress => ({
   tenant: NAME,
   account: accountId(NAME, NAME, user),
-  way,
+  method,
 });
 
 /** What lies between a device and the nodes. A test may change it at any time. */
@@ -63,12 +63,12 @@ function fetchFrom({ first: nodes }: SparedFleet, user: string, network: Network
       JSON.parse(String(init.body)),
       'the body',
     );
-    const { way, clientKey } = body;
+    const { method, clientKey } = body;
     const caller = {
-      place: placeOf(user, way),
+      place: placeOf(user, method),
       clientKey,
       clientKeyId: clientKeyId(clientKey),
-      pass: new Secret(user),
+      accessToken: new Secret(user),
     };
     const answer = await performerOf(nodes.service(site))(ACCEPTS_WITHDRAWALS, operation, body, caller);
     return new Response(encodeText(envelope, network.tamper?.(answer, site) ?? answer));

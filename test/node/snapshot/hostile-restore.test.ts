@@ -87,7 +87,9 @@ test('a copy that an activation would drop does not make a late record count as 
     const altered = { ...copyBy(site, laterPasscode)!, chain: new Uint8Array(194) };
     const copies = [altered, copyBy(1, laterPasscode)!];
     const { member } = disaster.fleet.first.core(site);
-    expect(await member.ask({ op: 'activate', standing: laterPasscode.standing!, copies })).toMatchObject({
+    expect(
+      await member.ask({ op: 'activate', activeRegistration: laterPasscode.activeRegistration!, copies }),
+    ).toMatchObject({
       refused: 'share-refused',
     });
   }

@@ -52,7 +52,7 @@ test("the command gives the snapshot's time before it asks, and again after a wr
     expect(lines).toEqual([expect.stringMatching(/restored from a snapshot of \d{4}-/)]);
     return '90417263';
   };
-  await expect(recoverKey(vault, { way: PASSCODE, ask }, (line) => void lines.push(line))).rejects.toThrow(
+  await expect(recoverKey(vault, { method: PASSCODE, ask }, (line) => void lines.push(line))).rejects.toThrow(
     /is wrong.*snapshot of/,
   );
 });

@@ -225,9 +225,9 @@ test('the approval counts once', async () => {
 });
 
 test.each(['ada', 'cyd'])('the later record of %s wins, but not without its copies', async (name) => {
-  const [{ standing, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
-  expect((await next.service(0).clients.activate(standing!, place)).said).toEqual([]);
-  await next.service(0).clients.activate(standing!, place, copies);
+  const [{ activeRegistration, copies }, { place }] = [later.get(name)!, await Person.of(next, name)];
+  expect((await next.service(0).clients.activate(activeRegistration!, place)).said).toEqual([]);
+  await next.service(0).clients.activate(activeRegistration!, place, copies);
   expect(await recover(name, 'later')).toMatchObject({ kind: 'opened' });
 });
 
@@ -258,7 +258,7 @@ test.each([true, false])(
   async (isWithheld) => {
     isEntryWithheld = isWithheld;
     const [proof, { place }] = [later.get('bob')!, await Person.of(next, 'bob')];
-    await next.service(0).clients.activate(proof.standing!, place, proof.copies);
+    await next.service(0).clients.activate(proof.activeRegistration!, place, proof.copies);
     for (const site of SPARES) await next.service(site).member.teach(proof);
     expect(await recover('bob', 'after')).toMatchObject({ kind: 'opened' });
   },
@@ -269,9 +269,9 @@ test('a surviving token that missed a later record takes it only with copies for
   first.partsOf = async () => ({ restored: () => restored });
   first.readmit(2, SITES);
   await first.start(1);
-  const { standing, copies } = later.get('ada')!;
+  const { activeRegistration, copies } = later.get('ada')!;
   const { member } = first.core(1);
-  const request = { op: 'activate', standing: standing! } as const;
+  const request = { op: 'activate', activeRegistration: activeRegistration! } as const;
   expect(await member.ask(request)).toMatchObject({ refused: 'share-refused' });
   expect(await member.ask({ ...request, copies: copies! })).toHaveProperty('signature');
 });

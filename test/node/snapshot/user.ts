@@ -2,18 +2,18 @@
 import { generateKey, HoldfastError } from '../../../src/client/index.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   KEY_HISTORY,
   PASSCODE,
+  type RecoveryMethodId,
   slotId,
-  type WayIn,
 } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Device, newDevice, placeOf } from './devices.ts';
 import type { Disaster } from './disaster.ts';
 import { type Action, CALLS, Hesitation, type OwnDevice, type Role, type Script } from './scripts.ts';
 
-export const WAYS: readonly WayIn[] = [...ALL_WAYS, KEY_HISTORY];
+export const WAYS: readonly RecoveryMethodId[] = [...ALL_METHODS, KEY_HISTORY];
 
 export interface Credentials {
   readonly passcode: string;
@@ -21,7 +21,9 @@ export interface Credentials {
 }
 
 export const generationIn = (proof: Proof | undefined): number =>
-  proof?.standing ? decodeMessage('unlock/activate', proof.standing.activation.bytes).generation : 0;
+  proof?.activeRegistration
+    ? decodeMessage('unlock/activate', proof.activeRegistration.activation.bytes).generation
+    : 0;
 
 export class User {
   readonly name: string;
@@ -57,15 +59,15 @@ export class User {
   }
 
   /** The latest record at any node. No device is involved, so reading it changes nothing. */
-  async record(way: WayIn): Promise<Proof | undefined> {
+  async record(method: RecoveryMethodId): Promise<Proof | undefined> {
     const { fleet, running } = this.#disaster;
-    const slot = slotId(placeOf(this.name, way));
+    const slot = slotId(placeOf(this.name, method));
     const proofs = await Promise.all(running.map((site) => fleet.first.core(site).member.proofOf(slot)));
     return proofs.sort((a, b) => generationIn(b) - generationIn(a))[0];
   }
 
   records(): Promise<(Proof | undefined)[]> {
-    return Promise.all(WAYS.map((way) => this.record(way)));
+    return Promise.all(WAYS.map((method) => this.record(method)));
   }
 
   /** In an empty account, every action begins with a passcode. */
@@ -121,11 +123,13 @@ export class User {
   /** What a thief with the login can do, and a device of release 0.5 does, and a peer that lacks the copies. */
   async replayWithoutCopies(from: 'client' | 'peer'): Promise<void> {
     const { fleet, running } = this.#disaster;
-    const standing = this.left[WAYS.indexOf(PASSCODE)]?.standing;
-    if (standing === undefined || this.current === undefined) return;
+    const activeRegistration = this.left[WAYS.indexOf(PASSCODE)]?.activeRegistration;
+    if (activeRegistration === undefined || this.current === undefined) return;
     for (const site of running) {
       const { member } = fleet.first.core(site);
-      await (from === 'client' ? member.ask({ op: 'activate', standing }) : member.teach({ standing }));
+      await (from === 'client'
+        ? member.ask({ op: 'activate', activeRegistration })
+        : member.teach({ activeRegistration }));
     }
   }
 }

@@ -162,14 +162,14 @@ it('a listener answers eight pipelined requests, and ends a connection with more
 
 it('a listener asks for a body only if the access token and the length are valid', async () => {
   const port = await serve([]);
-  const ask = (length: number, pass = '') => {
+  const ask = (length: number, accessToken = '') => {
     const head = `POST /ask HTTP/1.1\r\nhost: a\r\nexpect: 100-continue\r\ncontent-type: application/json\r\n`;
-    return converse(port, `${head}content-length: ${length}\r\n${pass}\r\n`, '{}');
+    return converse(port, `${head}content-length: ${length}\r\n${accessToken}\r\n`, '{}');
   };
-  const pass = 'authorization: Bearer a\r\n';
+  const accessToken = 'authorization: Bearer a\r\n';
   expect(await ask(2)).toMatch(/^HTTP\/1.1 401/);
-  expect(await ask(101, pass)).toMatch(/^HTTP\/1.1 413/);
-  expect(await ask(2, pass)).toMatch(/^HTTP\/1.1 100 Continue\r\n\r\nHTTP\/1.1 200/);
+  expect(await ask(101, accessToken)).toMatch(/^HTTP\/1.1 413/);
+  expect(await ask(2, accessToken)).toMatch(/^HTTP\/1.1 100 Continue\r\n\r\nHTTP\/1.1 200/);
 });
 
 /**

@@ -16,14 +16,18 @@ const point = encodePoint(GENERATOR);
 const node = hash(Uint8Array.of(1));
 const statement = { bytes: Uint8Array.of(1, 2, 3), signature: new Uint8Array(64).fill(7) };
 const proof = {
-  standing: { registration: Uint8Array.of(9, 9), votes: [statement, statement], activation: statement },
+  activeRegistration: {
+    registration: Uint8Array.of(9, 9),
+    votes: [statement, statement],
+    activation: statement,
+  },
   attempt: { votes: [statement] },
   confirmation: { confirm: statement, votes: [statement] },
   lock: [statement],
-  cancels: [{ by: { tenant: 'example', account: node, way: PASSCODE }, cancel: statement }],
+  cancels: [{ by: { tenant: 'example', account: node, method: PASSCODE }, cancel: statement }],
 };
 const attempt: RequestOf<'attempt'> = {
-  way: PASSCODE,
+  method: PASSCODE,
   clientKey: point,
   request: statement,
   element: new Uint8Array(162).fill(3),
@@ -37,7 +41,7 @@ const reply = {
     },
   ],
   votes: [statement],
-  standing: proof.standing,
+  activeRegistration: proof.activeRegistration,
 };
 const page = { changes: [{ cursor: 3, slot: node, proof }], next: 3, head: 4 };
 

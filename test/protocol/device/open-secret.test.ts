@@ -67,7 +67,7 @@ function answerOf(share: Secret<Uint8Array> | undefined, i: number, element: Uin
 }
 
 async function dealt(fleet: Fleet, secret: Uint8Array): Promise<Registration> {
-  const place = { tenant: 'test', account: hash(new Uint8Array()), way: PASSCODE };
+  const place = { tenant: 'test', account: hash(new Uint8Array()), method: PASSCODE };
   const deposit = { secret: new Secret(secret), input: RIGHT, policy: POLICY, kdf: KDF_MIN };
   return parseRegistration((await dealRegistration(fleet, place, 1, deposit, tools)).registration, fleet);
 }

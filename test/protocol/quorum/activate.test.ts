@@ -31,25 +31,30 @@ beforeEach(() => {
 it('a member acknowledges an activation with the final counts of the old registration, and starts the new one at zero', () => {
   const [a, b] = bench.members;
   bench.votes(first, 1, element(1), [a, b]);
-  const standing = bench.certify(second, bench.replacing(second, first));
-  const ack = decodeMessage('node/activation-ack', accepted(a.handle({ op: 'activate', standing })).bytes);
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
+  const ack = decodeMessage(
+    'node/activation-ack',
+    accepted(a.handle({ op: 'activate', activeRegistration })).bytes,
+  );
   expect(ack).toMatchObject({ opened: true, oldGeneration: 1, oldTried: 1, oldCleared: 0 });
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 0, cleared: 0 });
 });
 
 it('a member answers a repeated activation with the same acknowledgement, and changes no counter', () => {
   const [a, b] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
-  const ack = accepted(a.handle({ op: 'activate', standing }));
-  accepted(b.handle({ op: 'activate', standing }));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
+  const ack = accepted(a.handle({ op: 'activate', activeRegistration }));
+  accepted(b.handle({ op: 'activate', activeRegistration }));
   bench.votes(second, 1, element(1), [a, b]);
-  expect(a.handle({ op: 'activate', standing })).toBe(ack);
+  expect(a.handle({ op: 'activate', activeRegistration })).toBe(ack);
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
 it('a member stores the new registration before the token ends the old one, and signs after both', () => {
   const [a] = bench.members;
-  accepted(a.handle({ op: 'activate', standing: bench.certify(second, bench.replacing(second, first)) }));
+  accepted(
+    a.handle({ op: 'activate', activeRegistration: bench.certify(second, bench.replacing(second, first)) }),
+  );
   expect(a.did.filter((kind) => ['save', 'commit', 'sign'].includes(kind))).toEqual([
     'save',
     'commit',
@@ -64,9 +69,9 @@ it('a member opens its share at the activation unless it did so for its own vote
   const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
   const rival = bench.deal(2);
   accepted(c.handle(bench.register(rival, bench.replacing(rival, first))));
-  const standing = bench.activated(second, votes);
+  const activeRegistration = bench.activated(second, votes);
   for (const member of [a, c]) {
-    const ack = accepted(member.handle({ op: 'activate', standing }));
+    const ack = accepted(member.handle({ op: 'activate', activeRegistration }));
     expect(decodeMessage('node/activation-ack', ack.bytes).opened).toBe(true);
     expect(member.did.includes('open')).toBe(member === c);
   }
@@ -76,17 +81,20 @@ it('a member that lost its store opens its share unless the certificate has its 
   const [a, b, c] = bench.members;
   const approved = bench.replacing(second, first);
   const votes = [a, b].map((one) => accepted(one.handle(bench.register(second, approved))));
-  const standing = bench.activated(second, votes);
-  const withoutShares = { ...standing, registration: dropShares(second.registration, bench.fleet).bytes };
+  const activeRegistration = bench.activated(second, votes);
+  const withoutShares = {
+    ...activeRegistration,
+    registration: dropShares(second.registration, bench.fleet).bytes,
+  };
   const cases = [
-    { member: a, healsFrom: standing, asksToken: false, opened: true },
+    { member: a, healsFrom: activeRegistration, asksToken: false, opened: true },
     { member: b, healsFrom: withoutShares, asksToken: true, opened: false },
-    { member: c, healsFrom: standing, asksToken: true, opened: true },
+    { member: c, healsFrom: activeRegistration, asksToken: true, opened: true },
   ];
   for (const { member, healsFrom, asksToken, opened } of cases) {
-    accepted(member.handle({ op: 'activate', standing }));
+    accepted(member.handle({ op: 'activate', activeRegistration }));
     member.records.clear();
-    const ack = accepted(member.handle({ op: 'activate', standing: healsFrom }));
+    const ack = accepted(member.handle({ op: 'activate', activeRegistration: healsFrom }));
     expect(decodeMessage('node/activation-ack', ack.bytes).opened).toBe(opened);
     expect(member.did.includes('open')).toBe(asksToken);
   }
@@ -96,27 +104,27 @@ it('a member reserves space for a new slot in a nearly full token before it stor
   const fresh = new Bench();
   const [, , c] = fresh.members;
   c.hasRoom = false;
-  accepted(c.handle({ op: 'activate', standing: fresh.certify(fresh.deal(1)) }));
+  accepted(c.handle({ op: 'activate', activeRegistration: fresh.certify(fresh.deal(1)) }));
   expect(c.did.indexOf('commit')).toBeLessThan(c.did.indexOf('save'));
 });
 
 it('a member does not refill the guesses when the store lost the record', () => {
   const [a, b] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
-  for (const member of [a, b]) accepted(member.handle({ op: 'activate', standing }));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
+  for (const member of [a, b]) accepted(member.handle({ op: 'activate', activeRegistration }));
   bench.votes(second, 1, element(1), [a, b]);
   a.records.clear();
-  accepted(a.handle({ op: 'activate', standing }));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
   expect(a.did).not.toContain('commit');
   expect(a.counters.get(first.registration.slot)).toMatchObject({ active: 2, tried: 1 });
 });
 
 it('a member keeps its vote for a later generation when an earlier one comes into force', () => {
   const [a] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
   const third = bench.deal(3);
   accepted(a.handle(bench.register(third, bench.replacing(third, first))));
-  accepted(a.handle({ op: 'activate', standing }));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
   expect(a.counters.get(first.registration.slot)).toMatchObject({ voted: 3, active: 2 });
 });
 
@@ -124,28 +132,32 @@ it('a member commits the activation again if a power cut erased it from the toke
   const [a] = bench.members;
   const { slot } = first.registration;
   const before = a.counters.get(slot) ?? expect.fail('no counters');
-  const standing = bench.certify(second, bench.replacing(second, first));
-  accepted(a.handle({ op: 'activate', standing }));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
   a.counters.set(slot, before);
-  accepted(a.handle({ op: 'activate', standing }));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
   expect(a.counters.get(slot)).toMatchObject({ active: 2 });
 });
 
 it('a member refuses an activation whose shares a coordinator removed, and keeps the old passcode working', () => {
   const [a, b] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
   const registration = dropShares(second.registration, bench.fleet).bytes;
-  expect(codeOf(a.handle({ op: 'activate', standing: { ...standing, registration } }))).toBe('share-refused');
+  expect(
+    codeOf(a.handle({ op: 'activate', activeRegistration: { ...activeRegistration, registration } })),
+  ).toBe('share-refused');
   expect(a.changed).toBe(false);
   const [own, ...others] = second.registration.shares;
   const [hashed] = parseRegistration(registration, bench.fleet).shares;
   if (own === undefined || hashed === undefined) expect.fail('no shares');
   const without = encodeRegistration(coreOf(second.registration), [hashed, ...others]);
-  expect(codeOf(a.handle({ op: 'activate', standing: { ...standing, registration: without } }))).toBe(
-    'share-refused',
-  );
+  expect(
+    codeOf(
+      a.handle({ op: 'activate', activeRegistration: { ...activeRegistration, registration: without } }),
+    ),
+  ).toBe('share-refused');
   expect(bench.votes(first, 1, element(1), [a, b])).toHaveLength(2);
-  accepted(a.handle({ op: 'activate', standing }));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
 });
 
 it('a member restores a missing share in its record without changing a counter or losing a vote', () => {
@@ -153,32 +165,32 @@ it('a member restores a missing share in its record without changing a counter o
   const { slot } = first.registration;
   const votes = bench.guess(first, 1, element(1), [a, b]);
   const record = a.records.get(slot);
-  if (record?.standing === undefined) throw new Error('nothing is active');
-  const whole = record.standing;
+  if (record?.activeRegistration === undefined) throw new Error('nothing is active');
+  const whole = record.activeRegistration;
   a.records.set(slot, {
     ...record,
-    standing: { ...whole, registration: dropShares(first.registration, bench.fleet).bytes },
+    activeRegistration: { ...whole, registration: dropShares(first.registration, bench.fleet).bytes },
   });
-  accepted(a.handle({ op: 'activate', standing: whole }));
+  accepted(a.handle({ op: 'activate', activeRegistration: whole }));
   expect(a.did).not.toContain('commit');
-  expect(a.records.get(slot)?.standing?.registration).toEqual(first.registration.bytes);
+  expect(a.records.get(slot)?.activeRegistration?.registration).toEqual(first.registration.bytes);
   expect(a.records.get(slot)?.attempt?.votes).toEqual(votes);
 });
 
 it('a member does not restore an erased share, and accepts a registration without shares if a lock explains it', () => {
   const [a, b, c] = bench.members;
   const { slot, core } = second.registration;
-  const standing = bench.certify(second, bench.replacing(second, first));
-  for (const member of [a, b]) accepted(member.handle({ op: 'activate', standing }));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
+  for (const member of [a, b]) accepted(member.handle({ op: 'activate', activeRegistration }));
   for (const attempt of [1, 2, 3]) bench.guess(second, attempt, element(attempt), [a, b]);
   const lock = [a, b].map((member) => accepted(member.handle({ op: 'lock', place: core.place }, 2)));
   a.learn({ lock });
   expect(a.run(erase(a.member, core.place))).toBe(true);
-  accepted(a.handle({ op: 'activate', standing }));
-  const erased = a.records.get(slot)?.standing ?? expect.fail('nothing is active');
+  accepted(a.handle({ op: 'activate', activeRegistration }));
+  const erased = a.records.get(slot)?.activeRegistration ?? expect.fail('nothing is active');
   expect(erased.registration).toEqual(dropShares(second.registration, bench.fleet).bytes);
 
-  c.learn({ standing: erased, lock });
+  c.learn({ activeRegistration: erased, lock });
   expect(c.counters.get(slot)).toMatchObject({ active: 2, tried: 3, locked: true });
 });
 
@@ -188,9 +200,9 @@ it('a member says in its acknowledgement whether its share opened', () => {
   const anothers = registration.shares[0] ?? expect.fail('no share');
   const encoded = encodeRegistration(coreOf(registration), [...registration.shares.slice(0, -1), anothers]);
   const broken = { ...second, registration: parseRegistration(encoded, bench.fleet) };
-  const standing = bench.certify(broken, bench.replacing(broken, first));
+  const activeRegistration = bench.certify(broken, bench.replacing(broken, first));
   expect(
-    decodeMessage('node/activation-ack', accepted(c.handle({ op: 'activate', standing })).bytes),
+    decodeMessage('node/activation-ack', accepted(c.handle({ op: 'activate', activeRegistration })).bytes),
   ).toMatchObject({ opened: false });
 });
 
@@ -204,17 +216,23 @@ it("a member records each registration, replacement and deletion in the account'
 
 it('a member refuses an activation with too few votes, with another registration, or with an earlier generation', () => {
   const [a, , c] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
   expect(() =>
-    a.handle({ op: 'activate', standing: { ...standing, votes: standing.votes.slice(1) } }),
+    a.handle({
+      op: 'activate',
+      activeRegistration: { ...activeRegistration, votes: activeRegistration.votes.slice(1) },
+    }),
   ).toThrow(refused('not-certified'));
   const other = bench.deal(2);
   expect(() =>
-    a.handle({ op: 'activate', standing: { ...standing, registration: other.registration.bytes } }),
+    a.handle({
+      op: 'activate',
+      activeRegistration: { ...activeRegistration, registration: other.registration.bytes },
+    }),
   ).toThrow(refused('not-certified'));
-  const old = c.records.get(first.registration.slot)?.standing;
-  accepted(c.handle({ op: 'activate', standing }));
-  expect(old && codeOf(c.handle({ op: 'activate', standing: old }))).toBe('stale-generation');
+  const old = c.records.get(first.registration.slot)?.activeRegistration;
+  accepted(c.handle({ op: 'activate', activeRegistration }));
+  expect(old && codeOf(c.handle({ op: 'activate', activeRegistration: old }))).toBe('stale-generation');
   expect(c.changed).toBe(false);
 });
 
@@ -227,15 +245,15 @@ it('a member refuses another registration under the generation in force, even if
     signMessage('node/register-vote', { ...about, signer: key.id, sequence: 1n }, key.sign),
   );
   const activation = signMessage('unlock/activate', { ...about, signer: unlock.id }, unlock.sign);
-  expect(codeOf(c.handle({ op: 'activate', standing: { registration: bytes, votes, activation } }))).toBe(
-    'stale-generation',
-  );
-  expect(c.records.get(slot)?.standing?.registration).toEqual(first.registration.bytes);
+  expect(
+    codeOf(c.handle({ op: 'activate', activeRegistration: { registration: bytes, votes, activation } })),
+  ).toBe('stale-generation');
+  expect(c.records.get(slot)?.activeRegistration?.registration).toEqual(first.registration.bytes);
 });
 
 it('a member refuses an activation that the right unlock key signed for another registration', () => {
   const [a] = bench.members;
-  const standing = bench.certify(second, bench.replacing(second, first));
+  const activeRegistration = bench.certify(second, bench.replacing(second, first));
   const { slot, generation } = second.registration;
   const fields = {
     fleet: bench.fleet.id,
@@ -245,9 +263,9 @@ it('a member refuses an activation that the right unlock key signed for another 
     digest: first.registration.digest,
   };
   const activation = signMessage('unlock/activate', fields, second.unlock.sign);
-  expect(() => a.handle({ op: 'activate', standing: { ...standing, activation } })).toThrow(
-    refused('malformed'),
-  );
+  expect(() =>
+    a.handle({ op: 'activate', activeRegistration: { ...activeRegistration, activation } }),
+  ).toThrow(refused('malformed'));
   expect(a.changed).toBe(false);
 });
 

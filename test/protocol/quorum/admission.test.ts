@@ -131,18 +131,18 @@ describe('an account that is empty in this fleet', () => {
   it('has nothing to delete, so a thief with the login cannot use up the generation numbers of its first deposit', () => {
     const gone = bench.deal(1, true, { by: 'thief' });
     expect([[], nothing()].map((owners) => outcome(gone, owners))).toEqual(['not-found', 'not-found']);
-    expect(outcome(bench.deal(1, true, { by: 'thief', way: RECOVERY_CODE }), [])).toBe('not-found');
+    expect(outcome(bench.deal(1, true, { by: 'thief', method: RECOVERY_CODE }), [])).toBe('not-found');
     expect(a.changed).toBe(false);
     expect(outcome(first, nothing())).toBe('accepted');
   });
 
   it('cannot begin with a recovery code', () => {
-    expect(outcome(bench.deal(1, false, { way: RECOVERY_CODE }), nothing())).toBe('not-allowed');
+    expect(outcome(bench.deal(1, false, { method: RECOVERY_CODE }), nothing())).toBe('not-allowed');
   });
 });
 
 describe('a member does not believe', () => {
-  const elsewhere = () => bench.deal(1, false, { way: RECOVERY_CODE });
+  const elsewhere = () => bench.deal(1, false, { method: RECOVERY_CODE });
 
   it.each([
     ['nobody', () => []],
@@ -186,13 +186,13 @@ describe('a member that is asked who owns an account', () => {
   it('names nobody before a deposit, the owners of all ways in after it, and nobody after deletion', () => {
     expect(owners()).toEqual([]);
     bench.activateEverywhere(first);
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     bench.activateEverywhere(code, approved(code, first));
     expect(owners()).toEqual([first.owner.publicKey]);
     const gone = bench.deal(2, true);
     bench.activateEverywhere(gone, approved(gone, first));
     expect(owners()).toEqual([first.owner.publicKey]);
-    const codeGone = bench.deal(2, true, { way: RECOVERY_CODE });
+    const codeGone = bench.deal(2, true, { method: RECOVERY_CODE });
     bench.activateEverywhere(codeGone, approved(codeGone, first));
     expect(owners()).toEqual([]);
   });
@@ -234,7 +234,7 @@ describe('a client', () => {
     const phone = new Phone(bench, (generation) => bench.deal(generation));
     phone.elsewhere = owned(thief());
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'refused' });
-    expect(phone.memo).toEqual({});
+    expect(phone.pending).toEqual({});
     phone.elsewhere = nothing();
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited' });
     expect(phone.sent('register').every(({ owners }) => owners?.length === 3)).toBe(true);

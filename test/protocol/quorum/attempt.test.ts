@@ -221,9 +221,9 @@ describe('a member that answers a guess', () => {
     const [a, b, c] = bench.members;
     const { slot } = deal.registration;
     const record = c.records.get(slot);
-    if (record?.standing === undefined) throw new Error('nothing is active');
+    if (record?.activeRegistration === undefined) throw new Error('nothing is active');
     const registration = dropShares(deal.registration, bench.fleet).bytes;
-    c.records.set(slot, { ...record, standing: { ...record.standing, registration } });
+    c.records.set(slot, { ...record, activeRegistration: { ...record.activeRegistration, registration } });
     const votes = bench.votes(deal, 1, element(1), [a, b]);
     expect(refusalOf(() => c.handle(bench.attempt('answer', deal, 1, element(1), votes)))).toBe(
       'share-refused',

@@ -9,7 +9,7 @@ import { cancel } from '../../../src/protocol/quorum/member/cancel.ts';
 import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../../src/protocol/quorum/requests.ts';
 import { dropShares, parseRegistration } from '../../../src/protocol/registration/registration.ts';
-import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
+import { PASSKEYS, RECOVERY_CODE, type RecoveryMethodId } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refused } from '../../refusal.ts';
@@ -44,7 +44,7 @@ describe('in an account where nothing is in force, a member', () => {
   });
 
   it('refuses a recovery code before there is a passcode', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, approval(code))).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });
@@ -72,7 +72,7 @@ describe('somebody with only a login', () => {
   });
 
   it('cannot add a way in without waiting as long as the owner chose', () => {
-    const code = thief(1, { way: RECOVERY_CODE, waits: 0 });
+    const code = thief(1, { method: RECOVERY_CODE, waits: 0 });
     expect(requested(code, approval(code))).toMatchObject({
       refused: 'cooling-off',
       evidence: { secondsLeft: 60 },
@@ -118,8 +118,10 @@ describe('somebody with only a login', () => {
     const owners = bench.deal(2);
     const mine = thief(2);
     expect(outcome(mine, approval(owners))).toBe('cooling-off');
-    const elsewhere = bench.deal(1, false, { way: RECOVERY_CODE });
-    expect(outcome(thief(1, { way: RECOVERY_CODE }), bench.replacing(elsewhere, first))).toBe('cooling-off');
+    const elsewhere = bench.deal(1, false, { method: RECOVERY_CODE });
+    expect(outcome(thief(1, { method: RECOVERY_CODE }), bench.replacing(elsewhere, first))).toBe(
+      'cooling-off',
+    );
   });
 });
 
@@ -129,7 +131,7 @@ describe('the holder of the backup key', () => {
   });
 
   it('replaces, adds and removes a way in at once', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('accepted');
     const next = bench.deal(2);
     expect(outcome(next, bench.replacing(next, first))).toBe('accepted');
@@ -173,9 +175,9 @@ describe('the holder of the backup key', () => {
   });
 
   it('cannot object with the key of a way in that was deleted', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, first));
-    const gone = bench.deal(2, true, { way: RECOVERY_CODE });
+    const gone = bench.deal(2, true, { method: RECOVERY_CODE });
     bench.activateEverywhere(gone, bench.replacing(gone, first));
     expect(object(bench.deal(2), gone, gone.unlock)).toMatchObject({ refused: 'not-allowed' });
   });
@@ -207,7 +209,7 @@ describe('the holder of the backup key', () => {
 
   it('can object only in this account and slot', () => {
     const next = bench.deal(2, false, { by: 'thief' });
-    const code = bench.deal(2, false, { way: RECOVERY_CODE });
+    const code = bench.deal(2, false, { method: RECOVERY_CODE });
     const { cancel: objection, by } = bench.objecting(next, first);
     const at = (place: typeof by, whose: typeof by) => () =>
       a.run(cancel(a.member, place, { by: whose, cancel: objection }));
@@ -217,7 +219,7 @@ describe('the holder of the backup key', () => {
 
   it('is not recognised while the store is behind the token, so the member decides nothing', () => {
     a.records.delete(first.registration.slot);
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, first))).toBe('unknown-generation');
   });
 });
@@ -229,11 +231,11 @@ describe('when the record of what is in force is lost, a member', () => {
     const reply = a.handle(bench.register(deal, approval), peersSynced);
     return isRefusal(reply) ? reply : 'voted';
   };
-  let standing: ProvenRegistration;
+  let activeRegistration: ProvenRegistration;
 
   beforeEach(() => {
-    standing = bench.certify(first);
-    a.handle({ op: 'activate', standing });
+    activeRegistration = bench.certify(first);
+    a.handle({ op: 'activate', activeRegistration });
     a.records.delete(first.registration.slot);
     bench.coolingOff = { minSeconds: 0, maxSeconds: 90 };
   });
@@ -263,7 +265,7 @@ describe('when the record of what is in force is lost, a member', () => {
     const gone = bench.deal(2, true);
     const votes = () => bench.members.map((member) => member.handle(bench.register(gone), 2));
     for (const member of bench.members.slice(1)) {
-      member.handle({ op: 'activate', standing });
+      member.handle({ op: 'activate', activeRegistration });
       member.records.delete(first.registration.slot);
     }
     expect(votes()).toMatchObject(
@@ -273,17 +275,20 @@ describe('when the record of what is in force is lost, a member', () => {
     const { slot, generation, digest, bytes } = gone.registration;
     const fields = { fleet: bench.fleet.id, signer: gone.unlock.id, slot, generation, digest };
     const activation = signMessage('unlock/activate', fields, gone.unlock.sign);
-    a.handle({ op: 'activate', standing: { registration: bytes, votes: votes().map(accepted), activation } });
+    a.handle({
+      op: 'activate',
+      activeRegistration: { registration: bytes, votes: votes().map(accepted), activation },
+    });
     expect(decodeMessage('node/owners', accepted(owners()).bytes).owners).toEqual([]);
   });
 
   it('lets somebody with the login announce the deletion of a passkey, but not add one', () => {
-    const way = PASSKEYS[0] as WayIn;
-    expect(requested(bench.deal(1, true, { way }))).toMatchObject({
+    const method = PASSKEYS[0] as RecoveryMethodId;
+    expect(requested(bench.deal(1, true, { method }))).toMatchObject({
       refused: 'cooling-off',
       evidence: { secondsLeft: 90 },
     });
-    expect(requested(bench.deal(1, false, { way, credential: CREDENTIAL }))).toMatchObject({
+    expect(requested(bench.deal(1, false, { method, credential: CREDENTIAL }))).toMatchObject({
       refused: 'not-allowed',
     });
   });
@@ -297,7 +302,7 @@ describe('when the record of what is in force is lost, a member', () => {
     const thief = bench.deal(2, false, { by: 'thief' });
     expect(requested(thief)).toMatchObject({ refused: 'cooling-off' });
     bench.pass(90_000);
-    a.learn({ standing });
+    a.learn({ activeRegistration });
     expect(requested(thief)).toMatchObject({ refused: 'cooling-off', evidence: { secondsLeft: 60 } });
     const own = bench.deal(2);
     expect(requested(own, 0, bench.replacing(own, first))).toBe('voted');
@@ -313,7 +318,7 @@ describe('a member', () => {
   it('with a full token refuses new slots, and continues with the slots that it counts', () => {
     bench.activateEverywhere(first);
     a.hasRoom = false;
-    const [code, next] = [bench.deal(1, false, { way: RECOVERY_CODE }), bench.deal(2)];
+    const [code, next] = [bench.deal(1, false, { method: RECOVERY_CODE }), bench.deal(2)];
     expect(outcome(code, bench.replacing(code, first))).toBe('token-full');
     expect(outcome(next, bench.replacing(next, first))).toBe('accepted');
   });
@@ -349,10 +354,10 @@ describe('a member', () => {
     bench.activateEverywhere(first);
     const [next, later, waits] = [bench.deal(2), bench.deal(3), bench.deal(4, false, { by: 'thief' })];
     expect(outcome(bench.deal(2, false, { by: 'thief' }))).toBe('cooling-off');
-    const standing = bench.certify(next, bench.replacing(next, first));
+    const activeRegistration = bench.certify(next, bench.replacing(next, first));
     const vote = requested(later, bench.replacing(later, first));
     expect(outcome(waits)).toBe('cooling-off');
-    a.handle({ op: 'activate', standing });
+    a.handle({ op: 'activate', activeRegistration });
     expect(requested(later, bench.replacing(later, first))).toBe(vote);
     expect(
       a.records.get(first.registration.slot)?.announcements?.map(({ generation }) => generation),

@@ -30,14 +30,18 @@ import { isRefusal, type Member, type Reply } from '../../../src/protocol/quorum
 import {
   accountId,
   PASSCODE,
+  type RecoveryMethodId,
   type SlotAddress,
-  type WayIn,
 } from '../../../src/protocol/registration/slot.ts';
 import type { Message, Operation } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { type Deal, Keys, type SigningKey, Vault } from '../../simulation/cryptography.ts';
 
-const PLACE: SlotAddress = { tenant: 'tenant', account: accountId('bench', 'issuer', 'ada'), way: PASSCODE };
+const PLACE: SlotAddress = {
+  tenant: 'tenant',
+  account: accountId('bench', 'issuer', 'ada'),
+  method: PASSCODE,
+};
 const NOW_MS = 1_800_000_000_000;
 /** An element with this byte is not proven. */
 export const BAD = 0xbd;
@@ -228,7 +232,7 @@ export class Bench {
     tombstone = false,
     other: {
       readonly by?: string;
-      readonly way?: WayIn;
+      readonly method?: RecoveryMethodId;
       readonly waits?: number;
       readonly guesses?: number;
       readonly graceSeconds?: number;
@@ -239,7 +243,7 @@ export class Bench {
   ): Deal {
     const {
       by = 'ada',
-      way = PASSCODE,
+      method = PASSCODE,
       waits = 60,
       guesses = 3,
       graceSeconds = 0,
@@ -250,7 +254,7 @@ export class Bench {
     return this.vault.deal({
       by,
       device: 'phone',
-      place: { ...PLACE, ...place, way },
+      place: { ...PLACE, ...place, method },
       generation,
       passcode: '135790',
       tombstone,
@@ -289,7 +293,7 @@ export class Bench {
       place: core.place,
       clientKey: this.#client.publicKey,
       clientKeyId: this.#client.id,
-      pass: new Secret('pass'),
+      accessToken: new Secret('pass'),
     };
     return { caller, request };
   }
@@ -354,9 +358,9 @@ export class Bench {
 
   /** Activates it at all members. */
   activateEverywhere(deal: Deal, approval?: Signed): ProvenRegistration {
-    const standing = this.certify(deal, approval);
-    for (const member of this.members) accepted(member.handle({ op: 'activate', standing }));
-    return standing;
+    const activeRegistration = this.certify(deal, approval);
+    for (const member of this.members) accepted(member.handle({ op: 'activate', activeRegistration }));
+    return activeRegistration;
   }
 
   /** The given members' votes for one guess. */

@@ -118,9 +118,9 @@ it('a status reports a vote for a later generation separately from the generatio
 
 it('a member learns from an activation what its voters counted', () => {
   const next = bench.deal(2);
-  const standing = bench.certify(next, bench.replacing(next, deal));
+  const activeRegistration = bench.certify(next, bench.replacing(next, deal));
   c.seen.clear();
-  accepted(c.handle({ op: 'activate', standing }));
+  accepted(c.handle({ op: 'activate', activeRegistration }));
   for (const member of [a, b]) expect(c.seen.get(member.key.id)).toBeGreaterThan(EPOCH);
 });
 
@@ -132,7 +132,7 @@ describe('a member in quarantine', () => {
   /** The sequences of the register votes that put it in force. */
   const sequences = () =>
     new Map(
-      (c.records.get(slot)?.standing?.votes ?? []).map(({ bytes }) => {
+      (c.records.get(slot)?.activeRegistration?.votes ?? []).map(({ bytes }) => {
         const { signer, sequence } = decodeMessage('node/register-vote', bytes);
         return [signer, sequence] as const;
       }),

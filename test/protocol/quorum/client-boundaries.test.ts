@@ -104,7 +104,7 @@ it.each(['generation', 'digest'] as const)(
     };
     const blind = new Uint8Array(32).fill(9);
     const old = bench.vault.blind(phone.passcode, blind);
-    phone.memo = { attempt: { generation, digest, attempt: 1, element: old, blind } };
+    phone.pending = { attempt: { generation, digest, attempt: 1, element: old, blind } };
     expect(phone.run(recover(phone.client)).kind).toBe('opened');
     expect(phone.sent('attempt').map(({ element }) => element)).not.toContainEqual(old);
   },
@@ -112,8 +112,8 @@ it.each(['generation', 'digest'] as const)(
 
 it('a confirmation that came too late for a lock is dropped', () => {
   const request = bench.confirm(deal, 3, lockUp());
-  phone.memo = { confirmation: request.op === 'confirm' ? request.confirmed : expect.unreachable() };
-  expect([phone.run(pushConfirmation(phone.client)), phone.memo.confirmation]).toEqual([false, undefined]);
+  phone.pending = { confirmation: request.op === 'confirm' ? request.confirmed : expect.unreachable() };
+  expect([phone.run(pushConfirmation(phone.client)), phone.pending.confirmation]).toEqual([false, undefined]);
 });
 
 it('the key of another account or tenant signs no objection', () => {

@@ -103,12 +103,15 @@ describe('a record counts as lost', () => {
 });
 
 it('a status keeps the latest registration that any coordinator proves', () => {
-  const old = a.records.get(deal.registration.slot)!.standing!;
+  const old = a.records.get(deal.registration.slot)!.activeRegistration!;
   const second = bench.deal(2);
   const proven = replace(second);
   const third = bench.deal(3);
   bench.activateEverywhere(third, bench.replacing(third, second));
-  phone.instead = (call) => ({ ...phone.relay(call), standing: phone.calls.length === 2 ? proven : old });
+  phone.instead = (call) => ({
+    ...phone.relay(call),
+    activeRegistration: phone.calls.length === 2 ? proven : old,
+  });
   expect(status()).toMatchObject({ registration: { generation: 2 }, proof: proven });
 });
 
@@ -147,11 +150,11 @@ describe('a recovery', () => {
   it('continues no guess at a registration that was replaced', () => {
     silence('attempt');
     phone.run(recover(phone.client));
-    const { blind } = phone.memo.attempt!;
+    const { blind } = phone.pending.attempt!;
     replace();
     phone.run(recover(phone.client));
-    expect(phone.memo.attempt).toMatchObject({ generation: 2 });
-    expect(phone.memo.attempt?.blind).not.toEqual(blind);
+    expect(phone.pending.attempt).toMatchObject({ generation: 2 });
+    expect(phone.pending.attempt?.blind).not.toEqual(blind);
   });
 
   it('takes neither its number nor the guesses left from another generation', () => {
@@ -159,11 +162,11 @@ describe('a recovery', () => {
     const next = bench.deal(2);
     const before = status().reports;
     expect(guessesLeft(bench.fleet, next.registration, before, 0)).toBe(3);
-    const standing = bench.certify(next, bench.replacing(next, deal));
-    accepted(a.handle({ op: 'activate', standing }));
+    const activeRegistration = bench.certify(next, bench.replacing(next, deal));
+    accepted(a.handle({ op: 'activate', activeRegistration }));
     silence('attempt');
     phone.run(recover(phone.client));
-    expect(phone.memo.attempt).toMatchObject({ generation: 2, attempt: 1 });
+    expect(phone.pending.attempt).toMatchObject({ generation: 2, attempt: 1 });
   });
 
   it('says how long to wait after a wrong guess, and which nodes a lock waits for', () => {
@@ -181,7 +184,7 @@ describe('a recovery', () => {
 });
 
 describe('a saved confirmation', () => {
-  const push = () => [phone.run(pushConfirmation(phone.client)), phone.memo.confirmation !== undefined];
+  const push = () => [phone.run(pushConfirmation(phone.client)), phone.pending.confirmation !== undefined];
   beforeEach(() => {
     silence('confirm');
     phone.run(recover(phone.client));
@@ -299,7 +302,7 @@ describe('the history', () => {
 });
 
 it('a passkey opens with the answers of a threshold, and is called refused only if the nodes agree', () => {
-  const passkey = bench.deal(1, false, { way: PASSKEYS[0]!, credential: CREDENTIAL });
+  const passkey = bench.deal(1, false, { method: PASSKEYS[0]!, credential: CREDENTIAL });
   bench.activateEverywhere(passkey, bench.replacing(passkey, deal));
   const device = new Phone(bench, () => passkey);
   const none = new Uint8Array();

@@ -37,18 +37,18 @@ describe('a client that deposits', () => {
   it('saves the deposit before it activates, and finishes when a quorum opened its shares', () => {
     let saved: boolean | undefined;
     phone.instead = (call) => {
-      if (call.op === 'activate') saved = phone.memo.deposit?.votes !== undefined;
+      if (call.op === 'activate') saved = phone.pending.deposit?.votes !== undefined;
       return undefined;
     };
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', acknowledged: 3 });
     expect(saved).toBe(true);
-    expect(phone.memo.deposit).toBeUndefined();
+    expect(phone.pending.deposit).toBeUndefined();
   });
 
   it('keeps the deposit as unfinished while only one member has acknowledged it', () => {
     phone.receiveOnlyFrom('activate', [a]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
-    expect(phone.memo.deposit?.votes).toBeDefined();
+    expect(phone.pending.deposit?.votes).toBeDefined();
   });
 
   it('is unfinished while too few members that acknowledged it opened their shares', () => {
@@ -71,7 +71,7 @@ describe('a client that deposits', () => {
       return { ...rest, said: all.map((one) => (one.node === a.key.id ? one : unopened(one))) };
     };
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
-    expect(phone.memo.deposit?.told).toBeUndefined();
+    expect(phone.pending.deposit?.told).toBeUndefined();
   });
 
   it('activates only with the votes of a quorum', () => {
@@ -91,10 +91,10 @@ describe('a client that deposits', () => {
   });
 
   it('counts only acknowledgements of the registration that it activated', () => {
-    const standing = bench.certify(bench.deal(1));
+    const activeRegistration = bench.certify(bench.deal(1));
     phone.instead = (call) =>
       call.op === 'activate'
-        ? collectReplies(bench.members, (member) => member.handle({ op: 'activate', standing }))
+        ? collectReplies(bench.members, (member) => member.handle({ op: 'activate', activeRegistration }))
         : undefined;
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
   });
@@ -127,7 +127,7 @@ describe('a client that deposits', () => {
         ? collectReplies(bench.members, (member) => replies.get(member) ?? stale)
         : undefined;
     expect(phone.run(deposit(phone.client))).toEqual({ kind: 'waiting', secondsLeft: 60 });
-    expect(phone.memo.deposit).toBeDefined();
+    expect(phone.pending.deposit).toBeDefined();
   });
 
   describe('after it has opened the key', () => {
@@ -163,7 +163,7 @@ describe('a client that deposits', () => {
       phone.receiveOnlyFrom('activate', []);
       phone.run(deposit(phone.client));
       phone.instead = () => undefined;
-      const { registration } = bench.deal(9, false, { way: RECOVERY_CODE });
+      const { registration } = bench.deal(9, false, { method: RECOVERY_CODE });
       expect(phone.run(deposit(phone.client, { authority: { ...authority, registration } }))).toMatchObject({
         generation: 2,
       });
@@ -191,12 +191,12 @@ describe('a client that deposits', () => {
   it('keeps the deposit until all members have it, and sends it to them', () => {
     phone.receiveOnlyFrom('activate', [a, b]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'deposited', acknowledged: 2 });
-    expect(phone.memo.deposit?.told).toBe(true);
+    expect(phone.pending.deposit?.told).toBe(true);
     expect(phone.run(pushActivation(phone.client))).toBe(false);
-    expect(phone.memo.deposit).toBeDefined();
+    expect(phone.pending.deposit).toBeDefined();
     phone.instead = () => undefined;
     expect(phone.run(pushActivation(phone.client))).toBe(true);
-    expect(phone.memo.deposit).toBeUndefined();
+    expect(phone.pending.deposit).toBeUndefined();
   });
 
   it('gives way when another registration has come into force under its generation', () => {
@@ -209,7 +209,7 @@ describe('a client that deposits', () => {
     }
     bench.activateEverywhere(bench.deal(1));
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'superseded', generation: 1 });
-    expect(phone.memo.deposit).toBeUndefined();
+    expect(phone.pending.deposit).toBeUndefined();
   });
 
   describe('after an earlier command left a deposit unfinished', () => {
@@ -231,7 +231,7 @@ describe('a client that deposits', () => {
     it('starts over if one node refuses the earlier deposit and too few others are up to confirm the refusal', () => {
       terms = { waits: bench.coolingOff.maxSeconds + 1 };
       phone.run(deposit(phone.client, {}, false));
-      const earlier = phone.memo.deposit?.registration;
+      const earlier = phone.pending.deposit?.registration;
       expect(earlier).toBeDefined();
       terms = { waits: 60 };
       const refusal = refuse('not-found', 'there is nothing to delete');
@@ -280,10 +280,10 @@ describe('a client that deposits', () => {
         : undefined;
     phone.instead = saying([a]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'unfinished' });
-    expect(phone.memo.deposit).toBeDefined();
+    expect(phone.pending.deposit).toBeDefined();
     phone.instead = saying([a, b]);
     expect(phone.run(deposit(phone.client))).toMatchObject({ kind: 'refused' });
-    expect(phone.memo.deposit).toBeUndefined();
+    expect(phone.pending.deposit).toBeUndefined();
   });
 });
 
@@ -362,22 +362,22 @@ describe('a client that asks for the status of an account', () => {
 
   it('asks another node when the first one hides a registration that members say is in force', () => {
     let turn = 0;
-    altered(({ standing, ...rest }) => {
+    altered(({ activeRegistration, ...rest }) => {
       turn += 1;
-      return turn === 1 || standing === undefined ? rest : { ...rest, standing };
+      return turn === 1 || activeRegistration === undefined ? rest : { ...rest, activeRegistration };
     });
     expect(phone.run(fetchStatus(phone.client)).registration?.digest).toBe(deal.registration.digest);
   });
 
   it('refuses the registration of another way in', () => {
-    const code = bench.deal(2, false, { way: RECOVERY_CODE });
-    const standing = bench.certify(code, bench.replacing(code, deal));
-    altered((now) => ({ ...now, standing }));
+    const code = bench.deal(2, false, { method: RECOVERY_CODE });
+    const activeRegistration = bench.certify(code, bench.replacing(code, deal));
+    altered((now) => ({ ...now, activeRegistration }));
     expect(phone.run(fetchStatus(phone.client)).registration).toBeUndefined();
   });
 
   it('does not report an empty account while members say that something is in force', () => {
-    altered(({ standing: _, ...rest }) => rest);
+    altered(({ activeRegistration: _, ...rest }) => rest);
     expect(() => phone.run(fetchProvenStatus(phone.client))).toThrow(refused('no-quorum'));
   });
 

@@ -14,7 +14,7 @@ function withContacts(waits = 60) {
   const passcode = bench.deal(1);
   bench.activateEverywhere(passcode);
   const deal = (generation: number) =>
-    bench.deal(generation, false, { way: CONTACTS, guesses: UNLIMITED_GUESSES, waits });
+    bench.deal(generation, false, { method: CONTACTS, guesses: UNLIMITED_GUESSES, waits });
   const contacts = deal(1);
   bench.activateEverywhere(contacts, bench.replacing(contacts, passcode));
   const vote = (member: BenchMember, element = ELEMENT) =>

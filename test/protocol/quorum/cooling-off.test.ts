@@ -91,8 +91,8 @@ it("a member saves the elapsed waiting time of a tenant's act like any other", (
   const digest = 'f'.repeat(64) as Id;
   const now = { ...START, wallMs: START.wallMs + SAVE_PROGRESS_MS, steadyMs: SAVE_PROGRESS_MS };
   const record = withProgress(
-    { ...recordOf(undefined), freeing: { digest, waited: startWaiting(START) } },
+    { ...recordOf(undefined), pendingReset: { digest, waited: startWaiting(START) } },
     now,
   );
-  expect(record.freeing).toEqual({ digest, waited: { passedMs: SAVE_PROGRESS_MS, noted: now } });
+  expect(record.pendingReset).toEqual({ digest, waited: { passedMs: SAVE_PROGRESS_MS, noted: now } });
 });

@@ -134,8 +134,9 @@ it('no copy is taken without the sealed shares', () => {
 });
 
 it('an activation stores its copies, and a repeated one adds to them under the same acknowledgement', () => {
-  const standing = bench.certify(deal);
-  const activate = (...copies: Signed[]) => accepted(a.handle({ op: 'activate', standing, copies }));
+  const activeRegistration = bench.certify(deal);
+  const activate = (...copies: Signed[]) =>
+    accepted(a.handle({ op: 'activate', activeRegistration, copies }));
   const ack = activate(depositors());
   expect(activate(copyBy(b))).toBe(ack);
   expect(a.records.get(deal.registration.slot)?.copies).toEqual([depositors(), copyBy(b)]);
@@ -147,10 +148,12 @@ it('an activation stores its copies, and a repeated one adds to them under the s
 });
 
 it('a member whose share did not open tries again with each new copy, and a successor never relies on its vote', () => {
-  const standing = bench.certify(deal);
+  const activeRegistration = bench.certify(deal);
   const opened = (member: BenchMember, ...copies: Signed[]) =>
-    decodeMessage('node/activation-ack', accepted(member.handle({ op: 'activate', standing, copies })).bytes)
-      .opened;
+    decodeMessage(
+      'node/activation-ack',
+      accepted(member.handle({ op: 'activate', activeRegistration, copies })).bytes,
+    ).opened;
   c.opensShares = false;
   expect([opened(c), opened(c, copyBy(b))]).toEqual([false, false]);
   c.opensShares = true;
@@ -163,13 +166,13 @@ it('a member whose share did not open tries again with each new copy, and a succ
 it('a member signs its own copy only for the registration in force, and while it has the share', () => {
   const keep = (of: Deal) => a.run(keepOwnCopy(a.member, { ...headOf(of), incarnation: 0, ...wrapping() }));
   expect(keep(deal)).toBe(false);
-  const standing = bench.activateEverywhere(deal);
+  const activeRegistration = bench.activateEverywhere(deal);
   expect(keep(bench.deal(1))).toBe(false);
   expect(keep(deal)).toBe(true);
   const { slot, core } = deal.registration;
   expect(a.records.get(slot)?.copies).toEqual([copyBy(a)]);
   const registration = dropShares(deal.registration, bench.fleet).bytes;
-  a.records.set(slot, { place: core.place, standing: { ...standing, registration } });
+  a.records.set(slot, { place: core.place, activeRegistration: { ...activeRegistration, registration } });
   expect(keep(deal)).toBe(false);
 });
 
@@ -192,18 +195,22 @@ it.for(['another site', 'a later token'])('a copy by %s keeps out none that a su
 });
 
 it('an erased record takes no copy, and saves nothing', () => {
-  const standing = bench.activateEverywhere(deal);
+  const activeRegistration = bench.activateEverywhere(deal);
   const { slot } = deal.registration;
   const registration = dropShares(deal.registration, bench.fleet).bytes;
   const record = a.records.get(slot) ?? expect.fail('no record');
-  a.records.set(slot, { ...record, standing: { ...standing, registration }, erased: true });
-  accepted(a.handle({ op: 'activate', standing, copies: [copyBy(b)] }));
+  a.records.set(slot, {
+    ...record,
+    activeRegistration: { ...activeRegistration, registration },
+    erased: true,
+  });
+  accepted(a.handle({ op: 'activate', activeRegistration, copies: [copyBy(b)] }));
   expect([a.records.get(slot)?.copies, a.changed]).toEqual([undefined, false]);
 });
 
 it("a member that has its share takes a copy from a sender that lacks the member's", () => {
-  const standing = bench.activateEverywhere(deal);
+  const activeRegistration = bench.activateEverywhere(deal);
   const registration = dropShares(deal.registration, bench.fleet, b.position).bytes;
-  a.learn({ standing: { ...standing, registration }, copies: [copyBy(b)] });
+  a.learn({ activeRegistration: { ...activeRegistration, registration }, copies: [copyBy(b)] });
   expect(a.records.get(deal.registration.slot)?.copies).toEqual([copyBy(b)]);
 });

@@ -1,6 +1,11 @@
 /** Votes that a thief holds back give him nothing once the account has another owner. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { PASSCODE, PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
+import {
+  PASSCODE,
+  PASSKEYS,
+  RECOVERY_CODE,
+  type RecoveryMethodId,
+} from '../../../src/protocol/registration/slot.ts';
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
 import { codeOf } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
@@ -21,16 +26,16 @@ beforeEach(() => {
 
 describe('between the votes for the owner’s first deposit and its activation', () => {
   let own: Deal;
-  let standing: ReturnType<Bench['certify']>;
+  let activeRegistration: ReturnType<Bench['certify']>;
 
   beforeEach(() => {
     own = bench.deal(1);
-    standing = bench.certify(own);
+    activeRegistration = bench.certify(own);
   });
 
   it('a thief gets no votes for a deposit, a recovery code or a deletion', () => {
     expect(outcome(thief(2))).toBe('cooling-off');
-    expect(outcome(thief(1, { way: RECOVERY_CODE }))).toBe('not-allowed');
+    expect(outcome(thief(1, { method: RECOVERY_CODE }))).toBe('not-allowed');
     expect(outcome(bench.deal(2, true, { by: 'thief' }))).toBe('cooling-off');
   });
 
@@ -52,7 +57,7 @@ describe('between the votes for the owner’s first deposit and its activation',
     const other = thief(2);
     expect(outcome(other)).toBe('cooling-off');
     bench.pass(3_600_000);
-    for (const member of bench.members) member.handle({ op: 'activate', standing });
+    for (const member of bench.members) member.handle({ op: 'activate', activeRegistration });
     expect(outcome(other)).toBe('cooling-off');
   });
 });
@@ -70,7 +75,7 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
   });
 
   it('must wait again for what they announced once the owner has registered, because the owner could not object before', () => {
-    const announced = [PASSCODE, RECOVERY_CODE].map((way) => thief(10, { way }));
+    const announced = [PASSCODE, RECOVERY_CODE].map((method) => thief(10, { method }));
     const outcomes = () => announced.map((deal) => outcome(deal));
     expect(outcomes()).toEqual(['cooling-off', 'cooling-off']);
     bench.pass(60_000);
@@ -83,37 +88,37 @@ describe('a thief who registers before the owner does, and leaves again,', () =>
   });
 
   it('cannot use withheld votes for a recovery code, because it is deleted before the account starts over', () => {
-    const code = thief(1, { way: RECOVERY_CODE });
-    const standing = bench.certify(code, bench.replacing(code, thiefs));
+    const code = thief(1, { method: RECOVERY_CODE });
+    const activeRegistration = bench.certify(code, bench.replacing(code, thiefs));
     leave();
     expect(outcome(bench.deal(3))).toBe('not-allowed');
-    bench.activateEverywhere(bench.deal(2, true, { way: RECOVERY_CODE }));
+    bench.activateEverywhere(bench.deal(2, true, { method: RECOVERY_CODE }));
     bench.activateEverywhere(bench.deal(3));
-    expect(bench.members[0].handle({ op: 'activate', standing })).toMatchObject({
+    expect(bench.members[0].handle({ op: 'activate', activeRegistration })).toMatchObject({
       refused: 'stale-generation',
     });
   });
 });
 
 it('a holder of the old backup key cannot use withheld votes for a recovery code after the owner changes the key', () => {
-  const [first, code] = [bench.deal(1), bench.deal(1, false, { way: RECOVERY_CODE })];
+  const [first, code] = [bench.deal(1), bench.deal(1, false, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
   const [same, other] = [bench.deal(2), bench.deal(3, false, { by: 'ada with a new key' })];
   expect(outcome(same, bench.replacing(same, first))).toBe('accepted');
   expect(outcome(other, bench.replacing(other, first))).toBe('not-allowed');
-  const gone = bench.deal(2, true, { way: RECOVERY_CODE });
+  const gone = bench.deal(2, true, { method: RECOVERY_CODE });
   bench.activateEverywhere(gone, bench.replacing(gone, first));
   expect(outcome(other, bench.replacing(other, first))).toBe('accepted');
 });
 
 it('a thief who registered first cannot use withheld votes for a recovery code once the owner’s announced replacement is in force', () => {
-  const [first, code] = [thief(1), thief(1, { way: RECOVERY_CODE })];
+  const [first, code] = [thief(1), thief(1, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
   const own = bench.deal(2);
   expect(outcome(own)).toBe('not-allowed');
-  const gone = bench.deal(2, true, { way: RECOVERY_CODE });
+  const gone = bench.deal(2, true, { method: RECOVERY_CODE });
   for (const member of bench.members)
     expect(member.handle(bench.register(gone))).toMatchObject({ refused: 'cooling-off' });
   bench.pass(60_000);
@@ -125,13 +130,13 @@ it('a thief who registered first cannot use withheld votes for a recovery code o
 
 describe('a holder of the old backup key cannot use withheld votes after its last way in is gone,', () => {
   let [first, second]: Deal[] = [];
-  const withNewKey = (generation: number, way: WayIn) =>
-    bench.deal(generation, false, { by: 'ada with a new key', way });
+  const withNewKey = (generation: number, method: RecoveryMethodId) =>
+    bench.deal(generation, false, { by: 'ada with a new key', method });
 
   beforeEach(() => {
     first = bench.deal(1);
     bench.activateEverywhere(first);
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, first));
     second = withNewKey(2, PASSCODE);
     bench.activateEverywhere(second, bench.replacing(second, first));
@@ -139,7 +144,7 @@ describe('a holder of the old backup key cannot use withheld votes after its las
 
   it.each([
     ['replaced', () => withNewKey(2, RECOVERY_CODE)],
-    ['deleted', () => bench.deal(2, true, { way: RECOVERY_CODE })],
+    ['deleted', () => bench.deal(2, true, { method: RECOVERY_CODE })],
   ])('because that way in is %s only after the owner has replaced what the votes are for', (_, next) => {
     const thiefs = bench.deal(3);
     bench.certify(thiefs, bench.replacing(thiefs, first as Deal));
@@ -155,33 +160,35 @@ it('a holder of the old backup key cannot use withheld votes for a passkey after
   const first = bench.deal(1);
   bench.activateEverywhere(first);
   const passkey = (at: number) =>
-    bench.deal(1, false, { way: PASSKEYS[at] as WayIn, credential: CREDENTIAL });
+    bench.deal(1, false, { method: PASSKEYS[at] as RecoveryMethodId, credential: CREDENTIAL });
   const [own, held] = [passkey(0), passkey(1)];
   bench.activateEverywhere(own, bench.replacing(own, first));
   bench.certify(held, bench.replacing(held, first));
   const next = bench.deal(2, false, { by: 'ada with a new key' });
   bench.activateEverywhere(next, bench.replacing(next, first));
-  const gone = bench.deal(2, true, { way: PASSKEYS[0] as WayIn });
+  const gone = bench.deal(2, true, { method: PASSKEYS[0] as RecoveryMethodId });
   expect(outcome(gone, bench.replacing(gone, next))).toBe('not-allowed');
 });
 
 describe('between the votes for a new backup key and its activation, whoever has the old one', () => {
   let [first, next]: Deal[] = [];
-  let standing: ReturnType<Bench['certify']>;
+  let activeRegistration: ReturnType<Bench['certify']>;
   const byOld = (deal: Deal) => outcome(deal, bench.replacing(deal, first as Deal));
 
   beforeEach(() => {
     first = bench.deal(1);
     bench.activateEverywhere(first);
     next = bench.deal(2, false, { by: 'ada with a new key' });
-    standing = bench.certify(next, bench.replacing(next, first));
+    activeRegistration = bench.certify(next, bench.replacing(next, first));
   });
 
   it('gets no votes for a deposit, another way in or a deletion, because they would still count after the activation', () => {
     expect(byOld(thief(3))).toBe('cooling-off');
     expect(byOld(bench.deal(3))).toBe('cooling-off');
-    expect(byOld(thief(1, { way: RECOVERY_CODE }))).toBe('cooling-off');
-    expect(byOld(thief(1, { way: PASSKEYS[0] as WayIn, credential: CREDENTIAL }))).toBe('cooling-off');
+    expect(byOld(thief(1, { method: RECOVERY_CODE }))).toBe('cooling-off');
+    expect(byOld(thief(1, { method: PASSKEYS[0] as RecoveryMethodId, credential: CREDENTIAL }))).toBe(
+      'cooling-off',
+    );
     expect(byOld(bench.deal(3, true))).toBe('cooling-off');
     expect(bench.members[0].changed).toBe(false);
   });
@@ -191,14 +198,14 @@ describe('between the votes for a new backup key and its activation, whoever has
     bench.pass(3_600_000);
     const earlier = bench.certify(second, bench.replacing(second, first as Deal));
     bench.certify(third, bench.replacing(third, first as Deal));
-    for (const member of bench.members) member.handle({ op: 'activate', standing: earlier });
+    for (const member of bench.members) member.handle({ op: 'activate', activeRegistration: earlier });
     expect(byOld(thief(5))).toBe('cooling-off');
   });
 
   it('gets no votes after the activation either, when the new key takes control at once', () => {
-    for (const member of bench.members) member.handle({ op: 'activate', standing });
+    for (const member of bench.members) member.handle({ op: 'activate', activeRegistration });
     expect(byOld(thief(3))).toBe('cooling-off');
-    const code = bench.deal(1, false, { by: 'ada with a new key', way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { by: 'ada with a new key', method: RECOVERY_CODE });
     expect(outcome(code, bench.replacing(code, next as Deal))).toBe('accepted');
   });
 
@@ -227,7 +234,7 @@ describe('between the votes for a new backup key and its activation, whoever has
 });
 
 it('the owner can delete everything, whatever votes are outstanding', () => {
-  const [first, code] = [bench.deal(1), bench.deal(1, false, { way: RECOVERY_CODE })];
+  const [first, code] = [bench.deal(1), bench.deal(1, false, { method: RECOVERY_CODE })];
   bench.activateEverywhere(first);
   bench.certify(code, bench.replacing(code, first));
   const gone = bench.deal(2, true);

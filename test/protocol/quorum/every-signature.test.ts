@@ -10,7 +10,7 @@ const CASES: Record<string, (bench: Bench, change: (all: readonly Signed[]) => S
   'a registration': (bench, change) => {
     const deal = bench.deal(1);
     const proven = bench.certify(deal);
-    return took(bench, (c) => c.learn({ standing: { ...proven, votes: change(proven.votes) } }));
+    return took(bench, (c) => c.learn({ activeRegistration: { ...proven, votes: change(proven.votes) } }));
   },
   'a guess that is to be answered': (bench, change) => {
     const { deal, votes } = guessed(bench, 1);

@@ -161,10 +161,10 @@ describe('an objection', () => {
     const by = (changed: object) =>
       a.run(cancel(a.member, place(), { ...objection, by: { ...place(), ...changed } }));
     expect(() => by({ tenant: 'other' })).toThrow(refused('not-allowed'));
-    expect(by({ way: RECOVERY_CODE })).toMatchObject({ refused: 'not-found' });
-    const code = bench.deal(1, false, { way: RECOVERY_CODE });
+    expect(by({ method: RECOVERY_CODE })).toMatchObject({ refused: 'not-found' });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, deal));
-    expect(() => by({ way: RECOVERY_CODE })).toThrow(refused('malformed'));
+    expect(() => by({ method: RECOVERY_CODE })).toThrow(refused('malformed'));
   });
 
   it('is refused if the token voted in that generation, and the store hides for what', () => {
@@ -215,12 +215,12 @@ describe('catch-up', () => {
 
   it('takes a registration without shares only with the lock of that very registration', () => {
     const next = bench.deal(2);
-    const standing = {
+    const activeRegistration = {
       ...bench.certify(next, bench.replacing(next, deal)),
       registration: dropShares(next.registration, bench.fleet).bytes,
     };
     const activeAfter = (lock?: Signed[]) => {
-      c.learn({ standing, ...(lock && { lock }) });
+      c.learn({ activeRegistration, ...(lock && { lock }) });
       return c.counters.get(deal.registration.slot)?.active;
     };
     expect([activeAfter(), activeAfter(lockOf(deal)), activeAfter(lockOf(next))]).toEqual([1, 1, 2]);
@@ -252,9 +252,11 @@ describe('a lock', () => {
   });
 
   it('is not stated, and no wait is signed, for an empty slot', () => {
-    expect(codeOf(a.handle({ op: 'lock', place: { ...place(), way: RECOVERY_CODE } }, 2))).toBe('not-found');
+    expect(codeOf(a.handle({ op: 'lock', place: { ...place(), method: RECOVERY_CODE } }, 2))).toBe(
+      'not-found',
+    );
     const empty = {
-      ...bench.deal(1, false, { way: RECOVERY_CODE }).registration,
+      ...bench.deal(1, false, { method: RECOVERY_CODE }).registration,
       generation: 0,
       digest: NO_ID,
     };
@@ -276,7 +278,7 @@ it('a deletion needs votes in its own slot', () => {
   const fresh = new Bench();
   const first = fresh.deal(1);
   fresh.certify(first);
-  const tombstone = fresh.deal(1, true, { way: RECOVERY_CODE });
+  const tombstone = fresh.deal(1, true, { method: RECOVERY_CODE });
   expect(codeOf(fresh.members[0].handle(fresh.register(tombstone, fresh.replacing(tombstone, first))))).toBe(
     'not-found',
   );
@@ -310,7 +312,7 @@ it('numbers that a readmission skipped cause no delay', () => {
 
 it('a tenant with all its accounts begins no further one, and may add a way in to those that it has', () => {
   bench.accountsMax = 1;
-  const code = bench.deal(1, false, { way: RECOVERY_CODE });
+  const code = bench.deal(1, false, { method: RECOVERY_CODE });
   const other = bench.deal(1, false, { place: { account: accountId('bench', 'issuer', 'bob') } });
   expect(codeOf(a.handle(bench.register(other)))).toBe('tenant-full');
   expect(isRefusal(a.handle(bench.register(code, bench.replacing(code, deal))))).toBe(false);
@@ -320,14 +322,14 @@ it('a tenant with all its accounts begins no further one, and may add a way in t
 
 it('the vote for a later registration, with its owner and its heirs, outlasts the activation of an earlier one', () => {
   const [second, third] = [bench.deal(2), bench.deal(3, false, { by: 'heir' })];
-  const standing = bench.certify(second, bench.replacing(second, deal));
+  const activeRegistration = bench.certify(second, bench.replacing(second, deal));
   const later = bench.certify(third, bench.replacing(third, deal));
-  accepted(a.handle({ op: 'activate', standing }));
+  accepted(a.handle({ op: 'activate', activeRegistration }));
   expect(recordOf(a)).toMatchObject({
     votedOwner: third.owner.publicKey,
     heirs: { owners: [third.owner.publicKey] },
   });
-  accepted(a.handle({ op: 'activate', standing: later }));
+  accepted(a.handle({ op: 'activate', activeRegistration: later }));
   expect(recordOf(a)).not.toHaveProperty('heirs');
 });
 
@@ -349,7 +351,7 @@ describe('who decides about an account', () => {
   });
 
   it('changes with the first depositor, so that announcements begin again', () => {
-    const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ way: place().way, owner }] }));
+    const voted = (owner: Uint8Array) => objectorsId(account({ open: [{ method: place().method, owner }] }));
     expect(new Set([voted(a.key.publicKey), voted(b.key.publicKey), objectorsId(account({}))]).size).toBe(3);
   });
 
@@ -365,9 +367,9 @@ describe('who decides about an account', () => {
   });
 
   it('may delete a passkey without the owner key only if that very slot has votes', () => {
-    const { registration } = bench.deal(2, true, { way: PASSKEYS[0]! });
-    const needs = PASSKEYS.slice(0, 2).map((way) =>
-      needsOwnerKey(registration, account({ open: [{ way, owner: undefined }] })),
+    const { registration } = bench.deal(2, true, { method: PASSKEYS[0]! });
+    const needs = PASSKEYS.slice(0, 2).map((method) =>
+      needsOwnerKey(registration, account({ open: [{ method, owner: undefined }] })),
     );
     expect(needs).toEqual([false, true]);
   });
@@ -399,7 +401,7 @@ describe('waiting times', () => {
       fresh: typeof waited,
     ): Partial<SlotRecord>[] => [
       { grace: waited },
-      { freeing: { digest: NO_ID, waited } },
+      { pendingReset: { digest: NO_ID, waited } },
       { heirs: { owners: [], waited } },
       { announcements: [fresh, waited].map((one) => ({ digest: NO_ID, generation: 2, waited: one })) },
     ];

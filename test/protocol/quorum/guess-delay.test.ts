@@ -64,7 +64,7 @@ describe('a member that is asked to count a guess', () => {
   });
 
   it('delays guesses at a recovery code only for the device that made them, and says how long', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: 100_000 });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: 100_000 });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     a.sinceCountedMs = 0;
     const ask = (attempt: number) => a.handle(bench.attempt('attempt-vote', code, attempt, element(attempt)));
@@ -75,7 +75,7 @@ describe('a member that is asked to count a guess', () => {
   });
 
   it('answers a recovery code under a number that others used, and never uses its numbers up', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: 100_000 });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: 100_000 });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     const { slot } = code.registration;
     for (const [tried, attempt, counted] of [
@@ -145,7 +145,7 @@ describe('a member that is asked to count a guess', () => {
   });
 
   it('never delays the last guess at a recovery code', () => {
-    const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
+    const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
     bench.activateEverywhere(code, bench.replacing(code, deal));
     for (const attempt of [1, 2, 3, 4]) bench.guess(code, attempt, element(attempt), [a, b]);
     expect(wait(code)).toMatchObject({ attempt: 5, waitMs: 0 });

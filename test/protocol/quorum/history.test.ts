@@ -13,7 +13,7 @@ import {
   type NewEvent,
 } from '../../../src/protocol/quorum/member/slot-events.ts';
 import type { EventKind, SlotEvent } from '../../../src/protocol/quorum/record.ts';
-import { ALL_WAYS, type WayKind } from '../../../src/protocol/registration/slot.ts';
+import { ALL_METHODS, type MethodKind } from '../../../src/protocol/registration/slot.ts';
 import { accepted, Bench } from './bench.ts';
 
 const digestOf = (n: number) => toId(n.toString(16).padStart(64, '0'));
@@ -29,9 +29,9 @@ const event = (kind: EventKind, n = 0): NewEvent => ({
 
 /** Guess number `attempt`, after a success under number `cleared`. */
 const guess = (attempt: number, cleared = 0) => guessEvent(1, NO_ID, { ...NEW_COUNTERS, cleared }, attempt);
-const historyOf = (events: readonly NewEvent[], announced = waiting(), way: WayKind = 'passcode') =>
+const historyOf = (events: readonly NewEvent[], announced = waiting(), method: MethodKind = 'passcode') =>
   events.reduce<readonly SlotEvent[]>(
-    (history, one, i) => appendEvent(history, one, 1000 + i, announced, way),
+    (history, one, i) => appendEvent(history, one, 1000 + i, announced, method),
     [],
   );
 
@@ -90,9 +90,9 @@ describe('the history of a slot', () => {
       secrets: ofAll,
       'key-history': [],
     } as const;
-    const full = (way: WayKind) =>
+    const full = (method: MethodKind) =>
       historyOf(
-        kinds[way].flatMap((kind) =>
+        kinds[method].flatMap((kind) =>
           Array.from({ length: 40 }, (_, i) => ({
             ...event(kind, i),
             attempt: 2 ** 32 - 1,
@@ -100,10 +100,10 @@ describe('the history of a slot', () => {
           })),
         ),
         waiting(1, 2, 3, 4, 5, 6, 7, 8),
-        way,
+        method,
       );
-    const ways: readonly WayKind[] = ALL_WAYS.map(({ kind }) => kind);
-    const events = ways
+    const methods: readonly MethodKind[] = ALL_METHODS.map(({ kind }) => kind);
+    const events = methods
       .flatMap(full)
       .map((event) => ({ slot: NO_ID, ...event, firstTime: 1e13, time: 1e13 }));
     const text = JSON.stringify(events);

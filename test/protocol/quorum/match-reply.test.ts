@@ -14,7 +14,7 @@ import { accepted, Bench } from './bench.ts';
 it('a coordinator counts an answer only if the member that sent it signed it, for exactly this request', () => {
   const bench = new Bench();
   const deal = bench.deal(1);
-  const standing = bench.activateEverywhere(deal);
+  const activeRegistration = bench.activateEverywhere(deal);
   const [a, b] = bench.members;
   const element = new Uint8Array(33).fill(1);
   const votes = bench.guess(deal, 1, element, bench.members);
@@ -23,7 +23,7 @@ it('a coordinator counts an answer only if the member that sent it signed it, fo
     { op: 'wait', ...bench.request('wait', deal.registration, 0, deal.registration.digest) },
     { op: 'owners', ...bench.request('owners', deal.registration, 0, deal.registration.digest) },
     bench.attempt('answer', deal, 1, element, votes),
-    { op: 'activate', standing },
+    { op: 'activate', activeRegistration },
     bench.confirm(deal, 1, votes),
   ] as readonly QuorumRequest[];
   const answers = asks.map((ask) => accepted(a.handle(ask)));

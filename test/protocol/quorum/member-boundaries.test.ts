@@ -21,12 +21,12 @@ import { accepted, Bench, type BenchMember } from './bench.ts';
 const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
-let standing: ReturnType<Bench['certify']>;
+let activeRegistration: ReturnType<Bench['certify']>;
 let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];
 beforeEach(() => {
   bench = new Bench();
   deal = bench.deal(1);
-  standing = bench.activateEverywhere(deal);
+  activeRegistration = bench.activateEverywhere(deal);
   [a, b, c] = bench.members;
 });
 const recordOf = (member: BenchMember) => member.records.get(deal.registration.slot)!;
@@ -72,12 +72,14 @@ it('no votes are no certificate', () => {
 });
 
 it('a registration that was read for one fleet is not valid for another', () => {
-  expect(registrationOf(standing, bench.fleet).digest).toBe(deal.registration.digest);
-  expect(refusalOf(() => registrationOf(standing, { ...bench.fleet, id: NO_ID }))).not.toBe('accepted');
+  expect(registrationOf(activeRegistration, bench.fleet).digest).toBe(deal.registration.digest);
+  expect(refusalOf(() => registrationOf(activeRegistration, { ...bench.fleet, id: NO_ID }))).not.toBe(
+    'accepted',
+  );
 });
 
 it("nobody can guess at the slot of the app's secrets", () => {
-  const secrets = bench.deal(1, false, { way: SECRETS, guesses: UNLIMITED_GUESSES });
+  const secrets = bench.deal(1, false, { method: SECRETS, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(secrets, bench.replacing(secrets, deal));
   expect(codeOf(a.handle(bench.attempt('attempt-vote', secrets, 1, element(1))))).toBe('not-allowed');
   expect(a.changed).toBe(false);
@@ -94,7 +96,7 @@ it('a replacement and a deletion are acknowledged as whole, and recorded as what
   let before = deal;
   for (const next of [bench.deal(2), bench.deal(3, true)]) {
     const ack = accepted(
-      c.handle({ op: 'activate', standing: bench.certify(next, bench.replacing(next, before)) }),
+      c.handle({ op: 'activate', activeRegistration: bench.certify(next, bench.replacing(next, before)) }),
     );
     for (const member of [a, b]) member.learn(recordOf(c));
     expect(decodeMessage('node/activation-ack', ack.bytes).opened).toBe(true);
@@ -132,7 +134,7 @@ it('a member in quarantine votes only on the registration whose votes it can dat
 });
 
 it('an error of the token ends catching up', () => {
-  const machine = learn(a.member, { standing });
+  const machine = learn(a.member, { activeRegistration });
   machine.next();
   expect(() => machine.throw(new Error('the token is gone'))).toThrow('the token is gone');
 });

@@ -7,7 +7,7 @@ import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { type Assertion, challengeOf } from '../../../src/protocol/quorum/assertion.ts';
 import { fetchNonces } from '../../../src/protocol/quorum/client/passkey.ts';
 import type { Reply } from '../../../src/protocol/quorum/requests.ts';
-import { PASSKEYS, type WayIn } from '../../../src/protocol/registration/slot.ts';
+import { PASSKEYS, type RecoveryMethodId } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { hash, type Signed } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refused } from '../../refusal.ts';
@@ -16,7 +16,7 @@ import { CREDENTIAL } from '../statements/fixtures.ts';
 import { accepted, BAD, Bench, type BenchMember } from './bench.ts';
 import { phoneOn } from './phone.ts';
 
-const PASSKEY = PASSKEYS[0] as WayIn;
+const PASSKEY = PASSKEYS[0] as RecoveryMethodId;
 const ELEMENT = new Uint8Array(162).fill(3);
 
 let bench: Bench;
@@ -26,7 +26,7 @@ let a: BenchMember;
 
 const dealt = (generation = 1, other: Parameters<Bench['deal']>[2] = {}, tombstone = false) =>
   bench.deal(generation, tombstone, {
-    way: PASSKEY,
+    method: PASSKEY,
     ...(!tombstone && { credential: CREDENTIAL }),
     ...other,
   });
@@ -80,7 +80,7 @@ describe('a passkey is removed', () => {
   });
 
   it('only if it exists, so that a login alone cannot use up slots in the token', () => {
-    const nothing = dealt(1, { way: PASSKEYS[1] as WayIn }, true);
+    const nothing = dealt(1, { method: PASSKEYS[1] as RecoveryMethodId }, true);
     expect(register(nothing)).toBe('not-allowed');
     expect(a.changed).toBe(false);
   });

@@ -10,7 +10,7 @@ import type {
   Client,
   ClientEffect,
   ClientMachine,
-  Memo,
+  PendingOperations,
 } from '../../../src/protocol/quorum/client/effects.ts';
 import { isRefusal, type Reply } from '../../../src/protocol/quorum/requests.ts';
 import { parseRegistration } from '../../../src/protocol/registration/registration.ts';
@@ -24,7 +24,7 @@ export class Phone {
   readonly bench: Bench;
   readonly #deal: (generation: number) => Deal;
   up: readonly BenchMember[];
-  memo: Memo = {};
+  pending: PendingOperations = {};
   passcode = '135790';
   /** Answers instead of the members where it returns something. */
   instead: (call: Call) => CallResult | undefined = () => undefined;
@@ -77,9 +77,9 @@ export class Phone {
     const { vault } = this.bench;
     switch (effect.kind) {
       case 'recall':
-        return this.memo;
+        return this.pending;
       case 'keep':
-        this.memo = effect.memo;
+        this.pending = effect.pending;
         return undefined;
       case 'request': {
         const { operation, slot, generation, digest, attempt, body } = effect;
@@ -130,20 +130,26 @@ export class Phone {
     switch (call.op) {
       case 'status': {
         const record = this.up[0]?.records.get(slotId(this.client.place));
-        const { standing, lock } = record ?? {};
+        const { activeRegistration, lock } = record ?? {};
         const said = all((member) => member.handle({ op: 'status', ...caller(call.request) }));
-        return { ...said, ...(standing && { standing }), ...(lock && { lock }) };
+        return { ...said, ...(activeRegistration && { activeRegistration }), ...(lock && { lock }) };
       }
       case 'register': {
         const registration = parseRegistration(call.registration, this.bench.fleet);
-        const { request, approval, owners, freed } = call;
-        const shown = { ...(approval && { approval }), ...(owners && { owners }), ...(freed && { freed }) };
+        const { request, approval, owners, resetOrder } = call;
+        const shown = {
+          ...(approval && { approval }),
+          ...(owners && { owners }),
+          ...(resetOrder && { resetOrder }),
+        };
         return all((member) =>
           member.handle({ op: 'register-vote', ...caller(request), registration, ...shown }),
         );
       }
       case 'activate':
-        return all((member) => member.handle({ op: 'activate', standing: call.standing }));
+        return all((member) =>
+          member.handle({ op: 'activate', activeRegistration: call.activeRegistration }),
+        );
       case 'attempt': {
         const { element, shown } = call;
         const voted = all((member) =>

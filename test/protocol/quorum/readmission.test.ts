@@ -13,7 +13,7 @@ import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
 import type { Member } from '../../../src/protocol/quorum/requests.ts';
 import { votedUpTo } from '../../../src/protocol/quorum/resync/limits.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
-import { ALL_WAYS, PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { ALL_METHODS, PASSCODE } from '../../../src/protocol/registration/slot.ts';
 
 const BARE = { place: {} as never } as SlotRecord;
 const registration = (generation: number, guesses = 10, tombstone = false) =>
@@ -107,10 +107,10 @@ describe('the era of a passcode', () => {
 
   it('only rises, keeps the serial number, and exists in no other slot', () => {
     fc.assert(
-      fc.property(entry, entry, serial, fc.constantFrom(...ALL_WAYS), (era, recorded, number, way) => {
-        const next = inCurrentEra(member(recorded), { ...BARE.place, way }, inEra(number, era));
+      fc.property(entry, entry, serial, fc.constantFrom(...ALL_METHODS), (era, recorded, number, method) => {
+        const next = inCurrentEra(member(recorded), { ...BARE.place, method }, inEra(number, era));
         expect([eraOf(next), serialOf(next)]).toEqual([
-          way === PASSCODE ? Math.max(era, recorded) : era,
+          method === PASSCODE ? Math.max(era, recorded) : era,
           number,
         ]);
       }),

@@ -39,7 +39,7 @@ describe('a client that recovers', () => {
 
   it('opens the key, and has a quorum confirm it', () => {
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'opened', confirmed: true });
-    expect(phone.memo).toEqual({});
+    expect(phone.pending).toEqual({});
   });
 
   it('needs the answers of a threshold of members', () => {
@@ -50,7 +50,7 @@ describe('a client that recovers', () => {
   it('loses one guess to a wrong passcode, and says how many are left', () => {
     phone.passcode = '000000';
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'wrong', sure: true, guessesLeft: 2 });
-    expect(phone.memo.attempt).toBeUndefined();
+    expect(phone.pending.attempt).toBeUndefined();
   });
 
   it('subtracts its own wrong guess even if no member says afterwards what it counted', () => {
@@ -84,7 +84,7 @@ describe('a client that recovers', () => {
     for (const attempt of [1, 2]) bench.guess(deal, attempt, new Uint8Array(33).fill(attempt), bench.members);
     phone.instead = (call) => (call.op === 'attempt' ? { said: [], refused: [] } : undefined);
     phone.run(recover(phone.client));
-    expect(phone.memo.attempt?.attempt).toBe(3);
+    expect(phone.pending.attempt?.attempt).toBe(3);
     phone.instead = () => undefined;
     bench.activateEverywhere(phone.dealt(2), bench.replacing(phone.dealt(2), deal));
     expect(phone.run(recover(phone.client)).kind).toBe('opened');
@@ -121,7 +121,7 @@ describe('a client that recovers', () => {
       return { ...rest, said: [...all.slice(0, 1), ...wrong] };
     };
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'wrong', sure: false });
-    expect(phone.memo.attempt).toBeDefined();
+    expect(phone.pending.attempt).toBeDefined();
   });
 
   it('finds nothing after a deletion', () => {
@@ -135,14 +135,14 @@ describe('a client that recovers', () => {
     const earlier = collectReplies(bench.members, (member) => member.handle(bench.confirm(deal, 1, votes)));
     phone.instead = (call) => (call.op === 'confirm' ? earlier : undefined);
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'opened', confirmed: false });
-    expect(phone.memo.confirmation).toBeDefined();
+    expect(phone.pending.confirmation).toBeDefined();
   });
 
   it('keeps its success while only one member has acknowledged it, even if others claim a lock without a certificate', () => {
     phone.receiveOnlyFrom('confirm', [a]);
     const one = phone.instead;
     expect(phone.run(recover(phone.client))).toMatchObject({ kind: 'opened', confirmed: false });
-    expect(phone.memo.confirmation).toBeDefined();
+    expect(phone.pending.confirmation).toBeDefined();
     phone.instead = (call) => {
       if (call.op !== 'status') return one(call);
       const { said: statuses, ...rest } = phone.relay(call);
@@ -153,10 +153,10 @@ describe('a client that recovers', () => {
       return { ...rest, said: statuses.map(({ node, signed }) => ({ node, signed: locked(node, signed) })) };
     };
     expect(phone.run(pushConfirmation(phone.client))).toBe(false);
-    expect(phone.memo.confirmation).toBeDefined();
+    expect(phone.pending.confirmation).toBeDefined();
     phone.instead = () => undefined;
     expect(phone.run(pushConfirmation(phone.client))).toBe(true);
-    expect(phone.memo.confirmation).toBeUndefined();
+    expect(phone.pending.confirmation).toBeUndefined();
   });
 
   it('unlocks a member that stated a lock alone, even through a node that hides the acknowledgements', () => {
@@ -255,7 +255,7 @@ describe('a client that recovers', () => {
     refusing((attempt) => ({ tried: attempt, cleared: 0 }), { attempt: 9 });
     expect(phone.run(recover(phone.client)).kind).toBe('unfinished');
     expect(new Set(phone.sent('attempt').map(elementOf)).size).toBe(1);
-    expect(phone.memo.attempt).toBeDefined();
+    expect(phone.pending.attempt).toBeDefined();
   });
 
   it('asks another node when one relays the guess and brings no answer', () => {
@@ -278,7 +278,7 @@ describe('a client that recovers', () => {
 
 it("a client opens a recovery code in one run, even if one member's count is far ahead and another is down", () => {
   bench.activateEverywhere(deal);
-  const plenty = bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
+  const plenty = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(plenty, bench.replacing(plenty, deal));
   const { slot } = plenty.registration;
   a.counters.set(slot, { ...(a.counters.get(slot) ?? expect.fail('no counters')), tried: 200 * 64 });

@@ -55,7 +55,7 @@ it('statuses support the number after theirs, and no later one', () => {
 });
 
 it('at a recovery code a count without support is left out', () => {
-  const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
+  const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED_GUESSES });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const tried = (supported: object) =>
     c.run(withSupport(c.member, target({ slot: code.registration.slot, tried: 900 }, supported), [], 0))

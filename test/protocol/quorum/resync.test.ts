@@ -226,13 +226,13 @@ describe('any token', () => {
     a.records.clear();
     const certified = bench.certify(thiefs);
     const late = bench.activated(owners, [held, accepted(c.handle(bench.register(owners)))]);
-    for (const member of [a, b]) accepted(member.handle({ op: 'activate', standing: certified }));
+    for (const member of [a, b]) accepted(member.handle({ op: 'activate', activeRegistration: certified }));
     const votes = [1, 2, 3].map((n) => bench.guess(thiefs, n, element(n), [a, b]));
     for (const member of [a, b]) accepted(member.handle(bench.confirm(thiefs, 3, votes[2]!)));
     const row = b.records.get(shared)!;
     for (const member of [a, b]) {
       member.records.clear();
-      accepted(member.handle({ op: 'activate', standing: late }));
+      accepted(member.handle({ op: 'activate', activeRegistration: late }));
     }
     const fourth = bench.attempt('attempt-vote', owners, 4, element(4));
     for (const member of [a, b])

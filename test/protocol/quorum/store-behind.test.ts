@@ -39,9 +39,10 @@ beforeEach(() => {
 const recordOf = (member: BenchMember, of = deal) => member.records.get(of.registration.slot) as SlotRecord;
 /** Which sealed shares the member's record has. */
 const sharesAt = (member: BenchMember) =>
-  registrationOf(recordOf(member).standing ?? expect.fail('nothing is active'), bench.fleet).shares.map(
-    (share) => !('hash' in share),
-  );
+  registrationOf(
+    recordOf(member).activeRegistration ?? expect.fail('nothing is active'),
+    bench.fleet,
+  ).shares.map((share) => !('hash' in share));
 const counted = (changed: Partial<Counters>): Counters => ({
   ...NEW_COUNTERS,
   voted: 1,
@@ -175,10 +176,13 @@ it('a member without its share counts no guess for an answer, and says so if all
   const { slot } = deal.registration;
   const votes = [1, 2, 3].map((attempt) => bench.guess(deal, attempt, element(attempt), [a, b])).at(-1)!;
   for (const member of [a, c]) {
-    const { standing, ...rest } = recordOf(member);
+    const { activeRegistration, ...rest } = recordOf(member);
     member.records.set(slot, {
       ...rest,
-      standing: { ...standing!, registration: dropShares(deal.registration, bench.fleet).bytes },
+      activeRegistration: {
+        ...activeRegistration!,
+        registration: dropShares(deal.registration, bench.fleet).bytes,
+      },
     });
   }
   expect(
@@ -188,7 +192,7 @@ it('a member without its share counts no guess for an answer, and says so if all
 });
 
 it('at a recovery code, an older certificate is answered and does not replace the latest', () => {
-  const code = bench.deal(1, false, { way: RECOVERY_CODE, guesses: UNLIMITED });
+  const code = bench.deal(1, false, { method: RECOVERY_CODE, guesses: UNLIMITED });
   bench.activateEverywhere(code, bench.replacing(code, deal));
   const [first, second] = [1, 2].map((attempt) => bench.guess(code, attempt, element(attempt), [a, b]));
   accepted(a.handle(bench.attempt('answer', code, 1, element(1), first!)));
@@ -206,13 +210,16 @@ it('a member that votes because of statuses stores them before it counts', () =>
 it('an activation without shares is taken only for the generation in force, or in quarantine', () => {
   const next = bench.deal(2);
   const whole = bench.certify(next, bench.replacing(next, deal));
-  const standing = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
+  const activeRegistration = { ...whole, registration: dropShares(next.registration, bench.fleet).bytes };
   const opened = (member: BenchMember) =>
-    decodeMessage('node/activation-ack', accepted(member.handle({ op: 'activate', standing })).bytes).opened;
-  expect(codeOf(a.handle({ op: 'activate', standing }))).toBe('share-refused');
+    decodeMessage(
+      'node/activation-ack',
+      accepted(member.handle({ op: 'activate', activeRegistration })).bytes,
+    ).opened;
+  expect(codeOf(a.handle({ op: 'activate', activeRegistration }))).toBe('share-refused');
   a.membership = { newSince: new Map() };
   expect(opened(a)).toBe(false);
-  accepted(b.handle({ op: 'activate', standing: whole }));
+  accepted(b.handle({ op: 'activate', activeRegistration: whole }));
   b.records.clear();
   expect(opened(b)).toBe(false);
 });
@@ -258,9 +265,12 @@ it('a resynchronisation passes over a slot only if it would neither fetch, commi
   expect(passed).toBeGreaterThan(100);
   const state = { counters: counted({ tried: 2, cleared: 2 }), record: whole };
   const entry = { slot, voted: 1, active: 1, tried: 2, skipped: 0 };
-  const { standing = expect.fail('nothing is active') } = whole;
-  const damaged = { ...standing, activation: { ...standing.activation, bytes: element(0) } };
-  const record = { ...whole, standing: damaged };
+  const { activeRegistration = expect.fail('nothing is active') } = whole;
+  const damaged = {
+    ...activeRegistration,
+    activation: { ...activeRegistration.activation, bytes: element(0) },
+  };
+  const record = { ...whole, activeRegistration: damaged };
   expect(isAtTarget({ ...state, record }, { ...entry, supported: entry }, 0)).toBe(false);
   // Only statuses could support this one, and the record would keep them.
   const supports = [entry, { ...entry, tried: 0 }];
@@ -271,51 +281,55 @@ it.each([false, true])(
   'a record without the shares of others takes them later, unless it is erased: %s',
   (erased) => {
     const { slot, bytes } = deal.registration;
-    const { standing = expect.fail('nothing is active') } = recordOf(a);
+    const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
     const cut = dropShares(deal.registration, bench.fleet, erased ? undefined : 0).bytes;
     a.records.set(slot, {
       ...recordOf(a),
-      standing: { ...standing, registration: cut },
+      activeRegistration: { ...activeRegistration, registration: cut },
       ...(erased && { erased }),
     });
     for (const registration of [bytes, cut]) {
-      accepted(a.handle({ op: 'activate', standing: { ...standing, registration } }));
-      expect(recordOf(a).standing?.registration).toEqual(erased ? cut : bytes);
+      accepted(a.handle({ op: 'activate', activeRegistration: { ...activeRegistration, registration } }));
+      expect(recordOf(a).activeRegistration?.registration).toEqual(erased ? cut : bytes);
     }
   },
 );
 
 it('a record that gets its own share back keeps the shares of others', () => {
-  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
   const only = (position: number) => ({
-    ...standing,
+    ...activeRegistration,
     registration: dropShares(deal.registration, bench.fleet, position).bytes,
   });
   a.records.delete(deal.registration.slot);
-  for (const position of [1, 2, 0]) a.learn({ standing: only(position) });
+  for (const position of [1, 2, 0]) a.learn({ activeRegistration: only(position) });
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
 it('an activation that was cut short before its acknowledgement loses no share to a sender without any', () => {
   const { activationAck: _, ...record } = recordOf(a);
-  const { standing = expect.fail('nothing is active') } = record;
+  const { activeRegistration = expect.fail('nothing is active') } = record;
   a.records.set(deal.registration.slot, record);
   const registration = dropShares(deal.registration, bench.fleet).bytes;
-  a.handle({ op: 'activate', standing: { ...standing, registration } });
+  a.handle({ op: 'activate', activeRegistration: { ...activeRegistration, registration } });
   expect(sharesAt(a)).toEqual([true, true, true]);
 });
 
 it('an erased record without an acknowledgement takes no share', () => {
   const { activationAck: _, ...record } = recordOf(a);
-  const { standing = expect.fail('nothing is active') } = record;
+  const { activeRegistration = expect.fail('nothing is active') } = record;
   const registration = dropShares(deal.registration, bench.fleet).bytes;
-  a.records.set(deal.registration.slot, { ...record, standing: { ...standing, registration }, erased: true });
-  a.learn({ standing });
+  a.records.set(deal.registration.slot, {
+    ...record,
+    activeRegistration: { ...activeRegistration, registration },
+    erased: true,
+  });
+  a.learn({ activeRegistration });
   expect(sharesAt(a)).toEqual([false, false, false]);
 });
 
 it('a record ends with exactly the shares that any sender had, in any order and with any interruptions', () => {
-  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
   const { slot, shares } = deal.registration;
   const hashes = dropShares(deal.registration, bench.fleet).shares;
   const sender = fc.record({
@@ -331,7 +345,10 @@ it('a record ends with exactly the shares that any sender had, in any order and 
       for (const { has, isFeed, isCutShort } of senders) {
         const some = shares.map((share, i) => (has[i] ? share : hashes[i]!));
         const sent = {
-          standing: { ...standing, registration: encodeRegistration(coreOf(deal.registration), some) },
+          activeRegistration: {
+            ...activeRegistration,
+            registration: encodeRegistration(coreOf(deal.registration), some),
+          },
         };
         if (isFeed) a.learn(newParts(completedProof(a.records.get(slot)), sent) ?? {});
         else accepted(a.handle({ op: 'activate', ...sent }));
@@ -347,9 +364,12 @@ it('a record ends with exactly the shares that any sender had, in any order and 
 });
 
 it('a record that takes shares keeps the certificate that it has', () => {
-  const { standing = expect.fail('nothing is active') } = recordOf(a);
+  const { activeRegistration = expect.fail('nothing is active') } = recordOf(a);
   const registration = dropShares(deal.registration, bench.fleet, 0).bytes;
-  a.records.set(deal.registration.slot, { ...recordOf(a), standing: { ...standing, registration } });
-  a.learn({ standing: { ...standing, votes: standing.votes.toReversed() } });
-  expect(recordOf(a).standing).toEqual(standing);
+  a.records.set(deal.registration.slot, {
+    ...recordOf(a),
+    activeRegistration: { ...activeRegistration, registration },
+  });
+  a.learn({ activeRegistration: { ...activeRegistration, votes: activeRegistration.votes.toReversed() } });
+  expect(recordOf(a).activeRegistration).toEqual(activeRegistration);
 });

@@ -5,7 +5,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
 import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
-import { PASSKEYS, RECOVERY_CODE, type WayIn } from '../../../src/protocol/registration/slot.ts';
+import { PASSKEYS, RECOVERY_CODE, type RecoveryMethodId } from '../../../src/protocol/registration/slot.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refused } from '../../refusal.ts';
 import type { Deal, SigningKey } from '../../simulation/cryptography.ts';
@@ -49,9 +49,10 @@ beforeEach(() => {
 /** By default the owner's device approves what it shows the act for. */
 const ask = (
   deal: Deal,
-  freed?: readonly Signed[],
-  approval = freed && bench.replacing(deal, { ...deal, owner: device }),
-) => ({ ...bench.register(deal, approval), ...(freed && { freed }) }) as ReturnType<Bench['register']>;
+  resetOrder?: readonly Signed[],
+  approval = resetOrder && bench.replacing(deal, { ...deal, owner: device }),
+) =>
+  ({ ...bench.register(deal, approval), ...(resetOrder && { resetOrder }) }) as ReturnType<Bench['register']>;
 const outcome = (...requested: Parameters<typeof ask>): string => {
   return codeOf(a.handle(ask(...requested)));
 };
@@ -60,7 +61,7 @@ describe('an act of two people of the tenant', () => {
   it('needs both to sign for this account and the same key, and ends with the earlier of their times', () => {
     const [ann, bob] = people;
     const next = bench.deal(2);
-    const ofAnother = sign([bob], 3600, bench.deal(1, false, { way: RECOVERY_CODE }).registration);
+    const ofAnother = sign([bob], 3600, bench.deal(1, false, { method: RECOVERY_CODE }).registration);
     expect(() => outcome(next, [...sign([ann]), ...ofAnother])).toThrow(refused('not-allowed'));
     expect(outcome(next, [...sign([ann]), ...sign([bob], -1)])).toBe('request-expired');
     const forOwner = sign([ann]);
@@ -104,7 +105,7 @@ describe('an act of two people of the tenant', () => {
   it('leaves the thief without rights: their owner key neither approves nor adds anything', () => {
     outcome(bench.deal(2), act);
     const mine = bench.deal(2, false, { by: 'thief' });
-    const code = bench.deal(1, false, { by: 'thief', way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { by: 'thief', method: RECOVERY_CODE });
     for (const deal of [mine, code])
       expect(outcome(deal, undefined, bench.replacing(deal, thiefs))).toBe('not-allowed');
   });
@@ -121,7 +122,7 @@ describe('an act of two people of the tenant', () => {
       own.unlock.sign,
     );
     for (const member of bench.members)
-      member.handle({ op: 'activate', standing: { registration: bytes, votes, activation } });
+      member.handle({ op: 'activate', activeRegistration: { registration: bytes, votes, activation } });
     expect(outcome(bench.deal(3, false, { by: 'thief' }), act)).toBe('request-expired');
     const mine = bench.deal(3, false, { by: 'thief' });
     expect(outcome(mine, undefined, bench.replacing(mine, thiefs))).toBe('cooling-off');
@@ -138,14 +139,17 @@ describe('an act of two people of the tenant', () => {
     const fields = { fleet: bench.fleet.id, signer: gone.unlock.id, slot, generation, digest };
     const activation = signMessage('unlock/activate', fields, gone.unlock.sign);
     for (const member of bench.members)
-      member.handle({ op: 'activate', standing: { registration: bytes, votes, activation } });
+      member.handle({ op: 'activate', activeRegistration: { registration: bytes, votes, activation } });
     expect(a.events).toContain('freed');
     expect(outcome(bench.deal(3))).toBe('accepted');
   });
 
   describe.each([
-    ['when the thief has votes for a recovery code', { way: RECOVERY_CODE }],
-    ['when the thief has votes for a passkey', { way: PASSKEYS[3] as WayIn, credential: CREDENTIAL }],
+    ['when the thief has votes for a recovery code', { method: RECOVERY_CODE }],
+    [
+      'when the thief has votes for a passkey',
+      { method: PASSKEYS[3] as RecoveryMethodId, credential: CREDENTIAL },
+    ],
   ])('%s', (_, other) => {
     const activation = ({ registration: { slot, generation, digest }, unlock }: Deal) =>
       signMessage(
@@ -154,10 +158,14 @@ describe('an act of two people of the tenant', () => {
         unlock.sign,
       );
     /** A registration that members voted for because of the act, and that is in force. */
-    const freed = (deal: Deal) => {
+    const resetOrder = (deal: Deal) => {
       const votes = bench.members.map((member) => accepted(member.handle(ask(deal, act))));
-      const standing = { registration: deal.registration.bytes, votes, activation: activation(deal) };
-      for (const member of bench.members) accepted(member.handle({ op: 'activate', standing }));
+      const activeRegistration = {
+        registration: deal.registration.bytes,
+        votes,
+        activation: activation(deal),
+      };
+      for (const member of bench.members) accepted(member.handle({ op: 'activate', activeRegistration }));
     };
     let code: ProvenRegistration;
 
@@ -169,7 +177,10 @@ describe('an act of two people of the tenant', () => {
     it.each([
       [
         'when it is in force',
-        () => bench.members.map((member) => accepted(member.handle({ op: 'activate', standing: code }))),
+        () =>
+          bench.members.map((member) =>
+            accepted(member.handle({ op: 'activate', activeRegistration: code })),
+          ),
       ],
       ['when the thief holds the votes back', () => undefined],
     ])(
@@ -180,9 +191,11 @@ describe('an act of two people of the tenant', () => {
         bench.pass(DAY_MS);
         for (const first of [bench.deal(2), bench.deal(2, true)])
           expect(outcome(first, act)).toBe('not-allowed');
-        freed(bench.deal(2, true, { way: other.way }));
-        freed(bench.deal(2));
-        expect(a.handle({ op: 'activate', standing: code })).toMatchObject({ refused: 'stale-generation' });
+        resetOrder(bench.deal(2, true, { method: other.method }));
+        resetOrder(bench.deal(2));
+        expect(a.handle({ op: 'activate', activeRegistration: code })).toMatchObject({
+          refused: 'stale-generation',
+        });
         const mine = bench.deal(3, false, { by: 'thief' });
         expect(outcome(mine, undefined, bench.replacing(mine, thiefs))).toBe('cooling-off');
       },
@@ -194,7 +207,7 @@ describe('an act of two people of the tenant', () => {
     const gone = bench.deal(2, true, { by: 'thief' });
     const deletion = bench.certify(gone, bench.replacing(gone, thiefs));
     outcome(bench.deal(3), act);
-    a.handle({ op: 'activate', standing: deletion });
+    a.handle({ op: 'activate', activeRegistration: deletion });
     const again = bench.deal(3, false, { by: 'thief' });
     expect(outcome(again)).toBe('not-allowed');
     expect(() => outcome(again, [])).toThrow(refused('not-allowed'));
@@ -220,7 +233,7 @@ describe('an act of two people of the tenant', () => {
     ['one person’s', () => sign([people[0], people[0]])],
     [
       'about another account',
-      () => sign(people, 3600, bench.deal(1, false, { way: RECOVERY_CODE }).registration),
+      () => sign(people, 3600, bench.deal(1, false, { method: RECOVERY_CODE }).registration),
     ],
   ])('does not count when it is %s', (_, signed) => {
     expect(() => outcome(bench.deal(2), signed())).toThrow(refused('not-allowed'));
@@ -251,10 +264,10 @@ describe('an act of two people of the tenant', () => {
 
 it('the client saves an act with the change that it announced, and any later command continues with both', () => {
   const phone = new Phone(bench, (generation) => bench.deal(generation));
-  expect(phone.run(deposit(phone.client, { freed: sign(people, -1), owner: device }))).toMatchObject({
+  expect(phone.run(deposit(phone.client, { resetOrder: sign(people, -1), owner: device }))).toMatchObject({
     kind: 'refused',
   });
-  expect(phone.run(deposit(phone.client, { freed: act, owner: device }))).toMatchObject({
+  expect(phone.run(deposit(phone.client, { resetOrder: act, owner: device }))).toMatchObject({
     kind: 'waiting',
     secondsLeft: 86_400,
   });
@@ -273,7 +286,7 @@ describe('an act', () => {
   });
 
   it('frees no account while the token knows of a way in whose record is missing', () => {
-    const code = bench.deal(1, false, { by: 'thief', way: RECOVERY_CODE });
+    const code = bench.deal(1, false, { by: 'thief', method: RECOVERY_CODE });
     bench.activateEverywhere(code, bench.replacing(code, thiefs));
     outcome(bench.deal(2), act);
     bench.pass(DAY_MS);

@@ -37,7 +37,7 @@ describe('a member accepts a request', () => {
   it('only for the account and the way in that the pass names', () => {
     const { caller, request: signed } = request();
     expect(
-      status({ caller: { ...caller, place: { ...caller.place, way: RECOVERY_CODE } }, request: signed }),
+      status({ caller: { ...caller, place: { ...caller.place, method: RECOVERY_CODE } }, request: signed }),
     ).toBe('pass-refused');
   });
 

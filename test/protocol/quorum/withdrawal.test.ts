@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { memoryMemos } from '../../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore } from '../../../src/client/device-state/pending-store.ts';
 import { keepSpares } from '../../../src/client/device-state/seen-spares.ts';
 import { certifySpare, requestWithdrawal } from '../../../src/hsm/provisioning/certify-spare.ts';
 import { OwnSuccession } from '../../../src/node/core/fleet/incarnation.ts';
@@ -133,11 +133,11 @@ test('a member votes for one replacement, and only a pin of the spare as in forc
 });
 
 test('a device follows withdrawals across restarts, and reports no fork', async () => {
-  const memos = memoryMemos();
+  const pendingStore = memoryPendingStore();
   const start = () => {
     const fleet = { ...made };
     onFork(fleet, () => expect.unreachable());
-    return { fleet, memos };
+    return { fleet, pendingStore };
   };
   const statements = files.map(({ steps }) => steps[0]!.spare);
   for (const [i, statement] of statements.entries()) {
@@ -200,17 +200,17 @@ test('no withdrawn spare is followed, however certificates and pins alternate', 
   ));
 
 test('a device that has restarted still knows which token has taken over', async () => {
-  const memos = memoryMemos();
+  const pendingStore = memoryPendingStore();
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
-  await keepSpares({ fleet: { ...made }, memos }, verify, [steps[1]!.spare]);
+  await keepSpares({ fleet: { ...made }, pendingStore }, verify, [steps[1]!.spare]);
   const fleet = { ...made };
-  expect(await keepSpares({ fleet, memos }, verify, [], certificates)).toEqual([steps[1]!.spare]);
+  expect(await keepSpares({ fleet, pendingStore }, verify, [], certificates)).toEqual([steps[1]!.spare]);
   expect(followed(fleet)).toEqual([0]);
 });
 
 test('a session erases no certificate that another has stored', async () => {
-  const memos = memoryMemos();
-  const start = () => ({ fleet: { ...made }, memos });
+  const pendingStore = memoryPendingStore();
+  const start = () => ({ fleet: { ...made }, pendingStore });
   const [early, last] = [start(), start()];
   await keepSpares(early, verify);
   await keepSpares(start(), verify, [], certificates);
@@ -291,8 +291,8 @@ test('each site counts its own withdrawals', async () => {
 });
 
 test('a session erases no statement that shows a takeover', async () => {
-  const memos = memoryMemos();
-  const start = () => ({ fleet: { ...made }, memos });
+  const pendingStore = memoryPendingStore();
+  const start = () => ({ fleet: { ...made }, pendingStore });
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
   const early = start();
   await keepSpares(early, verify);
@@ -304,8 +304,8 @@ test('a session erases no statement that shows a takeover', async () => {
 });
 
 test('a session stores a certificate again that another has overwritten', async () => {
-  const memos = memoryMemos();
-  const start = () => ({ fleet: { ...made }, memos });
+  const pendingStore = memoryPendingStore();
+  const start = () => ({ fleet: { ...made }, pendingStore });
   const [one, two, last] = [start(), start(), start()];
   await keepSpares(start(), verify, [], certificates.slice(0, 1));
   await Promise.all([

@@ -164,7 +164,7 @@ describe('of the statements about spares', () => {
 
   /** @param shown what one coordinator after the other sends with the statuses of `a2` and `b0` */
   async function depositorSees(...shown: Signed[][]) {
-    const client = { fleet, verify, place: { tenant: 't', account: NO_ID, way: PASSCODE } };
+    const client = { fleet, verify, place: { tenant: 't', account: NO_ID, method: PASSCODE } };
     const nonce = new Uint8Array(32);
     const counters = {
       generation: 0,
@@ -248,22 +248,27 @@ describe('for clients that cannot verify successors', () => {
 
   test('a response has no chain, and keeps a certificate that has a quorum without them', () => {
     const refusal = { refused: 'locked', message: '', statement: byB1 } as const;
-    const standing = { registration: new Uint8Array(), activation: byA0, votes: [byA2, byB0, byC0] };
+    const activeRegistration = {
+      registration: new Uint8Array(),
+      activation: byA0,
+      votes: [byA2, byB0, byC0],
+    };
     const said = [byA2, byB0].map((signed, i) => ({ node: ids[i]!, signed }));
     const whole = {
       said,
       refused: [{ node: ids[1]!, refusal }],
-      standing,
+      activeRegistration,
       lock: [byA2, byB0],
       spares: [byA2],
     };
     expect(withoutChains(whole, 2)).toEqual({
       said: [said[1]],
       refused: [],
-      standing: { ...standing, votes: [byB0, byC0] },
+      activeRegistration: { ...activeRegistration, votes: [byB0, byC0] },
     });
     expect(
-      withoutChains({ ...whole, standing: { ...standing, votes: [byA2, byB0] } }, 2).standing,
+      withoutChains({ ...whole, activeRegistration: { ...activeRegistration, votes: [byA2, byB0] } }, 2)
+        .activeRegistration,
     ).toBeUndefined();
     expect(withoutChains({ said: [], refused: [], votes: [] }, 2).votes).toEqual([]);
   });

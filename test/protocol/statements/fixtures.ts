@@ -16,8 +16,8 @@ import {
   PASSCODE,
   PASSKEYS,
   RECOVERY_CODE,
+  type RecoveryMethodId,
   type SlotAddress,
-  type WayIn,
 } from '../../../src/protocol/registration/slot.ts';
 import { SUITE } from '../../../src/protocol/statements/message.ts';
 
@@ -28,9 +28,9 @@ export const FLEET = makeFleet('vault.example', 2, 2, KEYS);
 
 export const ACCOUNT = accountId('vault.example', 'https://accounts.example', 'alice');
 export const PLACES: Record<string, SlotAddress> = {
-  passcode: { tenant: 'example', account: ACCOUNT, way: PASSCODE },
-  'recovery-code': { tenant: 'example', account: ACCOUNT, way: RECOVERY_CODE },
-  passkey: { tenant: 'example', account: ACCOUNT, way: PASSKEYS[7] as WayIn },
+  passcode: { tenant: 'example', account: ACCOUNT, method: PASSCODE },
+  'recovery-code': { tenant: 'example', account: ACCOUNT, method: RECOVERY_CODE },
+  passkey: { tenant: 'example', account: ACCOUNT, method: PASSKEYS[7] as RecoveryMethodId },
 };
 
 export const CORE: Core = {

@@ -1,7 +1,7 @@
 /** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { memoryMemos } from '../../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore } from '../../../src/client/device-state/pending-store.ts';
 import { keepSpares } from '../../../src/client/device-state/seen-spares.ts';
 import { generateClientKey } from '../../../src/client/login/client-key.ts';
 import { openSession } from '../../../src/client/low-level/open-session.ts';
@@ -104,8 +104,8 @@ test("a spare's key counts from the statement that names it, before the spare ha
 });
 
 test('a device keeps the chain that it has seen, and copies for no other after a restart', async () => {
-  const memos = memoryMemos();
-  const start = () => ({ fleet: { ...made }, memos });
+  const pendingStore = memoryPendingStore();
+  const start = () => ({ fleet: { ...made }, pendingStore });
   const [seen, later] = [real[1]!.spare!.signed, real[2]!.spare!.signed];
   await keepSpares(start(), verify, [seen]);
   expect(await keepSpares(start(), verify, [stray[3]!.spare!.signed])).toEqual([seen]);
@@ -126,9 +126,9 @@ test('an app hears of a fork once, with its proof', async () => {
     entry: makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets }),
     allowSimulated: true,
     tenant: 'example',
-    pass: new Secret(`e30.${toBase64url(utf8('{"iss":"https://login.example","sub":"ada"}'))}.AA`),
+    accessToken: new Secret(`e30.${toBase64url(utf8('{"iss":"https://login.example","sub":"ada"}'))}.AA`),
     clientKey: await generateClientKey(),
-    memos: memoryMemos(),
+    pendingStore: memoryPendingStore(),
     onFork: (fork) => forks.push(fork),
   });
   await keepSpares(session, verify, [real[1]!.spare!.signed]);

@@ -144,10 +144,10 @@ describe('the golden file has the ids', () => {
   test('of each recovery method', () => {
     const kinds = ['passcode', 'recovery-code', 'passkey'];
     const ids = Object.entries(PLACES).map(([kind, place]) => {
-      const name = concatBytes(Uint8Array.of(0, place.way.name.length), place.way.name);
-      const way = concatBytes(Uint8Array.of(kinds.indexOf(kind)), name);
+      const name = concatBytes(Uint8Array.of(0, place.method.name.length), place.method.name);
+      const method = concatBytes(Uint8Array.of(kinds.indexOf(kind)), name);
       expect(slotId(place)).toBe(
-        sha256(counted('holdfast/v1/slot', 1), counted('example'), idToBytes(ACCOUNT), way),
+        sha256(counted('holdfast/v1/slot', 1), counted('example'), idToBytes(ACCOUNT), method),
       );
       return `${kind.padEnd(16)} ${slotId(place)}`;
     });

@@ -15,7 +15,7 @@ import {
   parseRegistration,
   type Share,
 } from '../../../src/protocol/registration/registration.ts';
-import { checkWayIn, PASSKEYS_MAX } from '../../../src/protocol/registration/slot.ts';
+import { checkMethod, PASSKEYS_MAX } from '../../../src/protocol/registration/slot.ts';
 import { refused } from '../../refusal.ts';
 import {
   CORE,
@@ -120,11 +120,11 @@ describe('the bounds of a registration', () => {
   });
 
   test('allow an account a few passkeys, and a passcode and a recovery code without names', () => {
-    const passkey = (at: number) => () => checkWayIn({ kind: 'passkey', name: Uint8Array.of(at) });
+    const passkey = (at: number) => () => checkMethod({ kind: 'passkey', name: Uint8Array.of(at) });
     expect(passkey(PASSKEYS_MAX - 1)).not.toThrow();
     expect(passkey(PASSKEYS_MAX)).toThrow(refused('malformed'));
     for (const kind of ['passcode', 'recovery-code'] as const)
-      expect(() => checkWayIn({ kind, name: Uint8Array.of(0) })).toThrow(refused('malformed'));
+      expect(() => checkMethod({ kind, name: Uint8Array.of(0) })).toThrow(refused('malformed'));
   });
 
   test('fix the sizes of secret, credential and salt', () => {

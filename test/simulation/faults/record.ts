@@ -55,7 +55,7 @@ function* activateAgain(
   self: Parameters<Reply>[2],
 ): ReturnType<Reply> {
   const said = yield* handleRequest(member, ask, self);
-  const { slot, generation } = decodeMessage('unlock/activate', ask.standing.activation.bytes);
+  const { slot, generation } = decodeMessage('unlock/activate', ask.activeRegistration.activation.bytes);
   const { counters } = yield* perform('load', { slot });
   if (!isRefusal(said) && counters.active === generation && counters.tried > 0) {
     yield* perform('commit', { slot, counters: afterActivation(counters, generation) });
@@ -106,20 +106,20 @@ function* eraseOnOwnView(member: Member, place: SlotAddress): ReturnType<typeof 
   const view = yield* perform('load', { slot });
   const current = activeRegistration(member, view);
   const { record } = view;
-  if ('refused' in current || record?.standing === undefined || record.erased) return false;
+  if ('refused' in current || record?.activeRegistration === undefined || record.erased) return false;
   if (current.core.tombstone || !isExhausted(view.counters, current.core.policy.guesses)) return false;
   const registration = dropShares(
-    parseRegistration(record.standing.registration, member.fleet),
+    parseRegistration(record.activeRegistration.registration, member.fleet),
     member.fleet,
   ).bytes;
-  const standing = { ...record.standing, registration };
+  const erased = { ...record.activeRegistration, registration };
   const event = {
     kind: 'erased',
     generation: current.generation,
     digest: current.digest,
     attempt: view.counters.tried,
   } as const;
-  yield* perform('save', { slot, record: { ...record, standing, erased: true }, event });
+  yield* perform('save', { slot, record: { ...record, activeRegistration: erased, erased: true }, event });
   return true;
 }
 

@@ -4,20 +4,20 @@
  */
 
 import {
-  type ActiveWay,
+  type ActiveMethod,
   type GuessCounts,
   medianTimeMs,
   type Overview,
   type Passkey,
   type PendingChange,
+  type RecoveryMethodId,
   type Registration,
   type Vault,
   type VaultStatus,
-  type WayIn,
 } from '#client';
 import { equalBytes, systemClock } from '#protocol/base';
 import type { Deposit } from '../../format/header.ts';
-import { wayName } from '../format.ts';
+import { methodName } from '../format.ts';
 import type { Log } from '../ui.ts';
 import type { AccountEvent } from './events.ts';
 
@@ -51,13 +51,13 @@ export interface AccountStatus extends GuessCounts, Pick<VaultStatus, 'fromSnaps
   readonly history: readonly AccountEvent[];
 }
 
-export const passkeysOf = (methods: readonly ActiveWay[]): readonly Passkey[] =>
+export const passkeysOf = (methods: readonly ActiveMethod[]): readonly Passkey[] =>
   methods.flatMap(({ passkey }) => passkey ?? []);
 
 export function describeAccount(session: AccountSession, overview: Overview): AccountStatus {
   const { methods, waiting, events, conflicts } = overview;
   const { fromSnapshot } = overview.passcode;
-  const has = (kind: WayIn['kind']): boolean => methods.some(({ way }) => way.kind === kind);
+  const has = (kind: RecoveryMethodId['kind']): boolean => methods.some(({ method }) => method.kind === kind);
   const passkeys = passkeysOf(methods);
   return {
     ...describePasscode(session, overview),
@@ -78,8 +78,8 @@ function toAccountEvents(
   passkeys: readonly Passkey[],
 ): readonly AccountEvent[] {
   const nodeOf = (id: string) => fleet.nodes.find((node) => node.id === id)?.name ?? id;
-  return events.map(({ seen, way: known, ...event }) => {
-    const way = known === undefined ? event.slot : wayName(known);
+  return events.map(({ seen, method: id, way: _, ...event }) => {
+    const method = id === undefined ? event.slot : methodName(id);
     const firstTimeMs = medianTimeMs(seen.map((report) => report.firstTimeMs));
     const timeMs = medianTimeMs(seen.map((report) => report.timeMs));
     // Another passkey may have had this slot before.
@@ -90,7 +90,7 @@ function toAccountEvents(
       ...event,
       firstTimeMs,
       timeMs,
-      way,
+      method,
       ...(passkey && { passkey: passkey.name }),
       nodes: seen.map(({ node }) => nodeOf(node)).sort(),
     };
@@ -137,8 +137,8 @@ function describePasscode(
  * Warns of a recovery code and of passkeys from before a new backup key. They open the earlier backups, and
  * whoever has one still controls the account (docs/spec/protocol.md, "Accounts that change hands").
  */
-export function warnOfEarlierKey(kinds: readonly WayIn['kind'][], log: Log): void {
-  const has = (kind: WayIn['kind']) => kinds.includes(kind);
+export function warnOfEarlierKey(kinds: readonly RecoveryMethodId['kind'][], log: Log): void {
+  const has = (kind: RecoveryMethodId['kind']) => kinds.includes(kind);
   const warn = (what: string, next: string) =>
     log(
       `warning: ${what} from before your new key: it opens only earlier backups, and whoever has it can change this account. ${next}`,

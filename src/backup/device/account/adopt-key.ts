@@ -40,7 +40,7 @@ export async function isEarlierKey(session: DeviceSession, found: RecoveredKey):
 export async function isReplacedKey(session: DeviceSession, found: RecoveredKey): Promise<boolean> {
   const { registration } = found.authority;
   if (isV1Registration(registration)) return false;
-  if (session.fleet.state === 'active' && registration.core.place.way.kind === 'passcode') return false;
+  if (session.fleet.state === 'active' && registration.core.place.method.kind === 'passcode') return false;
   try {
     return (await session.vault.checkKey(found.key.reveal())) === 'replaced';
   } catch (error) {

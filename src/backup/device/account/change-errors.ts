@@ -3,7 +3,7 @@ import { fail, HoldfastError } from '#protocol/base';
 import { describeSeconds } from '../format.ts';
 
 const HELD_ELSEWHERE =
-  'another fleet holds a backup key of this account, or has not ruled that out. Move the key here with holdfast move. If the key is lost, reset the account with holdfast delete --announce, or with --freed if a stranger registered it';
+  'another fleet holds a backup key of this account, or has not ruled that out. Move the key here with holdfast move. If the key is lost, reset the account with holdfast delete --announce, or with --reset-order if a stranger registered it';
 
 /** @throws the same code */
 export function explainChange(error: unknown): never {

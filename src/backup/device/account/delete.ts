@@ -1,10 +1,10 @@
 /**
  * Deletes the backup key from the fleet. Afterwards only those who have the key can open existing backups.
  */
-import { type Owner, PASSCODE, RECOVERY_CODE, type ResetOrder, type WayIn } from '#client';
+import { type Owner, PASSCODE, RECOVERY_CODE, type RecoveryMethodId, type ResetOrder } from '#client';
 import { unlessLost } from '#protocol/base';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { describeSeconds, wayName } from '../format.ts';
+import { describeSeconds, methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { explainChange } from './change-errors.ts';
@@ -12,7 +12,7 @@ import { ownerIn } from './local-keys.ts';
 import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts';
 
 export interface Deletion {
-  readonly way: WayIn['kind'];
+  readonly method: RecoveryMethodId['kind'];
   readonly done: boolean;
   /** For an announced deletion. */
   readonly secondsLeft?: number;
@@ -24,7 +24,7 @@ export interface Deletion {
  * time. It deletes in every fleet that may hold a key, because a key left in an older fleet would keep the
  * account from starting again.
  * @param ask how to ask for each recovery method that the person has
- * @param freed the tenant's reset order, if a stranger registered the account. It takes
+ * @param resetOrder the tenant's reset order, if a stranger registered the account. It takes
  *   effect after its waiting time, even against an objection.
  * @throws errors of recovering, before anything is deleted
  */
@@ -32,7 +32,7 @@ export async function deleteKey(
   home: DeviceHome,
   ask: Prompts,
   rawLog: Log,
-  freed?: ResetOrder,
+  resetOrder?: ResetOrder,
 ): Promise<readonly Deletion[]> {
   const log = deduplicate(rawLog);
   const prompts = askEachOnce(ask);
@@ -41,15 +41,17 @@ export async function deleteKey(
     for (const { fleet } of session.otherFleets)
       owners.push(...(await withSession(home, log, (other) => openEach(other, prompts, log), fleet.id)));
     const own = ownerIn(session.profile);
-    const options = { owners: own ? [...owners, own] : owners, ...(freed && { freed }) };
+    const options = { owners: own ? [...owners, own] : owners, ...(resetOrder && { resetOrder }) };
     const results = await session.vault.account.delete(options).catch(explainChange);
-    const deletions = (freed ? results : results.toReversed()).map(({ way, secondsLeft }): Deletion => {
-      if (secondsLeft === undefined) return { way: way.kind, done: true };
-      log(
-        `announced: to delete the backup key under your ${wayName(way)}, run this command again in ${describeSeconds(secondsLeft)}`,
-      );
-      return { way: way.kind, done: false, secondsLeft };
-    });
+    const deletions = (resetOrder ? results : results.toReversed()).map(
+      ({ method, secondsLeft }): Deletion => {
+        if (secondsLeft === undefined) return { method: method.kind, done: true };
+        log(
+          `announced: to delete the backup key under your ${methodName(method)}, run this command again in ${describeSeconds(secondsLeft)}`,
+        );
+        return { method: method.kind, done: false, secondsLeft };
+      },
+    );
     await forgetDeleted(home, deletions, log);
     return deletions;
   });
@@ -58,16 +60,16 @@ export async function deleteKey(
 /** Opens each recovery method of this fleet that the person has. @returns their owner keys */
 async function openEach({ vault }: DeviceSession, prompts: Prompts, log: Log): Promise<readonly Owner[]> {
   const owners: Owner[] = [];
-  for (const way of [PASSCODE, RECOVERY_CODE]) {
-    const ask = promptFor(way, prompts);
-    if (ask !== undefined && (await vault.account.registration(way).catch(unlessLost)))
-      owners.push((await recoverKey(vault, { way, ask }, log)).authority.opened.owner);
+  for (const method of [PASSCODE, RECOVERY_CODE]) {
+    const ask = promptFor(method, prompts);
+    if (ask !== undefined && (await vault.account.registration(method).catch(unlessLost)))
+      owners.push((await recoverKey(vault, { method, ask }, log)).authority.opened.owner);
   }
   return owners;
 }
 
 async function forgetDeleted(home: DeviceHome, deletions: readonly Deletion[], log: Log): Promise<void> {
-  if (deletions.some(({ way, done }) => way === 'passcode' && !done)) return;
+  if (deletions.some(({ method, done }) => method === 'passcode' && !done)) return;
   const { backup: _, owner, ...rest } = await home.load();
   // While a deletion waits, the next run of the command needs the owner key.
   await home.save({ ...rest, ...(owner && deletions.some(({ done }) => !done) && { owner }) });

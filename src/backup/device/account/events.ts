@@ -9,7 +9,7 @@ export interface AccountEvent extends Omit<SeenEvent, 'seen'> {
   /** When it first happened, if it happened more than once. */
   readonly firstTimeMs: number;
   /** The recovery method, as people call it; an id if this version does not know it. */
-  readonly way: string;
+  readonly method: string;
   /** What the person calls the passkey, if it is one that still opens the account. */
   readonly passkey?: string;
   /** Names of the nodes that report it. */

@@ -80,9 +80,11 @@ export async function generateKey64(
   confirm = refuseReplacement,
   show: (generated: NewKey64) => Promise<void> = async () => undefined,
 ): Promise<NewKey64> {
-  const known = await home.key64();
-  if (known !== undefined)
-    await confirm(`This device has a 64-digit key already (${shortRecipient(known.recipient)}). ${REPLACED}`);
+  const existing = await home.key64();
+  if (existing !== undefined)
+    await confirm(
+      `This device has a 64-digit key already (${shortRecipient(existing.recipient)}). ${REPLACED}`,
+    );
   const key = generateBackupKey();
   const generated = { digits: formatKey64(key), recipient: await recipientOf(key) };
   await show(generated);
@@ -110,11 +112,11 @@ export async function enterKey64(
   confirm = refuseReplacement,
 ): Promise<string> {
   const key = parseKey64(await ask());
-  const known = await home.key64();
-  const isSame = known !== undefined && (await recipientsOf(key)).has(known.recipient);
-  if (known !== undefined && !isSame)
+  const existing = await home.key64();
+  const isSame = existing !== undefined && (await recipientsOf(key)).has(existing.recipient);
+  if (existing !== undefined && !isSame)
     await confirm(
-      `This is not the key of this device (${shortRecipient(known.recipient)}): perhaps a digit is wrong. ${REPLACED}`,
+      `This is not the key of this device (${shortRecipient(existing.recipient)}): perhaps a digit is wrong. ${REPLACED}`,
     );
   const recipient = await useKey64(home, key);
   await (isSame
@@ -157,15 +159,15 @@ export async function checkKey64(
 
 /** @throws `configuration` if this device has no 64-digit key */
 export async function recipientOfKey64(home: DeviceHome, target: string, x25519 = false): Promise<Recipient> {
-  const known = await home.key64();
-  if (known === undefined)
+  const existing = await home.key64();
+  if (existing === undefined)
     return fail(
       'configuration',
       'this device has no 64-digit key. Run: holdfast key64 generate, or key64 enter',
     );
-  const { records, ...recipients } = known;
+  const { records, ...recipients } = existing;
   const recordKey = records === undefined ? undefined : new Secret(fromBase64url(records));
-  const own = [known.recipient, known.x25519];
+  const own = [existing.recipient, existing.x25519];
   const versions = existsSync(uncheckedMark(home)) ? await listVersions(openTarget(target)) : [];
   const { device } = (await home.backupIndex()) ?? {};
   const hasOwn = ({ header }: Version) => own.includes(header?.recipient);

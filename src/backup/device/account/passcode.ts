@@ -33,7 +33,7 @@ export interface ReplaceOptions {
    * The tenant's reset order. It takes effect after its waiting time, even against an
    * objection.
    */
-  readonly freed?: ResetOrder;
+  readonly resetOrder?: ResetOrder;
   /** A backup key that the person has. If it is the account's, the passcode is active at once. */
   readonly given?: BackupKey;
   /** Called if the account's passcode opens another key, which the fleet then forgets. */
@@ -51,7 +51,7 @@ export async function setPasscode(
   askNew: NewSecretPrompt,
   log: Log,
   policy: Partial<Policy> = {},
-  { replace = false, freed, given, confirm = CONFIRMED }: ReplaceOptions = {},
+  { replace = false, resetOrder, given, confirm = CONFIRMED }: ReplaceOptions = {},
 ): Promise<Deposit> {
   const { backup: known } = await home.load();
   if (!replace && known !== undefined)
@@ -76,13 +76,13 @@ export async function setPasscode(
     if (secrets?.mustMove) await moveTo(home, session, secrets.key, log);
     log(`depositing ${given === undefined ? 'a new' : 'your'} backup key with the fleet`);
     // A new backup key has a new owner key. The previous owner key approves it, if this device has it.
-    const owner = given === undefined || freed ? ownerIn(profile) : undefined;
+    const owner = given === undefined || resetOrder ? ownerIn(profile) : undefined;
     const backup = await depositPasscode(home, session, given ?? generateBackupKey(), passcode, {
       policy: { ...DEFAULT_POLICY, ...policy },
       replace: secrets?.key.reveal() ?? replace,
       keepContacts: false,
       ...(owner && { owner }),
-      ...(freed && { freed }),
+      ...(resetOrder && { resetOrder }),
       report: (items) =>
         items === undefined
           ? log(
@@ -113,7 +113,9 @@ async function confirmReplacement(
   log: Log,
 ): Promise<{ readonly key: BackupKey; readonly mustMove: boolean } | undefined> {
   const methods = await vault.account.methods();
-  const [passcode, secrets] = [PASSCODE, SECRETS].map((way) => methods.find((method) => method.way === way));
+  const [passcode, secrets] = [PASSCODE, SECRETS].map((wanted) =>
+    methods.find(({ method }) => method === wanted),
+  );
   // A passcode whose record is lost is not among the methods, and may come back.
   const replaces = passcode?.registration ?? (await vault.account.registration(PASSCODE).catch(unlessLost));
   if (replaces === undefined) return undefined;

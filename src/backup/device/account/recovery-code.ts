@@ -38,8 +38,10 @@ export function makeRecoveryCode(
     const { vault, profile } = session;
     await vault.account.requireWritable();
     const { key, recipient } = await recoverKey(vault, unlock, log);
-    if (askEarlier !== undefined) await recoverKey(vault, { way: RECOVERY_CODE, ask: askEarlier }, log);
-    const earlier = (await vault.account.methods()).find(({ way }) => way === RECOVERY_CODE)?.registration;
+    if (askEarlier !== undefined) await recoverKey(vault, { method: RECOVERY_CODE, ask: askEarlier }, log);
+    const earlier = (await vault.account.methods()).find(
+      ({ method }) => method === RECOVERY_CODE,
+    )?.registration;
     if (earlier !== undefined)
       await confirm(opensKeyOf(earlier, ownerOf(key).publicKey) ? REPLACED : `${REPLACED} ${EARLIER_KEY}`);
     const showFirst = (code: string): void => {

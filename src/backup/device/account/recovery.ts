@@ -9,15 +9,15 @@ import {
   PASSCODE,
   passcodeInputs,
   type Recovered,
+  type RecoveryMethodId,
   type Registration,
   readRecoveryCode,
   type Vault,
-  type WayIn,
 } from '#client';
 import type { Prompt } from '#platform/prompts';
 import { fail, fromUtf8, Secret, systemClock, utf8 } from '#protocol/base';
 import { type BackupKey, decodeKey, recipientOf } from '../../format/key.ts';
-import { describeUnsettled, describeWait, wayName } from '../format.ts';
+import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
@@ -52,16 +52,16 @@ export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
 }
 
 /** @returns undefined if the person does not have this recovery method, or cannot type it */
-export const promptFor = (way: WayIn, prompts: Prompts): Prompt | undefined =>
-  way.kind === 'passcode'
+export const promptFor = (method: RecoveryMethodId, prompts: Prompts): Prompt | undefined =>
+  method.kind === 'passcode'
     ? prompts.passcode
-    : way.kind === 'recovery-code'
+    : method.kind === 'recovery-code'
       ? prompts.recoveryCode
       : undefined;
 
 /** The recovery method to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
 export interface Unlock {
-  readonly way: WayIn;
+  readonly method: RecoveryMethodId;
   readonly ask: Prompt;
   /** Returns the backup key that this device keeps. It is used only if the person named no recovery method. */
   readonly localKey?: () => Promise<BackupKey | undefined>;
@@ -86,19 +86,19 @@ export interface RecoveredKey {
  */
 export async function recoverKey(
   vault: Vault,
-  { way, ask, localKey }: Unlock,
+  { method, ask, localKey }: Unlock,
   log: Log,
 ): Promise<RecoveredKey> {
   const local = await localKey?.();
   const known = local && (await currentKey(vault, local));
   if (known) return known;
-  if (way.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
+  if (method.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
   // Before the prompt, because a restore changes which passcode is the right one.
-  if (way.kind === 'passcode')
+  if (method.kind === 'passcode')
     await vault.prepare({ onRestored: (snapshot) => log(`warning: ${describeSnapshot(snapshot)}`) });
-  const inputs = await inputsOf(vault, way, ask);
-  const { recovered, input } = await guess(vault, way, inputs, log);
-  const authority = expectOpened(recovered, way, systemClock());
+  const inputs = await inputsOf(vault, method, ask);
+  const { recovered, input } = await guess(vault, method, inputs, log);
+  const authority = expectOpened(recovered, method, systemClock());
   if (authority.liars.length > 0)
     log(`warning: ${authority.liars.length} of the nodes gave false answers: tell the operator`);
   const key = new Secret(authority.opened.secret);
@@ -164,11 +164,16 @@ type Settled = Exclude<Recovered, { kind: 'last-guess' }>;
  * Makes a guess. If all are used, the last one may have been right, so it waits for the nodes to settle that.
  * @throws `rate-limited` if they do not
  */
-async function recoverSettled(vault: Vault, way: WayIn, input: Input, log: Log): Promise<Settled> {
+async function recoverSettled(
+  vault: Vault,
+  method: RecoveryMethodId,
+  input: Input,
+  log: Log,
+): Promise<Settled> {
   const startedMs = performance.now();
   let missed = 0;
   for (let looks = 0; ; looks += 1) {
-    const recovered = await (way.kind === 'passcode'
+    const recovered = await (method.kind === 'passcode'
       ? vault.recover(input, { confirmLater: true })
       : vault.recoverWithCode(fromUtf8(input.reveal())));
     if (recovered.kind !== 'last-guess') return recovered;
@@ -180,14 +185,18 @@ async function recoverSettled(vault: Vault, way: WayIn, input: Input, log: Log):
         secondsLeft: Math.ceil(recovered.waitMs / 1000),
       });
     }
-    if (looks === 0) log(`${state}. This command waits a while for that. ${OTHER_WAYS}`);
+    if (looks === 0) log(`${state}. This command waits a while for that. ${OTHER_METHODS}`);
     await setTimeout(Math.max(recovered.waitMs, POLL_MS));
   }
 }
 
 /** Finds what is wrong with the input before it costs a guess. */
-async function inputsOf(vault: Vault, way: WayIn, ask: Prompt): Promise<readonly [Input, ...Input[]]> {
-  if (way.kind === 'recovery-code') return [readRecoveryCode(await ask())];
+async function inputsOf(
+  vault: Vault,
+  method: RecoveryMethodId,
+  ask: Prompt,
+): Promise<readonly [Input, ...Input[]]> {
+  if (method.kind === 'recovery-code') return [readRecoveryCode(await ask())];
   return passcodeInputs(ask.raw ? await ask.raw() : utf8(await ask()), () =>
     vault.account.registration(PASSCODE),
   );
@@ -196,8 +205,13 @@ async function inputsOf(vault: Vault, way: WayIn, ask: Prompt): Promise<readonly
 const NOT_PLAIN = 'warning: this passcode has invisible characters, or is not UTF-8';
 
 /** Tries the second form of a passcode only aloud, and never with the last guess. */
-async function guess(vault: Vault, way: WayIn, [input, clean]: readonly [Input, ...Input[]], log: Log) {
-  const recovered = await recoverSettled(vault, way, input, log);
+async function guess(
+  vault: Vault,
+  method: RecoveryMethodId,
+  [input, clean]: readonly [Input, ...Input[]],
+  log: Log,
+) {
+  const recovered = await recoverSettled(vault, method, input, log);
   if (clean !== undefined && recovered.kind === 'opened')
     log(`${NOT_PLAIN}. Choose one that you can type: holdfast passcode change`);
   if (clean === undefined || recovered.kind !== 'wrong' || !recovered.sure) return { recovered, input };
@@ -208,7 +222,7 @@ async function guess(vault: Vault, way: WayIn, [input, clean]: readonly [Input, 
   log(
     `${NOT_PLAIN}, and is wrong as it came. Trying it as plain text with a second guess: if that is right, you get both back`,
   );
-  return { recovered: await recoverSettled(vault, way, clean, log), input: clean };
+  return { recovered: await recoverSettled(vault, method, clean, log), input: clean };
 }
 
 /** Says when the next guess is allowed, in words and as evidence. */
@@ -222,18 +236,18 @@ function nextGuess({ waitMs }: { readonly waitMs: number }, nowMs: number) {
   };
 }
 
-const OTHER_WAYS =
+const OTHER_METHODS =
   'A device that keeps the key (holdfast key --keep) still opens your backups and sets another passcode at once (holdfast passcode change). So does a recovery code (holdfast passcode change --recovery-code), and so does a passkey (holdfast passcode change --passkey)';
-const LOCKED = `${OTHER_WAYS}. Only if you have none of them, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key`;
+const LOCKED = `${OTHER_METHODS}. Only if you have none of them, begin with a new key, which opens no backup made so far: holdfast passcode set --new-key`;
 
-function expectOpened(recovered: Settled, way: WayIn, nowMs: number): Opened {
-  const name = wayName(way);
+function expectOpened(recovered: Settled, method: RecoveryMethodId, nowMs: number): Opened {
+  const name = methodName(method);
   switch (recovered.kind) {
     case 'opened':
       return recovered;
     case 'wrong': {
       const { guessesLeft, sure } = recovered;
-      if (way.kind !== 'passcode')
+      if (method.kind !== 'passcode')
         return fail('wrong-passcode', `this is not the ${name} of this account`, { sure });
       const { allowed, evidence } = nextGuess(recovered, nowMs);
       const last = sure && guessesLeft === 0;
@@ -268,7 +282,7 @@ function expectOpened(recovered: Settled, way: WayIn, nowMs: number): Opened {
     case 'locked':
       return fail(
         'locked',
-        `all guesses are used up: the fleet has locked this ${name} for good${way.kind === 'passcode' ? `. ${LOCKED}` : ''}`,
+        `all guesses are used up: the fleet has locked this ${name} for good${method.kind === 'passcode' ? `. ${LOCKED}` : ''}`,
       );
     case 'nothing':
       return fail('not-found', `the fleet holds no backup key under a ${name} for this account`);

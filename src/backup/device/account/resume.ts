@@ -6,7 +6,7 @@
 import { PASSCODE, type Resumed, type Vault } from '#client';
 import { equalBytes } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
-import { describeSeconds, wayName } from '../format.ts';
+import { describeSeconds, methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { forgetObsoleteKeys } from '../rotation/pending-keys.ts';
 import type { Profile } from '../state.ts';
@@ -29,7 +29,7 @@ export async function resumePending(
     if (state !== undefined) log(state);
   }
   await forgetObsoleteKeys(home.pendingKeys, vault);
-  const outcome = resumed.find(({ way }) => way === PASSCODE)?.outcome;
+  const outcome = resumed.find(({ method }) => method === PASSCODE)?.outcome;
   const settled = await adoptPendingKey(home, profile, vault, log);
   if (settled !== undefined || outcome?.kind !== 'deposited') return settled ?? profile;
   // If the key moved, a deletion in the old fleet does not change where the key is now.
@@ -90,8 +90,8 @@ async function tolerating<T>(log: Log, work: () => Promise<T>): Promise<T | unde
   }
 }
 
-function describe({ way, outcome }: Resumed): string | undefined {
-  const name = wayName(way);
+function describe({ method, outcome }: Resumed): string | undefined {
+  const name = methodName(method);
   switch (outcome.kind) {
     case 'failed':
       return notFinished(outcome.error);

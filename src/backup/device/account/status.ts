@@ -15,12 +15,12 @@ export function readStatus(home: DeviceHome, log: Log): Promise<AccountStatus> {
     if (passcode.fromSnapshot) log(`warning: ${describeSnapshot(passcode.fromSnapshot)}`);
     if (conflicts) log(`warning: ${conflictWarning(conflicts)}`);
     const [first, ...others] = overview.methods;
-    if (first?.way.kind === 'passcode') {
+    if (first?.method.kind === 'passcode') {
       const earlier = others.filter(
         ({ registration }) => !opensKeyOf(registration, first.registration.core.ownerKey),
       );
       warnOfEarlierKey(
-        earlier.map(({ way }) => way.kind),
+        earlier.map(({ method }) => method.kind),
         log,
       );
     }

@@ -91,11 +91,11 @@ function run(program: string, args: readonly string[], env: NodeJS.ProcessEnv): 
   return new Promise((resolve, reject) => {
     const child = spawn(program, args, { stdio: 'inherit', env });
     // A terminal sends Ctrl-C to the child too, so do not forward SIGINT. The child decides how to handle it.
-    const pass = (signal: NodeJS.Signals) => void (signal === 'SIGINT' || child.kill(signal));
+    const forward = (signal: NodeJS.Signals) => void (signal === 'SIGINT' || child.kill(signal));
     const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-    for (const signal of signals) process.on(signal, pass);
+    for (const signal of signals) process.on(signal, forward);
     const ended = () => {
-      for (const signal of signals) process.off(signal, pass);
+      for (const signal of signals) process.off(signal, forward);
     };
     child.once('error', (error: NodeJS.ErrnoException) => {
       ended();

@@ -1,11 +1,11 @@
 /** Decides from `AccountManager.health` whether this device may make a backup, and words the warnings. */
 
-import type { AccountHealth, GuessCounts, WayIn } from '#client';
+import type { AccountHealth, GuessCounts, RecoveryMethodId } from '#client';
 import { HoldfastError, RECORD_LOST } from '#protocol/base';
 import { pendingReset } from '../account/events.ts';
 import type { OwnRequest } from '../contacts/request.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
-import { describeAnnounced, describeSkipped, wayName } from '../format.ts';
+import { describeAnnounced, describeSkipped, methodName } from '../format.ts';
 import { conflictWarning, describeConflicts } from '../format-restore.ts';
 
 export interface KeyHealth {
@@ -87,11 +87,11 @@ function describeFewGuesses({ guessesLeft: left, guessesSkipped: skipped }: Gues
 }
 
 /** @param spare undefined if only this device has the key */
-function adviceFor(spare: WayIn | undefined): string {
+function adviceFor(spare: RecoveryMethodId | undefined): string {
   if (spare?.kind === 'contacts')
     return 'your recovery contacts can still help you to set a new one: holdfast contact recover';
   const [only, option] = spare
-    ? [`your ${wayName(spare)}`, ` --${spare.kind}`]
+    ? [`your ${methodName(spare)}`, ` --${spare.kind}`]
     : ['the key on this device', ''];
   return `${only} still opens your backups. Set a new one: holdfast passcode change${option}`;
 }
@@ -101,10 +101,10 @@ function pendingChangeRisks(
   own: OwnRequest | undefined,
 ): readonly string[] {
   const others = waiting.filter(({ digest }) => digest !== own?.digest);
-  const ways = new Map(others.map(({ way }) => [way.kind, way]));
-  const risks = [...ways.values()].map(
-    (way) =>
-      `somebody announced ${way.kind === 'contacts' ? describeAnnounced(way) : `a replacement or deletion of your ${wayName(way)}`}. If it was not you: holdfast cancel`,
+  const methods = new Map(others.map(({ method }) => [method.kind, method]));
+  const risks = [...methods.values()].map(
+    (method) =>
+      `somebody announced ${method.kind === 'contacts' ? describeAnnounced(method) : `a replacement or deletion of your ${methodName(method)}`}. If it was not you: holdfast cancel`,
   );
   return pendingReset(events)
     ? [...risks, 'your organisation announced that it erases the key of this account: see holdfast status']

@@ -28,7 +28,9 @@ export async function askContacts(
 
 async function announcedDigests(vault: Vault): Promise<readonly string[] | undefined> {
   try {
-    return (await vault.announced()).filter(({ way }) => way.kind === 'contacts').map(({ digest }) => digest);
+    return (await vault.announced())
+      .filter(({ method }) => method.kind === 'contacts')
+      .map(({ digest }) => digest);
   } catch (error) {
     if (isTolerable(error)) return undefined;
     throw error;

@@ -93,9 +93,12 @@ export async function tryFleetsAfterV1<T>(
     return await tryFleets([...new Set([...trusted.filter((id) => id === backup?.fleet), ...trusted])], ask);
   } catch (error) {
     if (!(error instanceof HoldfastError) || error.code !== 'not-found') throw error;
-    const way = isNamed
+    const advice = isNamed
       ? 'If the key has moved, run holdfast setup with the profile of the new fleet, and restore again'
       : 'If the key is still there, bring it here first: holdfast move --from OLD_PROFILE';
-    return fail('missing', `${error.message}. This backup was made in a fleet of an older release. ${way}`);
+    return fail(
+      'missing',
+      `${error.message}. This backup was made in a fleet of an older release. ${advice}`,
+    );
   }
 }

@@ -15,8 +15,8 @@ import { credentialsOf } from '../login/login.ts';
 import type { Profile } from '../state.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { withWeb } from './http.ts';
-import { knownIn, profileFor, readFleetKeys, trustOf, warnOf } from './keys.ts';
-import { memosIn } from './pending-store.ts';
+import { profileFor, readFleetKeys, trustOf, trustStoreIn, warnOf } from './keys.ts';
+import { pendingStoreIn } from './pending-store.ts';
 
 type FleetSession = Pick<Vault, 'account' | 'entry' | 'fleet' | 'otherFleets' | 'learned'> & {
   readonly vault: Vault;
@@ -130,7 +130,11 @@ async function openSession(
       log(
         `warning: a token of node ${node} certified two different successors (incarnation ${incarnation}), so somebody misused its PIN. The second one is refused. Send this proof to the operator: ${toBase64url(chain)}`,
       ),
-    stores: { clientKey, known: (root) => knownIn(home, root), memos: (id) => memosIn(home, id) },
+    stores: {
+      clientKey,
+      trustStore: (root) => trustStoreIn(home, root),
+      pendingStore: (id) => pendingStoreIn(home, id),
+    },
   });
   return { ...warnOf(vault, log), vault };
 }

@@ -8,12 +8,12 @@ import {
   type Check,
   type Fetch,
   type FleetKeys,
-  type KnownStore,
   type LearnedFleet,
   loadFleetKeys,
-  parseKnown,
+  parseTrustState,
   type RefusedBundle,
-  spellKnown,
+  serialiseTrustState,
+  type TrustStore,
 } from '#client';
 import { fileStorage } from '#client/node';
 import { fastVerify } from '#platform/openssl';
@@ -60,26 +60,26 @@ export async function readFleetKeys(
   fetch: Fetch,
   log: Log,
 ): Promise<FleetKeys> {
-  const stores = { known: (root: string) => knownIn(home, root) };
+  const stores = { trustStore: (root: string) => trustStoreIn(home, root) };
   return warnOf(await loadFleetKeys({ ...trustOf(own, fetch, log), stores, fleet: where }), log);
 }
 
 /** @param root the text of the pinned root; each deployment has its own store */
-export function knownIn(home: DeviceHome, root: string): KnownStore {
+export function trustStoreIn(home: DeviceHome, root: string): TrustStore {
   const files = fileStorage(join(home.path, 'fleets'));
   const name = `${hash(utf8(root))}.json`;
-  const load: KnownStore['load'] = async () => {
+  const load: TrustStore['load'] = async () => {
     const text = await files.getItem(name);
-    return typeof text === 'string' ? parseKnown(text) : undefined;
+    return typeof text === 'string' ? parseTrustState(text) : undefined;
   };
-  const save: KnownStore['save'] = async (known) => {
+  const save: TrustStore['save'] = async (state) => {
     // Another command may have seen more meanwhile.
     const now = (await load())?.seen;
-    const { sequence, origin, size } = known.seen;
+    const { sequence, origin, size } = state.seen;
     if (now?.origin === origin && (now.sequence > sequence || now.size > size)) return;
-    await files.setItem(name, spellKnown(known));
+    await files.setItem(name, serialiseTrustState(state));
   };
-  return { load, save: (known) => home.withLock(() => save(known)) };
+  return { load, save: (state) => home.withLock(() => save(state)) };
 }
 
 export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {

@@ -1,20 +1,20 @@
 /** A device's memos. A command saves only the parts that it changed, so what another one saved meanwhile stays. */
 import { join } from 'node:path';
-import type { MemoStore } from '#client';
-import { memoFiles } from '#client/node';
+import type { PendingStore } from '#client';
+import { filePendingStore } from '#client/node';
 import type { Id } from '#protocol/base';
 import { type DeviceHome, type Fields, merge } from '../home.ts';
 
-export function memosIn(home: DeviceHome, fleet: Id): MemoStore {
-  const files = memoFiles(join(home.path, 'memos', fleet));
-  const known = new Map<Id, Fields>();
+export function pendingStoreIn(home: DeviceHome, fleet: Id): PendingStore {
+  const files = filePendingStore(join(home.path, 'memos', fleet));
+  const loaded = new Map<Id, Fields>();
   return {
-    load: async (slot) => known.set(slot, { ...(await files.load(slot)) }).get(slot) ?? {},
-    save: (slot, memo) =>
+    load: async (slot) => loaded.set(slot, { ...(await files.load(slot)) }).get(slot) ?? {},
+    save: (slot, pending) =>
       home.withLock(async () => {
-        const base = known.get(slot);
-        await files.save(slot, base ? merge(base, { ...memo }, { ...(await files.load(slot)) }) : memo);
-        known.set(slot, { ...memo });
+        const base = loaded.get(slot);
+        await files.save(slot, base ? merge(base, { ...pending }, { ...(await files.load(slot)) }) : pending);
+        loaded.set(slot, { ...pending });
       }),
   };
 }

@@ -66,7 +66,7 @@ export function signIn(
     const sub =
       oauth.getValidatedIdTokenClaims(tokens)?.sub ??
       fail('pass-refused', `${provider.issuer} does not say who signed in: the scope needs openid`);
-    requirePass(provider, tokens.access_token);
+    requireAccessToken(provider, tokens.access_token);
     const { d = '', x = '', y = '' } = await crypto.subtle.exportKey('jwk', pair.privateKey);
     return { stored: { key: { kty: 'EC', crv: 'P-256', d, x, y }, login: loginOf(tokens, sub) }, user: sub };
   });
@@ -153,7 +153,7 @@ async function poll<T>(ask: () => Promise<T>, everyMs: number): Promise<T> {
 }
 
 /** Names a provider's wrong setting now. Otherwise the first backup would fail, and not say why. */
-function requirePass({ issuer }: Provider, token: string): void {
+function requireAccessToken({ issuer }: Provider, token: string): void {
   const refuse = (what: string) =>
     fail('pass-refused', `the access token of ${issuer} ${what}, or an exchange (docs/integrate/login.md)`);
   let cnf: unknown;

@@ -6,11 +6,11 @@
 
 import {
   clientKeyOf,
+  type DeviceStores,
   type Fetch,
   type FetchResponse,
   generateClientKey,
   type LoginRequest,
-  type Stores,
 } from '#client';
 import { fail, fromUtf8, readAtMost, whyFetchFailed } from '#protocol/base';
 import * as v from '#protocol/schema';
@@ -27,22 +27,25 @@ const REPLY_BYTES_MAX = 1 << 20;
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 const loginReply = v.object({ pass: v.string() });
 
-interface Credentials extends Pick<Stores, 'clientKey'> {
+interface Credentials extends Pick<DeviceStores, 'clientKey'> {
   /** Returns an access token for that key. @throws `pass-refused`, `account-service-away`, `request-expired` */
   readonly login: (request: LoginRequest) => Promise<string>;
 }
 
 export function credentialsOf(home: DeviceHome, { accounts, user }: Profile, fetch: Fetch): Credentials {
   if (typeof accounts === 'string')
-    return { clientKey: generateClientKey, login: (request) => requestPass(accounts, user, request, fetch) };
+    return {
+      clientKey: generateClientKey,
+      login: (request) => requestAccessToken(accounts, user, request, fetch),
+    };
   const provider = { ...accounts, fetch };
   return {
     clientKey: async () => clientKeyOf(await keyPairOf((await resumeLogin(home, provider)).key)),
-    login: async ({ refused }) => (await resumeLogin(home, provider, refused)).login.pass,
+    login: async ({ refused }) => (await resumeLogin(home, provider, refused)).login.accessToken,
   };
 }
 
-async function requestPass(
+async function requestAccessToken(
   accounts: string,
   user: string,
   { clientKey }: LoginRequest,
@@ -85,7 +88,7 @@ async function resumeLogin(
   const read = async () =>
     (await home.login()) ??
     fail('pass-refused', `this device is not signed in at ${provider.issuer}: run holdfast setup`);
-  const lasts = ({ login }: StoredLogin) => login.pass !== refused && !needsRefresh(login);
+  const lasts = ({ login }: StoredLogin) => login.accessToken !== refused && !needsRefresh(login);
   const found = await read();
   return lasts(found)
     ? found

@@ -35,7 +35,7 @@ const LIMIT_MS = 10_000;
 
 /** A person's login. It is useless without the client key. */
 export interface Login {
-  readonly pass: string;
+  readonly accessToken: string;
   readonly untilMs: number;
   readonly refresh?: string;
   /** What to call the person. */
@@ -142,7 +142,7 @@ export function loginOf(
   name: string,
 ): Login {
   return {
-    pass: access_token,
+    accessToken: access_token,
     untilMs: Date.now() + expires_in * 1000,
     name,
     ...(refresh_token !== undefined && { refresh: refresh_token }),

@@ -4,7 +4,7 @@
  * own ten guesses.
  */
 
-import type { AccountItem, MoveOptions, WayIn } from '#client';
+import type { AccountItem, MoveOptions, RecoveryMethodId } from '#client';
 import { fail, type Id } from '#protocol/base';
 import { type BackupKey, recipientOf } from '../../format/key.ts';
 import type { RecordKey } from '../../format/record.ts';
@@ -14,13 +14,13 @@ import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
 import { type Prompts, promptFor, recoverKey } from '../account/recovery.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
-import { describeItem, wayName } from '../format.ts';
+import { describeItem, methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { HOW_TO_MOVE, isInV1Fleet, namesV1Fleet } from '../v1/fleet.ts';
 
 export interface Move {
-  readonly way: WayIn['kind'];
+  readonly method: RecoveryMethodId['kind'];
   readonly from: Id;
   readonly to: Id;
   /** False if it stays in the old fleet. */
@@ -51,20 +51,20 @@ export function moveKey(
   const log = deduplicate(rawLog);
   const move = async (target: DeviceSession): Promise<readonly Move[]> => {
     const { unmoved, unlockWith } = await target.account.planMove();
-    for (const { way, fleet } of unlockWith) {
-      const prompt = promptFor(way, ask);
+    for (const { method, fleet } of unlockWith) {
+      const prompt = promptFor(method, ask);
       if (prompt === undefined) continue;
       const { key } = await withSession(
         home,
         log,
-        ({ vault }) => recoverKey(vault, { way, ask: prompt }, log),
+        ({ vault }) => recoverKey(vault, { method, ask: prompt }, log),
         fleet,
       );
       return moveTo(home, target, key, log, consent);
     }
     const to = target.fleet.fleet.id;
     return unmoved.map((item) => ({
-      way: item.way.kind,
+      method: item.method.kind,
       from: item.fleet,
       to,
       done: false,
@@ -98,10 +98,10 @@ export async function moveTo(
   log: Log,
   consent: MoveConsent = {},
 ): Promise<readonly Move[]> {
-  const beforeDeletion = async (kind: WayIn['kind']): Promise<void> => {
+  const beforeDeletion = async (kind: RecoveryMethodId['kind']): Promise<void> => {
     // Until now this device's backups named the old fleet, which still held the key.
     await home.save(await withBackupKey(await home.load(), key, depositAt(target, await recipientOf(key))));
-    log(`deleting your ${wayName({ kind })} in the old fleet`);
+    log(`deleting your ${methodName({ kind })} in the old fleet`);
   };
   const {
     fleet: to,
@@ -118,7 +118,7 @@ export async function moveTo(
   return items
     .filter((item) => item.kind !== 'contacts' || items.find(isSameSlot(item)) === item)
     .map((item) => {
-      const move = { way: item.kind, from: item.fleet, to, done: moved.includes(item) };
+      const move = { method: item.kind, from: item.fleet, to, done: moved.includes(item) };
       if (move.done) return move;
       if (superseded.some(isSameSlot(item))) return { ...move, superseded: true };
       return item.kind === 'key-history' || foreign.some(isSameSlot(item))
@@ -128,15 +128,15 @@ export async function moveTo(
 }
 
 /** Says why a recovery method stays in the old fleet, and what to do. */
-export function describeUnmoved({ way, from, otherKey, conflict, superseded, older }: Move): string {
-  const name = wayName({ kind: way });
+export function describeUnmoved({ method, from, otherKey, conflict, superseded, older }: Move): string {
+  const name = methodName({ kind: method });
   const fleet = `fleet ${from.slice(0, 8)}`;
   if (superseded)
-    return `A newer fleet has removed or replaced your ${name}. What ${fleet} has was not moved, and still opens your key until that fleet is retired. If you rely on it, set it up again (holdfast ${way === 'contacts' ? 'contact add' : 'recovery-code generate'}). To end it now: holdfast move --end-superseded`;
+    return `A newer fleet has removed or replaced your ${name}. What ${fleet} has was not moved, and still opens your key until that fleet is retired. If you rely on it, set it up again (holdfast ${method === 'contacts' ? 'contact add' : 'recovery-code generate'}). To end it now: holdfast move --end-superseded`;
   if (conflict)
     return `The new fleet has something else in place of your ${name}. What ${fleet} has stays there until that fleet is retired.`;
   if (older && !otherKey)
-    return way === 'passcode'
+    return method === 'passcode'
       ? `Your old passcode stays in ${fleet} until that fleet is shut down. The new fleet does not need it.`
       : `Your ${name} was not moved. It works in ${fleet} until that fleet is shut down: move it too (holdfast move --only-recovery-code), or make a new one.`;
   if (!otherKey)
@@ -148,7 +148,7 @@ export function describeUnmoved({ way, from, otherKey, conflict, superseded, old
     contacts: ' For your new key, name them again: holdfast contact add',
     'key-history': '',
     secrets: ' The app that keeps them needs the earlier key to take them over.',
-  }[way];
+  }[method];
   return `Your earlier ${name} was not moved: it opens only backups from before your new key. Restore those that you need before ${fleet} is retired.${next}`;
 }
 

@@ -140,7 +140,7 @@ async function finishedAmong(
   saved: readonly PendingKey[],
   { account }: Vault,
 ): Promise<readonly PendingKey[]> {
-  const spare = (await account.methods()).find(({ way }) => way !== PASSCODE && way !== SECRETS);
+  const spare = (await account.methods()).find(({ method }) => method !== PASSCODE && method !== SECRETS);
   if (spare === undefined || (await account.lastRotation()) !== 'rotated') return [];
   const { ownerKey } = spare.registration.core;
   // A retiring fleet may show the account as an earlier rotation left it.

@@ -55,7 +55,7 @@ export async function unlockForRotation(
     await requireSpareGuess(vault);
     log('trying the new passcode, to finish an earlier rotation');
     const passcode = await newPasscode();
-    const { key } = await recoverKey(vault, { way: PASSCODE, ask: async () => passcode }, log);
+    const { key } = await recoverKey(vault, { method: PASSCODE, ask: async () => passcode }, log);
     return finishWith(key);
   };
   if (unlock === undefined) return last === 'none' ? nothingToFinish() : byNewPasscode();
@@ -131,7 +131,7 @@ function promptsFor({ vault, profile }: DeviceSession, unlock: Unlock | undefine
     return Object.assign(async () => textOf(await raw()), { raw });
   };
   return {
-    askOld: unlock?.way.kind === 'passcode' ? guarded(unlock.ask) : undefined,
+    askOld: unlock?.method.kind === 'passcode' ? guarded(unlock.ask) : undefined,
     oldPasscode,
     newPasscode(): Promise<string> {
       typedNew ??= askNew(check).then(check);

@@ -1,19 +1,19 @@
 /** Copies a key out of a fleet of release 0.1, under what the person typed. `Vault.move` needs an owner key there. */
-import { DEFAULT_KDF, type Deposited, failWithCause, type Vault, type WayIn } from '#client';
+import { DEFAULT_KDF, type Deposited, failWithCause, type RecoveryMethodId, type Vault } from '#client';
 import type { Prompt } from '#platform/prompts';
 import { assert, fail } from '#protocol/base';
 import { depositAt } from '../account/account.ts';
 import { withBackupKey } from '../account/local-keys.ts';
 import { type RecoveredKey, recoverKey } from '../account/recovery.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
-import { wayName } from '../format.ts';
+import { methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Move } from '../move/move.ts';
 import type { Log } from '../ui.ts';
 
 /** A recovery method that the new fleet has too. */
-export interface CopiedWay {
-  readonly way: WayIn;
+export interface CopiedMethod {
+  readonly method: RecoveryMethodId;
   readonly found: RecoveredKey;
 }
 
@@ -22,7 +22,7 @@ export async function finishMove(
   home: DeviceHome,
   source: DeviceSession,
   target: DeviceSession,
-  moved: readonly CopiedWay[],
+  moved: readonly CopiedMethod[],
   log: Log,
 ): Promise<void> {
   const [first] = moved;
@@ -34,9 +34,9 @@ export async function finishMove(
   );
   // The recovery method that the person typed is deleted last. After a crash the next move asks for it again, and
   // deletes the rest too.
-  for (const { way, found } of moved.toReversed()) {
-    log(`deleting the backup key under your ${wayName(way)} in the old fleet`);
-    const outcome = await source.vault.client.remove(way, {
+  for (const { method, found } of moved.toReversed()) {
+    log(`deleting the backup key under your ${methodName(method)} in the old fleet`);
+    const outcome = await source.vault.client.remove(method, {
       authority: found.authority,
       movedTo: target.fleet.fleet.id,
     });
@@ -47,17 +47,17 @@ export async function finishMove(
 /** Copies the key to the new fleet, and checks that both hold the same one. */
 export async function copyTo(
   target: Vault,
-  way: WayIn,
+  method: RecoveryMethodId,
   found: RecoveredKey,
   ask: Prompt,
   log: Log,
 ): Promise<RecoveredKey> {
-  if ((await target.account.registration(way)) === undefined) {
-    log(`depositing the backup key with the new fleet under the same ${wayName(way)}`);
+  if ((await target.account.registration(method)) === undefined) {
+    log(`depositing the backup key with the new fleet under the same ${methodName(method)}`);
     const { policy } = found.authority.registration.core;
-    const kdf = way.kind === 'passcode' ? DEFAULT_KDF : ({ kind: 'none' } as const);
+    const kdf = method.kind === 'passcode' ? DEFAULT_KDF : ({ kind: 'none' } as const);
     assert(found.input, 'a recovery method that is typed has an input');
-    const outcome = await target.client.deposit(way, found.key, found.input, {
+    const outcome = await target.client.deposit(method, found.key, found.input, {
       note: found.recipient,
       policy,
       kdf,
@@ -65,11 +65,11 @@ export async function copyTo(
     // An interrupted move may have deposited the key already. The next step checks that it is the same.
     requireDone(outcome);
   }
-  const there = await recoverKey(target, { way, ask }, log);
+  const there = await recoverKey(target, { method, ask }, log);
   if (there.recipient !== found.recipient) {
     fail(
       'not-allowed',
-      `the new fleet holds another backup key under your ${wayName(way)}: nothing was moved, and nothing was deleted`,
+      `the new fleet holds another backup key under your ${methodName(method)}: nothing was moved, and nothing was deleted`,
       {
         old: found.recipient,
         new: there.recipient,
@@ -80,13 +80,13 @@ export async function copyTo(
 }
 
 export function moveOf(
-  { kind }: WayIn,
+  { kind }: RecoveryMethodId,
   { fleet: from }: DeviceSession,
   { fleet: to }: DeviceSession,
   done: boolean,
   isOwn = true,
 ): Move {
-  return { way: kind, from: from.fleet.id, to: to.fleet.id, done, ...(!isOwn && { otherKey: true }) };
+  return { method: kind, from: from.fleet.id, to: to.fleet.id, done, ...(!isOwn && { otherKey: true }) };
 }
 
 function requireDone(outcome: Deposited): void {

@@ -25,10 +25,10 @@ export async function checkV1Key(home: DeviceHome, log: Log): Promise<KeyHealth 
     return await withSession(home, log, (session) => assess(home, session, log));
   } catch (error) {
     if (!isTolerable(error)) throw error;
-    const way = `Have it started with its old release, or, to leave it, ${HOW_TO_MOVE} (with --from OLD_PROFILE if this device no longer knows the old fleet)`;
+    const advice = `Have it started with its old release, or, to leave it, ${HOW_TO_MOVE} (with --from OLD_PROFILE if this device no longer knows the old fleet)`;
     return refusing(
       error.code,
-      `your backup key is in a fleet of an older release, which cannot be asked. ${way}. The cause: ${error.message}`,
+      `your backup key is in a fleet of an older release, which cannot be asked. ${advice}. The cause: ${error.message}`,
     );
   }
 }
@@ -38,7 +38,7 @@ async function assess(
   { vault, fleet, profile }: DeviceSession,
   log: Log,
 ): Promise<KeyHealth | undefined> {
-  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((way) => vault.client.status(way)));
+  const statuses = await Promise.all([PASSCODE, RECOVERY_CODE].map((method) => vault.client.status(method)));
   const held = statuses.flatMap((status) =>
     status.registration?.core.tombstone === false ? [{ ...status, one: status.registration }] : [],
   );

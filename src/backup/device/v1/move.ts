@@ -4,7 +4,7 @@
  * must be typed.
  */
 
-import { ownerOf, PASSCODE, RECOVERY_CODE, type WayIn } from '#client';
+import { ownerOf, PASSCODE, RECOVERY_CODE, type RecoveryMethodId } from '#client';
 import type { PublishedProfile } from '#platform/deployment';
 import type { NewSecretPrompt } from '#platform/prompts';
 import { fail, HoldfastError } from '#protocol/base';
@@ -20,7 +20,7 @@ import { readFleetKeys } from '../fleet/keys.ts';
 import type { DeviceHome } from '../home.ts';
 import { type Move, type MoveConsent, moveKey } from '../move/move.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { type CopiedWay, copyTo, finishMove, moveOf } from './copy.ts';
+import { type CopiedMethod, copyTo, finishMove, moveOf } from './copy.ts';
 import { HOW_TO_MOVE, isInV1Fleet } from './fleet.ts';
 
 const LOCKED =
@@ -85,9 +85,9 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
     await target.account.requireWritable();
     let hasAnswered = false;
     const fromOld = async (source: DeviceSession) => {
-      const held = await source.vault.client.activeWays();
+      const held = await source.vault.client.activeMethods();
       hasAnswered = true;
-      return moveWays(home, source, target, held, prompts, log);
+      return moveMethods(home, source, target, held, prompts, log);
     };
     const moves = await withSession(home, log, fromOld, previous.fleet).catch(async (error: unknown) => {
       // A device may come long after another one has moved the key, when the old fleet is gone.
@@ -108,7 +108,7 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
     return [
       ...moves,
       ...followed.map(({ kind }) => ({
-        way: kind,
+        method: kind,
         from: previous.fleet,
         to: target.fleet.fleet.id,
         done: true,
@@ -119,29 +119,30 @@ async function leavePrevious(home: DeviceHome, prompts: MovePrompts, log: Log): 
 }
 
 /** @param held the passcode first */
-async function moveWays(
+async function moveMethods(
   home: DeviceHome,
   source: DeviceSession,
   target: DeviceSession,
-  held: readonly { way: WayIn }[],
+  held: readonly { method: RecoveryMethodId }[],
   prompts: MovePrompts,
   log: Log,
 ) {
   const moves: Move[] = [];
-  const moved: CopiedWay[] = [];
-  for (const { way } of held) {
-    if (way === PASSCODE && (await source.vault.client.status(way)).locked) {
-      if (prompts.recoveryCode || (await target.vault.account.registration(way))) continue;
+  const moved: CopiedMethod[] = [];
+  for (const { method } of held) {
+    if (method === PASSCODE && (await source.vault.client.status(method)).locked) {
+      if (prompts.recoveryCode || (await target.vault.account.registration(method))) continue;
       fail('locked', LOCKED);
     }
-    const ask = promptFor(way, prompts);
-    const found = ask && (await recoverKey(source.vault, { way, ask }, log));
+    const ask = promptFor(method, prompts);
+    const found = ask && (await recoverKey(source.vault, { method, ask }, log));
     const isOwn =
       found === undefined ||
-      way === PASSCODE ||
+      method === PASSCODE ||
       (await hasPasscodeFor(target, found, prompts.newPasscode, log));
-    if (ask && found && isOwn) moved.push({ way, found: await copyTo(target.vault, way, found, ask, log) });
-    moves.push({ ...moveOf(way, source, target, found !== undefined && isOwn, isOwn), older: true });
+    if (ask && found && isOwn)
+      moved.push({ method, found: await copyTo(target.vault, method, found, ask, log) });
+    moves.push({ ...moveOf(method, source, target, found !== undefined && isOwn, isOwn), older: true });
   }
   await finishMove(home, source, target, moved, log);
   return moves;
@@ -173,18 +174,18 @@ async function adoptMovedKey(
   target: DeviceSession,
   prompts: Prompts,
   log: Log,
-): Promise<readonly WayIn[]> {
+): Promise<readonly RecoveryMethodId[]> {
   const profile = await home.load();
-  const way = prompts.passcode ? PASSCODE : RECOVERY_CODE;
-  const ask = promptFor(way, prompts);
+  const method = prompts.passcode ? PASSCODE : RECOVERY_CODE;
+  const ask = promptFor(method, prompts);
   if (!isInV1Fleet(profile) || ask === undefined) return [];
-  if ((await target.vault.account.registration(way)) === undefined)
+  if ((await target.vault.account.registration(method)) === undefined)
     fail('not-found', 'neither the old nor the new fleet keeps a backup key for you');
-  const { key, recipient } = await recoverKey(target.vault, { way, ask }, log);
+  const { key, recipient } = await recoverKey(target.vault, { method, ask }, log);
   if (!(await recipientsOf(key)).has(profile.backup?.recipient ?? ''))
     log(
       'warning: the new fleet keeps another backup key, which does not open the backups that this device made so far',
     );
   await home.save(await withBackupKey(profile, key, depositAt(target, recipient)));
-  return [way];
+  return [method];
 }

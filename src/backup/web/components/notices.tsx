@@ -27,7 +27,7 @@ export function Notices() {
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
   const { others, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
-  const isRecovery = others.every(({ way }) => way.kind === 'contacts');
+  const isRecovery = others.every(({ method }) => method.kind === 'contacts');
   const makeCode = !retiring && link(strings.makeCode, 'change/code');
   return (
     <>

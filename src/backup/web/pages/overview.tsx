@@ -17,7 +17,7 @@ export function Overview() {
   const strings = texts.overview;
   const isUnsettled = guessesLeft === 0 && !locked;
   useRepeatedly(reload, isUnsettled);
-  const ways = [
+  const methods = [
     guessesLeft > 0 && texts.account.passcode,
     recoveryCode && texts.account.code,
     account.relyingParty !== undefined && texts.account.passkey,
@@ -47,8 +47,8 @@ export function Overview() {
           name={strings.last}
           state={last ? strings.lastWas(last.atMs, now(), last.files, last.bytes) : strings.never}
         />
-        {ways.length > 0 ? (
-          <Item icon="shield" tone="good" name={strings.canOpen} state={strings.ways(ways)} />
+        {methods.length > 0 ? (
+          <Item icon="shield" tone="good" name={strings.canOpen} state={strings.methods(methods)} />
         ) : (
           <Item icon="alert" tone="bad" name={strings.cannotOpen} state={strings.lockedOut} />
         )}

@@ -35,11 +35,11 @@ const recoveryMethod = record('RecoveryMethod', 'A way back to the key, or the s
   fleet: string,
 });
 
-function describeMethod({ way, passkey, fleet }: RecoveryMethod): ValueOf<typeof recoveryMethod> {
+function describeMethod({ method, passkey, fleet }: RecoveryMethod): ValueOf<typeof recoveryMethod> {
   // A later passkey can take the place of a removed one, so the place does not identify it.
   return {
-    id: toHex(passkey?.id ?? way.name),
-    kind: way.kind,
+    id: toHex(passkey?.id ?? method.name),
+    kind: method.kind,
     fleet,
     ...(passkey && { name: passkey.name }),
   };
@@ -53,11 +53,11 @@ const accountEvent = record('AccountEvent', 'Something that happened to the acco
   certain: [boolean, 'More nodes report it than may lie.'],
 });
 
-function describeEvent({ way, seen, ...event }: Overview['events'][number]): ValueOf<typeof accountEvent> {
+function describeEvent({ method, seen, ...event }: Overview['events'][number]): ValueOf<typeof accountEvent> {
   return {
     ...event,
     timeMs: medianTimeMs(seen.map(({ timeMs }) => timeMs)),
-    ...(way && { method: way.kind }),
+    ...(method && { method: method.kind }),
   };
 }
 
@@ -132,7 +132,7 @@ export const accountMethods: Record<
       const owner = ownerOfKey(key);
       const { methods, unreached } = await vault.account.overview({ signal });
       const found = methods.find(
-        (listed) => listed.way.kind === wanted.kind && describeMethod(listed).id === wanted.id,
+        (listed) => listed.method.kind === wanted.kind && describeMethod(listed).id === wanted.id,
       );
       if (found !== undefined) await vault.account.remove(found, owner, { signal });
       else if (unreached.length > 0)
@@ -205,9 +205,9 @@ export const accountMethods: Record<
       }),
     ),
     async run({ vault }, { keys = [], resetOrder, signal }) {
-      const order = resetOrder !== undefined && { freed: parseResetOrder(resetOrder) };
+      const order = resetOrder !== undefined && { resetOrder: parseResetOrder(resetOrder) };
       const deletions = await vault.account.delete({ owners: keys.map(ownerOfKey), ...order, signal });
-      return deletions.map((deletion) => ({ ...deletion, kind: deletion.way.kind }));
+      return deletions.map((deletion) => ({ ...deletion, kind: deletion.method.kind }));
     },
   }),
   resume: method({
@@ -226,8 +226,8 @@ export const accountMethods: Record<
       }),
     ),
     run: async ({ vault }, args) =>
-      (await vault.account.resume(args)).map(({ way, outcome }) => ({
-        kind: way.kind,
+      (await vault.account.resume(args)).map(({ method, outcome }) => ({
+        kind: method.kind,
         outcome: outcome.kind,
       })),
   }),

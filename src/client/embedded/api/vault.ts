@@ -1,7 +1,7 @@
 /** The calls of a vault, for native apps. */
 import { fail } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
-import { parseResetOrder, type WayIn } from '#protocol/registration';
+import { parseResetOrder, type RecoveryMethodId } from '#protocol/registration';
 import { jsonAuthenticators } from '../../passkeys/json-authenticators.ts';
 import type { Authenticators } from '../../passkeys/webauthn.ts';
 import { abortable } from '../../transport/abort.ts';
@@ -29,8 +29,8 @@ export type MethodNames<T> = { [N in keyof T]-?: T[N] extends CallableFunction ?
 
 const method = methodsOf<{ readonly vault: Vault }>();
 
-export const kindsOf = (all: readonly { readonly way: WayIn }[]): WayIn['kind'][] =>
-  all.map(({ way }) => way.kind);
+export const kindsOf = (all: readonly { readonly method: RecoveryMethodId }[]): RecoveryMethodId['kind'][] =>
+  all.map(({ method }) => method.kind);
 
 type AskPasskey = (options: string) => Promise<string | null>;
 
@@ -92,7 +92,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
         ...options,
         replace: replace ?? replaceUnknownKey ?? false,
         ...(resetOrder !== undefined && {
-          freed: parseResetOrder(resetOrder),
+          resetOrder: parseResetOrder(resetOrder),
           owner: ownerOf(secretOf(key)),
         }),
       }),
@@ -167,7 +167,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
     run: ({ vault }, { key, createPasskey, getPasskey, evenAsOnlyMethod = false, ...options }) =>
       vault.addPasskey(key, {
         ...options,
-        evenAsOnlyWayIn: evenAsOnlyMethod,
+        evenAsOnlyMethod,
         authenticators: authenticatorsOf(getPasskey, createPasskey),
       }),
   }),

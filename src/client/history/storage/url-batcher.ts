@@ -39,8 +39,8 @@ export class UrlBatcher {
 
   async urlOf(request: SigningRequest, signal: AbortSignal | undefined): Promise<string | undefined> {
     const key = keyOf(request);
-    const known = this.#validUrl(key);
-    if (known !== undefined) return known;
+    const cached = this.#validUrl(key);
+    if (cached !== undefined) return cached;
     let batch = this.#gathering.get(signal);
     if (batch === undefined || batch.requests.size === BATCH_MAX) {
       const requests = new Map<string, SigningRequest>();

@@ -2,9 +2,9 @@
 
 import type { Id } from '#protocol/base';
 import type { Conflict, Owner } from '#protocol/client';
-import type { Registration, WayIn } from '#protocol/registration';
+import type { RecoveryMethodId, Registration } from '#protocol/registration';
 import { loadReconciled } from '../../fleet-restore/conflicts.ts';
-import type { ActiveWay } from '../../passkeys/passkey-client.ts';
+import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { type Connection, changes } from '../connection.ts';
 import type { MovePlan } from '../move/move-plan.ts';
 import type { CallOptions, KeyState, RotationState } from '../results.ts';
@@ -55,14 +55,14 @@ export class AccountManager {
 
   /**
    * Reads one recovery method in this vault's fleet, with a single request.
-   * @param way such as `PASSCODE`
+   * @param method such as `PASSCODE`
    * @returns the registration in force, locked or not; undefined if there is none
    * @throws `record-lost`
    * @example
    * const hasPasscode = (await vault.account.registration(PASSCODE)) !== undefined;
    */
-  registration(way: WayIn, options: CallOptions = {}): Promise<Registration | undefined> {
-    return this.#connection.inTurnHere(options, ({ client }) => client.registration(way));
+  registration(method: RecoveryMethodId, options: CallOptions = {}): Promise<Registration | undefined> {
+    return this.#connection.inTurnHere(options, ({ client }) => client.registration(method));
   }
 
   /**
@@ -150,7 +150,7 @@ export class AccountManager {
   conflicts(options: CallOptions = {}): Promise<readonly Conflict[]> {
     return this.#connection.inTurnHere(
       options,
-      async ({ memos }) => (await loadReconciled(memos, this.id)).conflicts,
+      async ({ pendingStore }) => (await loadReconciled(pendingStore, this.id)).conflicts,
     );
   }
 
@@ -161,8 +161,8 @@ export class AccountManager {
    * await vault.account.dismissConflicts();
    */
   dismissConflicts(options: CallOptions = {}): Promise<void> {
-    return this.#connection.inTurnHere(options, async ({ memos }) =>
-      (await changes()).dismissConflicts(memos, this.id),
+    return this.#connection.inTurnHere(options, async ({ pendingStore }) =>
+      (await changes()).dismissConflicts(pendingStore, this.id),
     );
   }
 
@@ -175,7 +175,7 @@ export class AccountManager {
    * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
    * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
    */
-  remove(method: ActiveWay, owner: Owner, options: CallOptions = {}): Promise<void> {
+  remove(method: ActiveMethod, owner: Owner, options: CallOptions = {}): Promise<void> {
     return this.#connection.inTurn(options, async (at) => (await changes()).removeMethod(at, method, owner));
   }
 

@@ -13,7 +13,7 @@ import {
 import { type ClientCrypto, type Deposited, failWithCause, ownerOf } from '#protocol/client';
 import type { EntryFleet, Fleet } from '#protocol/fleet';
 import { PASSCODE, type Policy, type Registration } from '#protocol/registration';
-import type { MemoStore } from '../../device-state/pending-store.ts';
+import type { PendingStore } from '../../device-state/pending-store.ts';
 import type { PasskeyClient } from '../../passkeys/passkey-client.ts';
 import { isFleetFailure } from '../../transport/fleet-failure.ts';
 
@@ -34,7 +34,9 @@ export interface Account {
   readonly listed: EntryFleet;
   /** Whether the fleet takes registrations. */
   readonly isActive: boolean;
-  readonly memos: MemoStore;
+  readonly pendingStore: PendingStore;
+  /** @deprecated Use `pendingStore`. The type of the constructor of `Vault` has made this name public. */
+  readonly memos: PendingStore;
   readonly policy: VaultPolicy;
   readonly tools: ClientCrypto;
   readonly signal: AbortSignal | undefined;

@@ -108,7 +108,7 @@ async function cancelIn(
 ): Promise<readonly CancelResult[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
-  const methods = await at.client.activeWays();
+  const methods = await at.client.activeMethods();
   const objectorsOf = (objector: Owner) =>
     methods
       .filter(({ registration }) => equalBytes(registration.core.ownerKey, objector.publicKey))

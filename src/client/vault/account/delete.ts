@@ -1,19 +1,28 @@
 /** Deletes an account, or one of its recovery methods. `Vault` and `AccountManager` document these calls. */
-import { equalBytes, HoldfastError, type Id, unlessLost } from '#protocol/base';
+
+import {
+  type AboutMethod,
+  equalBytes,
+  HoldfastError,
+  type Id,
+  unlessLost,
+  withOldMethodName,
+} from '#protocol/base';
 import { type Owner, ownerOf } from '#protocol/client';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   KEY_HISTORY,
   PASSCODE,
+  type RecoveryMethodId,
   type Registration,
   type ResetOrder,
-  SINGLE_WAYS,
-  type WayIn,
+  TYPED_METHODS,
 } from '#protocol/registration';
 import type { RemoveOptions } from '../../low-level/options.ts';
-import type { ActiveWay } from '../../passkeys/passkey-client.ts';
+import { withResetOrder } from '../../old-names.ts';
+import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { forgetPasskey } from '../../passkeys/webauthn.ts';
-import { changeWay, settle } from '../interrupted.ts';
+import { changeMethod, settle } from '../interrupted.ts';
 import type { CallOptions } from '../results.ts';
 import {
   type Account,
@@ -31,14 +40,15 @@ export interface DeleteOptions extends CallOptions {
   /** Owner keys. In a fleet where none of them controls the account, the deletion is announced and waits. */
   readonly owners?: readonly Owner[];
   /** The tenant's order to reset the account. It names the first of `owners`. */
+  readonly resetOrder?: ResetOrder;
+  /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
   /** Leaves the passcode in this fleet, for a `store` that replaces it. Other fleets are left alone too. */
   readonly keepPasscode?: boolean;
 }
 
 /** What became of one slot. */
-export interface Deletion {
-  readonly way: WayIn;
+export interface Deletion extends AboutMethod<RecoveryMethodId> {
   readonly fleet: Id;
   /** Set if the deletion is announced. Call again after this time. */
   readonly secondsLeft?: number;
@@ -46,7 +56,7 @@ export interface Deletion {
 
 interface Held {
   readonly at: Account;
-  readonly way: WayIn;
+  readonly method: RecoveryMethodId;
   /** Undefined if the record is lost, or there are only votes. */
   readonly registration: Registration | undefined;
 }
@@ -60,23 +70,27 @@ export async function deleteWithKey(account: Account, key: BackupKey): Promise<v
     if (secondsLeft !== undefined) requireDeposited({ kind: 'waiting', secondsLeft });
 }
 
-export async function deleteAccount(account: Account, options: DeleteOptions): Promise<readonly Deletion[]> {
+export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
+  const options = withResetOrder(given);
   return deleteHeld(await heldIn(account, options), options);
 }
 
 /** The passcode in this fleet comes last: while it is in force, the status shows that the deletion is not done. */
-async function heldIn(account: Account, { freed, keepPasscode }: DeleteOptions): Promise<readonly Held[]> {
+async function heldIn(
+  account: Account,
+  { resetOrder, keepPasscode }: DeleteOptions,
+): Promise<readonly Held[]> {
   const held: Held[] = [];
   for (const at of keepPasscode ? [account] : inAllFleets(account)) {
-    for (const way of SINGLE_WAYS) await settle(at, way).catch(unlessLost);
-    for (const way of ALL_WAYS.filter((candidate) => candidate !== PASSCODE || !keepPasscode)) {
-      const holds = await at.client.holds(way);
+    for (const method of TYPED_METHODS) await settle(at, method).catch(unlessLost);
+    for (const method of ALL_METHODS.filter((candidate) => candidate !== PASSCODE || !keepPasscode)) {
+      const holds = await at.client.holds(method);
       // Nodes give an account to another key only if no votes are open.
-      if (holds === 'nothing' || (holds === 'votes' && !freed && !keepPasscode)) continue;
+      if (holds === 'nothing' || (holds === 'votes' && !resetOrder && !keepPasscode)) continue;
       held.push({
         at,
-        way,
-        registration: holds === 'registration' ? await at.client.registration(way) : undefined,
+        method,
+        registration: holds === 'registration' ? await at.client.registration(method) : undefined,
       });
     }
   }
@@ -85,7 +99,7 @@ async function heldIn(account: Account, { freed, keepPasscode }: DeleteOptions):
 
 async function deleteHeld(
   held: readonly Held[],
-  { owners = [], freed }: DeleteOptions,
+  { owners = [], resetOrder }: DeleteOptions,
 ): Promise<readonly Deletion[]> {
   const deletions: Deletion[] = [];
   for (const at of new Set(held.map((slot) => slot.at))) {
@@ -93,21 +107,23 @@ async function deleteHeld(
     const namedBy = ({ publicKey }: Owner): readonly Held[] =>
       here.filter(({ registration }) => registration && equalBytes(registration.core.ownerKey, publicKey));
     const owner = owners.find((owner) => namedBy(owner).length > 0) ?? owners[0];
-    const statements = freed?.statementsFor(at.fleet.id);
-    const by = { ...(owner && { owner }), ...(statements && { freed: statements }) };
+    const statements = resetOrder?.statementsFor(at.fleet.id);
+    const by = { ...(owner && { owner }), ...(statements && { resetOrder: statements }) };
     // A key approves only while a registration names it.
     const last = owner === undefined || statements ? [] : namedBy(owner);
     if (last.length > 0 && (await at.client.holds(KEY_HISTORY)) !== 'nothing')
       await remove(at, KEY_HISTORY, by);
-    for (const { way } of [...here.filter((slot) => !last.includes(slot)), ...last])
-      deletions.push({ way, fleet: at.fleet.id, ...(await remove(at, way, by).catch(timeLeft)) });
+    for (const { method } of [...here.filter((slot) => !last.includes(slot)), ...last])
+      deletions.push(
+        withOldMethodName({ method, fleet: at.fleet.id, ...(await remove(at, method, by).catch(timeLeft)) }),
+      );
   }
   return deletions;
 }
 
-async function remove(at: Account, way: WayIn, by: RemoveOptions): Promise<undefined> {
-  const deposit = () => at.client.remove(way, by);
-  if (SINGLE_WAYS.includes(way)) await changeWay(at, way, deposit);
+async function remove(at: Account, method: RecoveryMethodId, by: RemoveOptions): Promise<undefined> {
+  const deposit = () => at.client.remove(method, by);
+  if (TYPED_METHODS.includes(method)) await changeMethod(at, method, deposit);
   else requireDeposited(await deposit());
 }
 
@@ -117,10 +133,10 @@ function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
 }
 
 /** Also removes the original that a move has left. */
-export async function removeMethod(account: Account, method: ActiveWay, owner: Owner): Promise<void> {
+export async function removeMethod(account: Account, method: ActiveMethod, owner: Owner): Promise<void> {
   const removeIn = async (at: Account): Promise<boolean> => {
     const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
-    if (found !== undefined) await remove(at, found.way, { owner });
+    if (found !== undefined) await remove(at, found.method, { owner });
     return found !== undefined;
   };
   let isRemoved = await removeIn(account);

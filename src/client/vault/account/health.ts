@@ -1,7 +1,13 @@
 /** Finds out whether the owner could get a key back. `AccountManager` documents this call. */
 import { equalBytes, type Id, unlessLost } from '#protocol/base';
 import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
-import { isFromRotation, PASSCODE, type Registration, SECRETS, type WayIn } from '#protocol/registration';
+import {
+  isFromRotation,
+  PASSCODE,
+  type RecoveryMethodId,
+  type Registration,
+  SECRETS,
+} from '#protocol/registration';
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
 import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
@@ -16,7 +22,7 @@ export type KeyAccess =
   /** `spare` is another recovery method of this key. An app that keeps secrets under it may have the key too. */
   | {
       readonly kind: 'locked' | 'no-passcode';
-      readonly spare: WayIn | undefined;
+      readonly spare: RecoveryMethodId | undefined;
       readonly hasSecrets: boolean;
     }
   /** The passcode opens another key. */
@@ -64,8 +70,8 @@ export async function readHealth(account: Account, ownerKey: Uint8Array | undefi
   };
 }
 
-const conflictsIn = ({ memos, client }: Account): Promise<Pick<AccountHealth, 'conflicts'>> =>
-  conflictsMember(memos, client.slot(PASSCODE));
+const conflictsIn = ({ pendingStore, client }: Account): Promise<Pick<AccountHealth, 'conflicts'>> =>
+  conflictsMember(pendingStore, client.slot(PASSCODE));
 
 async function accessIn(
   at: Account,
@@ -84,12 +90,12 @@ async function accessIn(
       return { kind: 'passcode', guesses, isLow: 2 * guesses.guessesLeft <= passcode.core.policy.guesses };
   }
   // Without a passcode here, each older fleet answers for itself.
-  const methods = await (passcode ? readMethods(at) : methodsIn(at));
-  const ways = methods.filter(({ registration }) => isOwn(registration)).map(({ way }) => way);
-  if (passcode === undefined && ways.length === 0) return { kind: 'nothing' };
+  const all = await (passcode ? readMethods(at) : methodsIn(at));
+  const methods = all.filter(({ registration }) => isOwn(registration)).map(({ method }) => method);
+  if (passcode === undefined && methods.length === 0) return { kind: 'nothing' };
   return {
     kind: passcode ? 'locked' : 'no-passcode',
-    spare: ways.find((way) => way !== PASSCODE && way !== SECRETS),
-    hasSecrets: ways.includes(SECRETS),
+    spare: methods.find((method) => method !== PASSCODE && method !== SECRETS),
+    hasSecrets: methods.includes(SECRETS),
   };
 }

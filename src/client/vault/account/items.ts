@@ -1,14 +1,14 @@
 /** Describes the slots of an account to an app. */
 import type { Id } from '#protocol/base';
 import { openContactList } from '#protocol/client';
-import { decodeCredential, type WayIn } from '#protocol/registration';
+import { decodeCredential, type RecoveryMethodId } from '#protocol/registration';
 import { tryVerify } from '#protocol/statements';
 import type { BackupKey } from './account.ts';
 import type { Slot } from './slots.ts';
 
 /** A recovery method of an account, or its secrets or earlier keys. */
 export interface AccountItem {
-  readonly kind: WayIn['kind'];
+  readonly kind: RecoveryMethodId['kind'];
   /** Of a passkey, or of a contact if a known key opens the list. Show it as text: a thief may have chosen it. */
   readonly name?: string;
   /** The id of the fleet that has it, or had it. */
@@ -18,15 +18,15 @@ export interface AccountItem {
 /** @param keys to open the names of contacts @returns one item for each slot, or for each contact */
 export function itemsOf(slots: readonly Slot[], keys: readonly BackupKey[]): readonly AccountItem[] {
   return slots.flatMap((slot) => {
-    const item = { kind: slot.way.kind, fleet: slot.at.fleet.id };
+    const item = { kind: slot.method.kind, fleet: slot.at.fleet.id };
     const names = namesIn(slot, keys);
     return names.length === 0 ? [item] : names.map((name) => ({ ...item, name }));
   });
 }
 
-function namesIn({ way, registration }: Slot, keys: readonly BackupKey[]): readonly string[] {
+function namesIn({ method, registration }: Slot, keys: readonly BackupKey[]): readonly string[] {
   if (registration === undefined) return [];
-  if (way.kind === 'passkey') return [decodeCredential(registration.core.credential).name];
-  if (way.kind !== 'contacts') return [];
+  if (method.kind === 'passkey') return [decodeCredential(registration.core.credential).name];
+  if (method.kind !== 'contacts') return [];
   return tryVerify(() => openContactList(keys, registration))?.contacts.map(({ name }) => name) ?? [];
 }

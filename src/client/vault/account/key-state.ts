@@ -46,7 +46,7 @@ export async function lastRotation(account: Account): Promise<RotationState> {
 export async function residualAccess(account: Account, key: BackupKey): Promise<readonly AccountItem[]> {
   const slots: Slot[] = [];
   for (const at of inAllFleets(account)) slots.push(...(await readSlots(at)));
-  const owning = slots.filter((slot) => slot.way !== KEY_HISTORY && isOccupied(slot));
+  const owning = slots.filter((slot) => slot.method !== KEY_HISTORY && isOccupied(slot));
   return itemsOf(
     owning.filter(({ registration }) => !isMadeWith(registration, key)),
     [],

@@ -1,15 +1,22 @@
 /** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
-import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
+import {
+  type AboutMethod,
+  equalBytes,
+  type Id,
+  requireRecord,
+  unlessLost,
+  withOldMethodName,
+} from '#protocol/base';
 import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
-import { ALL_WAYS, PASSCODE, type WayIn } from '#protocol/registration';
+import { ALL_METHODS, PASSCODE, type RecoveryMethodId } from '#protocol/registration';
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
 import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
-import { type ActiveWay, activeWayOf } from '../../passkeys/passkey-client.ts';
+import { type ActiveMethod, activeMethodOf } from '../../passkeys/passkey-client.ts';
 import { type Account, skipFleet } from './account.ts';
 
 /** A recovery method of an account, or its secrets. */
-export interface RecoveryMethod extends ActiveWay {
+export interface RecoveryMethod extends ActiveMethod {
   /** The id of the fleet that has it. */
   readonly fleet: Id;
 }
@@ -25,7 +32,7 @@ export interface Overview {
   /** What waits for the owner's objection, also in retiring fleets. */
   readonly waiting: readonly PendingChange[];
   /** Of this fleet, the newest first. `way` is undefined for a slot that this release does not know. */
-  readonly events: readonly (SeenEvent & { readonly way: WayIn | undefined })[];
+  readonly events: readonly (SeenEvent & AboutMethod<RecoveryMethodId | undefined>)[];
   /** Other fleets that are retiring, and still have something of the passcode's key. */
   readonly unmoved: readonly Id[];
   /** Retiring fleets that did not answer. What they have is missing above. */
@@ -36,17 +43,17 @@ export interface Overview {
 
 /** Leaves out what opens nothing because its record is lost. */
 export async function methodsIn({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
-  const statuses = await Promise.all(ALL_WAYS.map((way) => client.status(way).catch(unlessLost)));
-  return ALL_WAYS.flatMap((way, i) => {
+  const statuses = await Promise.all(ALL_METHODS.map((method) => client.status(method).catch(unlessLost)));
+  return ALL_METHODS.flatMap((method, i) => {
     const { registration, lost } = statuses[i] ?? {};
     return registration?.core.tombstone !== false || lost
       ? []
-      : { ...activeWayOf(way, registration), fleet: fleet.id };
+      : { ...activeMethodOf(method, registration), fleet: fleet.id };
   });
 }
 
 /** Tells whether two methods open with the same input: a move has copied one of them. */
-export const isSameMethod = (first: ActiveWay, other: ActiveWay): boolean =>
+export const isSameMethod = (first: ActiveMethod, other: ActiveMethod): boolean =>
   equalBytes(first.registration.core.unlockKey, other.registration.core.unlockKey);
 
 const withoutCopies = (methods: readonly RecoveryMethod[]): readonly RecoveryMethod[] =>
@@ -78,7 +85,7 @@ export async function readOverview(account: Account): Promise<Overview> {
     methods: withoutCopies([...here.methods, ...left]),
     waiting: [here, ...occupied].flatMap(({ waiting }) => waiting),
     events: here.events,
-    ...(await conflictsMember(account.memos, client.slot(PASSCODE))),
+    ...(await conflictsMember(account.pendingStore, client.slot(PASSCODE))),
     unmoved: [...new Set(own.map(({ fleet }) => fleet))],
     unreached: retiring.filter((_, i) => others[i] === undefined).map(({ fleet }) => fleet.id),
   };
@@ -86,10 +93,10 @@ export async function readOverview(account: Account): Promise<Overview> {
 
 async function readFleet(at: Account): Promise<Pick<Overview, 'methods' | 'events' | 'waiting'>> {
   const [methods, { events }] = await Promise.all([methodsIn(at), at.client.events(PASSCODE)]);
-  const ways = new Map(ALL_WAYS.map((way) => [at.client.slot(way), way]));
+  const bySlot = new Map(ALL_METHODS.map((method) => [at.client.slot(method), method]));
   return {
     methods,
-    events: events.map((event) => ({ ...event, way: ways.get(event.slot) })),
+    events: events.map((event) => withOldMethodName({ ...event, method: bySlot.get(event.slot) })),
     waiting: await pendingChanges(at.client, events),
   };
 }

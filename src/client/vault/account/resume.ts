@@ -1,13 +1,12 @@
 /** Continues the changes that this device began. `AccountManager` documents this call. */
-import { HoldfastError } from '#protocol/base';
+import { type AboutMethod, HoldfastError, withOldMethodName } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { ALL_WAYS, SINGLE_WAYS, type WayIn } from '#protocol/registration';
+import { ALL_METHODS, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
 import { loadNote, saveNote } from '../interrupted.ts';
 import type { Account } from './account.ts';
 
 /** What became of a change that this device had begun. After an error it stays saved. */
-export interface Resumed {
-  readonly way: WayIn;
+export interface Resumed extends AboutMethod<RecoveryMethodId> {
   readonly outcome: Deposited | { readonly kind: 'failed'; readonly error: HoldfastError };
 }
 
@@ -15,24 +14,24 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
   const { client } = account;
   const all: Resumed[] = [];
   // The passcode last. A new one has another owner, and then the others would have to wait again.
-  for (const way of [...ALL_WAYS].reverse()) {
+  for (const method of [...ALL_METHODS].reverse()) {
     try {
       // First, because the app also hears of a change that fails here.
-      if (SINGLE_WAYS.includes(way)) await dropNote(account, way);
-      await client.push(way);
-      const outcome = await client.finish(way);
-      if (outcome !== undefined) all.push({ way, outcome });
+      if (TYPED_METHODS.includes(method)) await dropNote(account, method);
+      await client.push(method);
+      const outcome = await client.finish(method);
+      if (outcome !== undefined) all.push(withOldMethodName({ method, outcome }));
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'alarm' || error.code === 'aborted')
         throw error;
-      all.push({ way, outcome: { kind: 'failed', error } });
+      all.push(withOldMethodName({ method, outcome: { kind: 'failed', error } }));
     }
   }
   return all;
 }
 
 /** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */
-async function dropNote(account: Account, way: WayIn): Promise<void> {
-  const { begun, deposit: setAside } = await loadNote(account, way);
-  if (begun !== undefined && setAside === undefined) await saveNote(account, way, {});
+async function dropNote(account: Account, method: RecoveryMethodId): Promise<void> {
+  const { begun, deposit: setAside } = await loadNote(account, method);
+  if (begun !== undefined && setAside === undefined) await saveNote(account, method, {});
 }

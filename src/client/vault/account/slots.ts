@@ -2,13 +2,13 @@
 import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
 import { type Deposited, isAtMost, openKept, ownerOf, type Status } from '#protocol/client';
 import {
-  ALL_WAYS,
+  ALL_METHODS,
   KEY_HISTORY,
   PASSCODE,
   type Policy,
+  type RecoveryMethodId,
   type Registration,
   UNLIMITED_GUESSES,
-  type WayIn,
 } from '#protocol/registration';
 import { publicKeyOf } from '#protocol/statements';
 import { sleep } from '../../transport/abort.ts';
@@ -20,7 +20,7 @@ import { type Account, type BackupKey, keeps } from './account.ts';
 /** One slot of an account in one fleet. */
 export interface Slot {
   readonly at: Account;
-  readonly way: WayIn;
+  readonly method: RecoveryMethodId;
   /** Undefined if the slot is empty, or its record is lost. */
   readonly registration: Registration | undefined;
   /** The generation in force, also of a deletion. */
@@ -37,25 +37,30 @@ export interface Slot {
 const CATCH_UP_PAUSES_MS = [0, 500, 2000];
 
 /** @throws `no-quorum` unless a quorum signs that nothing later is in force than what is shown */
-export async function readSlot(at: Account, way: WayIn, pausesMs = CATCH_UP_PAUSES_MS): Promise<Slot> {
-  const status = await at.client.status(way).catch(unlessLost);
+export async function readSlot(
+  at: Account,
+  method: RecoveryMethodId,
+  pausesMs = CATCH_UP_PAUSES_MS,
+): Promise<Slot> {
+  const status = await at.client.status(method).catch(unlessLost);
   const generation = status?.registration?.generation ?? 0;
   if (status && (status.reports.length === 0 || isAtMost(at, status, 'generation', generation))) {
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
-    return { at, way, registration, generation, isLost: false, isRemoved, reports: status.reports };
+    return { at, method, registration, generation, isLost: false, isRemoved, reports: status.reports };
   }
   if (status === undefined || status.lost)
-    return { at, way, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };
+    return { at, method, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };
   const [pauseMs, ...later] = pausesMs;
-  if (pauseMs === undefined) fail('no-quorum', `the nodes that answer disagree about the latest ${way.kind}`);
+  if (pauseMs === undefined)
+    fail('no-quorum', `the nodes that answer disagree about the latest ${method.kind}`);
   await sleep(pauseMs, at.signal);
-  return readSlot(at, way, later);
+  return readSlot(at, method, later);
 }
 
 /** As `readSlot`. @throws `record-lost` */
-export async function readRecord(at: Account, way: WayIn): Promise<Slot> {
-  const slot = await readSlot(at, way);
+export async function readRecord(at: Account, method: RecoveryMethodId): Promise<Slot> {
+  const slot = await readSlot(at, method);
   return slot.isLost ? fail('record-lost', RECORD_LOST) : slot;
 }
 
@@ -64,8 +69,8 @@ export async function readRecord(at: Account, way: WayIn): Promise<Slot> {
  * @returns all slots, the passcode first
  */
 export async function readSlots(at: Account): Promise<readonly Slot[]> {
-  const ways = [...ALL_WAYS.filter((way) => way !== PASSCODE), KEY_HISTORY];
-  const reading = ways.map((way) => readSlot(at, way));
+  const methods = [...ALL_METHODS.filter((method) => method !== PASSCODE), KEY_HISTORY];
+  const reading = methods.map((method) => readSlot(at, method));
   // No request may outlive this call's turn.
   await allEnded(reading);
   const others = await Promise.all(reading);
@@ -73,18 +78,19 @@ export async function readSlots(at: Account): Promise<readonly Slot[]> {
 }
 
 /** @param slots from `readSlots` */
-export const slotOf = (slots: readonly Slot[], way: WayIn): Slot =>
-  slots.find((slot) => slot.way === way) as Slot;
+export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =>
+  slots.find((slot) => slot.method === method) as Slot;
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
 
-export const isCodeSlot = ({ kind }: WayIn): boolean => kind === 'recovery-code' || kind === 'contacts';
+export const isCodeSlot = ({ kind }: RecoveryMethodId): boolean =>
+  kind === 'recovery-code' || kind === 'contacts';
 
 /**
  * Tells whether the owner has removed the recovery code or the contacts, which supersedes those in older fleets.
  * Secrets are never given up unseen, and a passkey has no fixed slot.
  */
-export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.way) && slot.isRemoved;
+export const endsOriginals = (slot: Slot): boolean => isCodeSlot(slot.method) && slot.isRemoved;
 
 export const registrationsOf = (slots: readonly Slot[]): readonly Registration[] =>
   slots.flatMap(({ registration }) => registration ?? []);
@@ -138,7 +144,7 @@ function copyWithinLimits(
   return withinLimits(old.core.policy, (policy) => deposit({ ...old, core: { ...old.core, policy } }));
 }
 
-type Target = Pick<Slot, 'at' | 'way' | 'generation'> & Partial<Pick<Slot, 'isLost'>>;
+type Target = Pick<Slot, 'at' | 'method' | 'generation'> & Partial<Pick<Slot, 'isLost'>>;
 
 /** A lost record has nothing that a write could be based on. */
 export const basedOn = ({ generation, isLost }: Target): { basedOn?: number } =>
@@ -154,20 +160,20 @@ export function writeData(
   const { client, tools } = slot.at;
   const options = { kdf: { kind: 'none' }, credential, ...basedOn(slot) } as const;
   return withinLimits({ ...policy, guesses: UNLIMITED_GUESSES }, (allowed) =>
-    client.deposit(slot.way, key, new Secret(tools.random(32)), { ...options, policy: allowed }),
+    client.deposit(slot.method, key, new Secret(tools.random(32)), { ...options, policy: allowed }),
   );
 }
 
 /** Deals a registration again into this slot. What opened it before opens the copy. */
 export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
-    slot.at.client.depositAgain(slot.way, old, key, undefined, basedOn(slot)),
+    slot.at.client.depositAgain(slot.method, old, key, undefined, basedOn(slot)),
   );
 }
 
 export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Promise<Deposited> {
   const options = { owner: ownerOf(approver), ...basedOn(slot), ...(movedTo && { movedTo }) };
-  return slot.at.client.remove(slot.way, options);
+  return slot.at.client.remove(slot.method, options);
 }
 
 /**
@@ -179,9 +185,9 @@ export async function beginWithCopy(
   registration: Registration,
   key: BackupKey,
 ): Promise<Deposited> {
-  const { client, memos } = slot.at;
+  const { client, pendingStore } = slot.at;
   const note = `copy of ${registration.digest}`;
-  if ((await memos.load(client.slot(PASSCODE))).deposit?.note !== note) {
+  if ((await pendingStore.load(client.slot(PASSCODE))).deposit?.note !== note) {
     const done = await writeCopy(slot, registration, key);
     if (done.kind !== 'waiting') return done;
     await forgetChange(slot.at, PASSCODE);

@@ -28,10 +28,10 @@ export async function claimOlderFleets(
   keys: readonly BackupKey[],
   mayLoseUnopened = false,
 ): Promise<void> {
-  const current = slots.find((slot) => slot.way === PASSCODE && isOccupied(slot))?.registration;
+  const current = slots.find((slot) => slot.method === PASSCODE && isOccupied(slot))?.registration;
   if (!isMadeWith(current, key)) return;
   for (const at of new Set(slots.map((slot) => slot.at))) {
-    const there = slots.filter((slot) => slot.at === at && slot.way !== KEY_HISTORY);
+    const there = slots.filter((slot) => slot.at === at && slot.method !== KEY_HISTORY);
     const isOwner = (candidate: BackupKey): boolean =>
       there.some(({ registration }) => keeps(registration, candidate));
     const approver = keys.find(isOwner);
@@ -45,5 +45,5 @@ export async function claimOlderFleets(
 }
 
 /** Tells whether a slot has the placeholder of `claimOlderFleets`. */
-export const isClaim = ({ way, registration }: Slot, key: BackupKey): boolean =>
-  way === PASSCODE && keeps(registration, key) && !isMadeWith(registration, key);
+export const isClaim = ({ method, registration }: Slot, key: BackupKey): boolean =>
+  method === PASSCODE && keeps(registration, key) && !isMadeWith(registration, key);

@@ -20,16 +20,16 @@ export async function planMove(account: Account): Promise<MovePlan> {
   for (const at of home.elsewhere('retiring')) left.push(...(await requireMethods(at)));
   const all = [...left, ...here];
   // An interrupted move may have moved the passcode already.
-  const decisive = all.find(({ way }) => way === PASSCODE) ?? left[0];
+  const decisive = all.find(({ method }) => method === PASSCODE) ?? left[0];
   const isOwn = ({ registration }: RecoveryMethod): boolean =>
     decisive !== undefined && equalBytes(registration.core.ownerKey, decisive.registration.core.ownerKey);
   return {
     unmoved: left.map((method) => ({ ...method, isOwn: isOwn(method) })),
-    unlockWith: left.some(isOwn) ? all.filter((method) => isOwn(method) && method.way !== SECRETS) : [],
+    unlockWith: left.some(isOwn) ? all.filter((active) => isOwn(active) && active.method !== SECRETS) : [],
   };
 }
 
 /** A fleet that is silent, or has lost a record, is never taken for empty. */
 async function requireMethods({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
-  return (await client.activeWays()).map((method) => ({ ...method, fleet: fleet.id }));
+  return (await client.activeMethods()).map((method) => ({ ...method, fleet: fleet.id }));
 }

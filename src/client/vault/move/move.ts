@@ -61,20 +61,20 @@ export async function move(
     const source = await readSlots(from);
     sources.push(source);
     const occupied = source.filter(isOccupied);
-    const isOwned = occupied.some(({ way }) => way !== KEY_HISTORY);
+    const isOwned = occupied.some(({ method }) => method !== KEY_HISTORY);
     // A client of 0.4 leaves the history behind.
     if (!isOwned && !isMadeWith(slotOf(source, KEY_HISTORY).registration, key)) continue;
     if (occupied.some(({ isLost }) => isLost)) fail('record-lost', RECORD_LOST);
     const done = await copyAccount(source, home, key, sources.slice(0, -1));
     const mayGo = endSuperseded ? [...done.copied, ...done.superseded] : done.copied;
     const unneeded = occupied.filter((slot) => mayGo.includes(slot) || isClaim(slot, key));
-    if (unneeded.some(({ way }) => way !== KEY_HISTORY)) deletable.push(...unneeded);
+    if (unneeded.some(({ method }) => method !== KEY_HISTORY)) deletable.push(...unneeded);
     superseded.push(...done.superseded);
     left.push(...occupied.filter((slot) => !unneeded.includes(slot)));
   }
   // The key approves only while another slot names it, so the history goes first and the passcode last.
   for (const slot of [...deletable].reverse()) {
-    await beforeDeletion?.(slot.way.kind);
+    await beforeDeletion?.(slot.method.kind);
     requireDeposited(await deleteSlot(slot, key, home.fleet.id));
   }
   const moved = deletable.filter((slot) => !superseded.includes(slot) && !isClaim(slot, key));
@@ -119,23 +119,23 @@ export async function copyAccount(
   const write = async (slot: Slot, writing: Promise<Deposited> | undefined): Promise<void> => {
     if (writing === undefined) return;
     requireDeposited(await writing);
-    const written = await readSlot(home, slot.way);
+    const written = await readSlot(home, slot.method);
     target = target.map((other) => (other === slot ? written : other));
   };
 
   // The tombstones of a deleted account say nothing about this one.
   const newer = [target, ...between].filter((slots) => !slotOf(slots, PASSCODE).isRemoved).flat();
-  const successorsOf = ({ way }: Slot): readonly Slot[] => newer.filter((slot) => slot.way === way);
+  const successorsOf = ({ method }: Slot): readonly Slot[] => newer.filter((slot) => slot.method === method);
   const made = source.filter(({ registration }) => isMadeWith(registration, key));
   const superseded = made.filter(
-    (slot) => successorsOf(slot).some(endsOriginals) || isReplacedBy(slot, slotOf(target, slot.way), key),
+    (slot) => successorsOf(slot).some(endsOriginals) || isReplacedBy(slot, slotOf(target, slot.method), key),
   );
   const own = made.filter((slot) => !superseded.includes(slot));
   const stay: Slot[] = [];
-  for (const slot of own.filter(({ way }) => !isDataSlot(way))) {
+  for (const slot of own.filter(({ method }) => !isDataSlot(method))) {
     const registration = slot.registration as Registration;
-    const place = placeFor(registration, slotOf(target, slot.way), target, successorsOf(slot));
-    const copy = slot.way === PASSCODE ? beginWithCopy : writeCopy;
+    const place = placeFor(registration, slotOf(target, slot.method), target, successorsOf(slot));
+    const copy = slot.method === PASSCODE ? beginWithCopy : writeCopy;
     if (place !== undefined && !isOccupied(place)) await write(place, copy(place, registration, key));
     else if (!isMadeWith(place?.registration, key)) stay.push(slot);
   }
@@ -153,8 +153,12 @@ export async function copyAccount(
 }
 
 /** A copy has the unlock key of its original. */
-function isReplacedBy({ way, registration }: Slot, { registration: other }: Slot, key: BackupKey): boolean {
-  if (!isCodeSlot(way) || registration === undefined || !isMadeWith(other, key)) return false;
+function isReplacedBy(
+  { method, registration }: Slot,
+  { registration: other }: Slot,
+  key: BackupKey,
+): boolean {
+  if (!isCodeSlot(method) || registration === undefined || !isMadeWith(other, key)) return false;
   return !equalBytes(registration.core.unlockKey, other.core.unlockKey);
 }
 
@@ -165,8 +169,8 @@ function placeFor(
   target: readonly Slot[],
   successors: readonly Slot[],
 ): Slot | undefined {
-  if (same.way.kind !== 'passkey') return same;
-  const places = [same, ...target.filter(({ way }) => way.kind === 'passkey')];
+  if (same.method.kind !== 'passkey') return same;
+  const places = [same, ...target.filter(({ method }) => method.kind === 'passkey')];
   const copy = places.find(
     ({ registration }) => registration && equalBytes(registration.core.unlockKey, core.unlockKey),
   );

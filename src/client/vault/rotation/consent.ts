@@ -14,14 +14,14 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
   const occupied = slots.filter(isOccupied);
   let carried: AppSecrets = new Map();
   return occupied.filter((slot) => {
-    if (slot.way === SECRETS) {
+    if (slot.method === SECRETS) {
       const secrets = secretsIn(slot, keys);
       const merged = secrets && mergeAppSecrets(carried, secrets);
       carried = merged ?? carried;
       return merged === undefined;
     }
     // What a client of 0.4 has left of a deleted account.
-    if (slot.way === KEY_HISTORY && !occupied.some((other) => other !== slot && other.at === slot.at))
+    if (slot.method === KEY_HISTORY && !occupied.some((other) => other !== slot && other.at === slot.at))
       return false;
     return !keys.some((key) => keeps(slot.registration, key));
   });
@@ -30,7 +30,7 @@ export function unopenedAmong(slots: readonly Slot[], keys: readonly BackupKey[]
 /** @throws `not-allowed`, with the kinds of these slots in the evidence `unopened` */
 export function requireConsent(slots: readonly Slot[], hasConsent: boolean): void {
   if (slots.length === 0 || hasConsent) return;
-  const unopened = [...new Set(slots.map(({ way }) => way.kind))].join(', ');
+  const unopened = [...new Set(slots.map(({ method }) => method.kind))].join(', ');
   fail(
     'not-allowed',
     `a part of this account cannot come along (${unopened}), because it belongs to another key or differs between two fleets: give that key, or agree to lose it`,

@@ -23,7 +23,7 @@ export async function readEarlierKeys(account: Account, key: BackupKey): Promise
       skipFleet(at)(error);
     }
     // The history has all of them.
-    if (slots.some((slot) => slot.way === KEY_HISTORY && isOwn(slot))) break;
+    if (slots.some((slot) => slot.method === KEY_HISTORY && isOwn(slot))) break;
   }
   const earlier = withEarlierKeys([key], registrationsOf(slots)).slice(1);
   if (earlier.length > 0) return earlier;

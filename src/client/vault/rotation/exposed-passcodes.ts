@@ -14,13 +14,13 @@ import { inputFor } from '../guesses.ts';
 /** People group the digits of a PIN in twos, threes or fours. */
 const PIN_GROUPS = [/\d{1,2}/g, /\d{1,3}/g, /\d{1,4}/g];
 
-const memoOf = ({ client }: Account, index: number): Id =>
+const storeKeyOf = ({ client }: Account, index: number): Id =>
   hash(utf8(`exposed ${index} ${client.slot(PASSCODE)}`));
 
 async function loadRemembered(at: Account): Promise<readonly Registration[]> {
   const all: Registration[] = [];
   for (;;) {
-    const kept = await loadKept(at.memos, memoOf(at, all.length));
+    const kept = await loadKept(at.pendingStore, storeKeyOf(at, all.length));
     if (kept === undefined) return all;
     all.push(parseRegistration(kept.registration, at.fleet));
   }
@@ -32,11 +32,11 @@ async function loadRemembered(at: Account): Promise<readonly Registration[]> {
  */
 export async function rememberPasscodes(at: Account): Promise<readonly Registration[]> {
   const remembered = await loadRemembered(at);
-  const kept = await loadKept(at.memos, at.client.slot(PASSCODE));
+  const kept = await loadKept(at.pendingStore, at.client.slot(PASSCODE));
   if (kept === undefined) return remembered;
   const last = dropShares(parseRegistration(kept.registration, at.fleet), at.fleet);
   if (remembered.some(({ digest }) => digest === last.digest)) return remembered;
-  await saveKept(at.memos, memoOf(at, remembered.length), {
+  await saveKept(at.pendingStore, storeKeyOf(at, remembered.length), {
     registration: last.bytes,
     activation: kept.activation,
   });
@@ -45,7 +45,7 @@ export async function rememberPasscodes(at: Account): Promise<readonly Registrat
 
 export async function forgetPasscodes(at: Account): Promise<void> {
   const { length } = await loadRemembered(at);
-  for (let index = length - 1; index >= 0; index -= 1) await saveKept(at.memos, memoOf(at, index));
+  for (let index = length - 1; index >= 0; index -= 1) await saveKept(at.pendingStore, storeKeyOf(at, index));
 }
 
 function refuseOldPasscode(): never {

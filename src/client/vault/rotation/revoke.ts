@@ -90,7 +90,7 @@ export async function emptyFleet(at: Account, revocation: Revocation): Promise<r
   const { home, key, keys } = revocation;
   const ended: AccountItem[] = [];
   await repeatUntilSettled(at, revocation, async (slots, write) => {
-    const owning = slots.filter((slot) => slot.way !== KEY_HISTORY && isOccupied(slot));
+    const owning = slots.filter((slot) => slot.method !== KEY_HISTORY && isOccupied(slot));
     const approver = approverAmong(owning, revocation);
     if (owning.length > 0) {
       const unopened = unopenedAmong([await readSlot(home, SECRETS), ...slots], keys);
@@ -132,7 +132,7 @@ function itemsToEnd(
 ): readonly AccountItem[] {
   requireConsent(unopened, deleteUnopened);
   const ends = (slot: Slot): boolean =>
-    slot.way === PASSCODE || isDataSlot(slot.way)
+    slot.method === PASSCODE || isDataSlot(slot.method)
       ? unopened.includes(slot)
       : isOccupied(slot) && !isMadeWith(slot.registration, key);
   return itemsOf(slots.filter(ends), keys);
@@ -140,7 +140,9 @@ function itemsToEnd(
 
 /** Another fleet may run an earlier release with fewer slots, and its history no longer counts. */
 function decisive(slots: readonly Slot[], { home }: Revocation): readonly Slot[] {
-  return slots.filter(({ at, way, reports }) => at === home || (way !== KEY_HISTORY && reports.length > 0));
+  return slots.filter(
+    ({ at, method, reports }) => at === home || (method !== KEY_HISTORY && reports.length > 0),
+  );
 }
 
 /** Returns the slots whose votes must be overwritten. Those of a minority need not be, and may be lies. */

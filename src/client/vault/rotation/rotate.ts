@@ -12,7 +12,7 @@ import {
   withoutInvisible,
 } from '#protocol/base';
 import { failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE, type Policy, type Registration, SINGLE_WAYS } from '#protocol/registration';
+import { KEY_HISTORY, PASSCODE, type Policy, type Registration, TYPED_METHODS } from '#protocol/registration';
 import {
   distinctKeys,
   EARLIER_KEYS_MAX,
@@ -99,7 +99,10 @@ export async function rotate(
   const { slots } = survey;
   const current = currentPasscode(survey, old);
   const exposed = withEarlierKeys([old, ...given], registrationsOf(slots));
-  const passcodes = [...registrationsOf(slots.filter(({ way }) => way === PASSCODE)), ...survey.remembered];
+  const passcodes = [
+    ...registrationsOf(slots.filter(({ method }) => method === PASSCODE)),
+    ...survey.remembered,
+  ];
   await refuseExposed(home, passcodes, exposed, fromUtf8(input.reveal()));
   if (chosen !== undefined && distinctKeys([chosen, ...exposed]).length === exposed.length)
     fail('malformed', '`newKey` is a key that the account has had: make one with generateKey()');
@@ -155,12 +158,16 @@ async function surveyAccount(home: Account): Promise<Survey> {
 
 /** @returns undefined if the account has none, but another slot of the old key */
 function currentPasscode({ slots, failures }: Survey, old: BackupKey): Slot | undefined {
-  const current = slots.find(({ way, registration, isLost }) => way === PASSCODE && (registration || isLost));
+  const current = slots.find(
+    ({ method, registration, isLost }) => method === PASSCODE && (registration || isLost),
+  );
   if (current?.isLost) fail('record-lost', RECORD_LOST);
   if (current !== undefined) return current;
   const [failure] = failures.values();
   if (failure !== undefined) throw failure;
-  const isOwner = slots.some(({ way, registration }) => way !== KEY_HISTORY && keeps(registration, old));
+  const isOwner = slots.some(
+    ({ method, registration }) => method !== KEY_HISTORY && keeps(registration, old),
+  );
   return isOwner ? undefined : refuseKey();
 }
 
@@ -224,7 +231,7 @@ async function closeVotes(
   approver: BackupKey,
 ): Promise<void> {
   for (const slot of openVotes(revocation.home, slots, revocation))
-    if (slot.way !== PASSCODE && slot.way !== KEY_HISTORY)
+    if (slot.method !== PASSCODE && slot.method !== KEY_HISTORY)
       await overwriteVotes(slot, revocation.keys, approver);
 }
 
@@ -298,7 +305,7 @@ async function revoke(
 ): Promise<Pick<Rotated, 'ended' | 'unfinished'>> {
   const { home } = revocation;
   // This device must not take up again what it began with the old key.
-  for (const at of inAllFleets(home)) for (const way of SINGLE_WAYS) await forgetChange(at, way);
+  for (const at of inAllFleets(home)) for (const method of TYPED_METHODS) await forgetChange(at, method);
   const ended = [...(await revokeAtHome(revocation))];
   const failures = new Map(survey.failures);
   for (const at of home.elsewhere('active', 'retiring').filter(({ fleet }) => !failures.has(fleet.id))) {

@@ -157,9 +157,9 @@ function prepare(database: DatabaseSync): void {
     if (errcodeOf(error) === SQLITE_BUSY)
       fail('configuration', 'countersDir: another process uses this folder. Stop it first');
     if (isDamage(error)) {
-      const ways =
+      const advice =
         'Put the folder back, or remove it and have the node heal, as docs/troubleshooting.md says';
-      fail('configuration', `countersDir: the file with the counters is damaged. ${ways}`, {}, error);
+      fail('configuration', `countersDir: the file with the counters is damaged. ${advice}`, {}, error);
     }
     throw error;
   }

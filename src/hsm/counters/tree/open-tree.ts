@@ -122,11 +122,11 @@ export function openTree(storage: TokenStorage, disk: Disk, options: OpenOptions
 function requireOwn(storage: TokenStorage, disk: Disk, storeId: Uint8Array): void {
   const base = disk.base();
   if (base === undefined || equalBytes(unseal(storage, base)?.storeId ?? new Uint8Array(), storeId)) return;
-  const ways =
+  const advice =
     "Name this node's own folder. If it is lost, or if the counters still are in the token, name an empty one";
   fail(
     'configuration',
-    `countersDir: another token sealed the counters in this folder, or they are damaged. ${ways}`,
+    `countersDir: another token sealed the counters in this folder, or they are damaged. ${advice}`,
   );
 }
 
@@ -160,9 +160,9 @@ function choose(
       : merkleRoot;
   const isNew = latest?.sequence === 0n;
   if (!heal && !isNew) {
-    const ways =
+    const advice =
       'put that folder back, or have the node heal from the others: holdfast node start --heal, one node at a time';
-    fail('configuration', `countersDir: the counters of this token are not there. Either ${ways}`, {
+    fail('configuration', `countersDir: the counters of this token are not there. Either ${advice}`, {
       slots: latest?.slots ?? 0,
     });
   }

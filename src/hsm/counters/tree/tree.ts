@@ -168,8 +168,8 @@ export class Tree {
   }
 
   #node(path: number, hash: Uint8Array): Uint8Array {
-    const known = this.#dirty.get(path) ?? this.#inner.find(path) ?? this.#leaves.find(path);
-    return known ?? this.#cache(path, this.#read(path, hash));
+    const cached = this.#dirty.get(path) ?? this.#inner.find(path) ?? this.#leaves.find(path);
+    return cached ?? this.#cache(path, this.#read(path, hash));
   }
 
   #cache(path: number, node: Uint8Array): Uint8Array {
@@ -183,11 +183,11 @@ export class Tree {
   #read(path: number, hash: Uint8Array): Uint8Array {
     const node = this.#load(path);
     if (node !== undefined && equalBytes(hashOf(path, node), hash)) return node;
-    const ways =
+    const advice =
       'Other nodes still serve these accounts. Put its folder back, or have this node heal, as docs/troubleshooting.md says';
     return fail(
       'token-unsuitable',
-      `some counters outside of the token were ${node === undefined ? 'lost' : 'changed'}. ${ways}`,
+      `some counters outside of the token were ${node === undefined ? 'lost' : 'changed'}. ${advice}`,
       {
         path: path.toString(16),
         expected: toHex(hash),

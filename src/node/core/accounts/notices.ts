@@ -24,14 +24,16 @@ export function noticeOf(
   // Guesses at a recovery code may share a number, so the element tells them apart. (Attack: a thief who has
   // the code uses it under the number of an earlier guess, and the service drops the notice as one that it
   // knows.)
-  const isAtCode = kind === 'guess' && place.way.kind === 'recovery-code';
+  const isAtCode = kind === 'guess' && place.method.kind === 'recovery-code';
   const vote = isAtCode && attemptVote ? decodeMessage('node/attempt-vote', attemptVote.bytes) : undefined;
   // The history merges all guesses since the last success into one event with a count.
   const attempt = vote?.attempt ?? (kind === 'guess' ? event.attempt + count - 1 : event.attempt);
   // Each node counts the uses of a passkey separately, but all see the same element. So the element
   // identifies the use.
   const use =
-    place.way.kind === 'passkey' && ['success', 'copied'].includes(kind) ? passkey?.element : vote?.element;
+    place.method.kind === 'passkey' && ['success', 'copied'].includes(kind)
+      ? passkey?.element
+      : vote?.element;
   const followsRaise =
     kind === 'guess' && raised?.generation === generation && event.attempt === raised.tried + 1;
   const id = hash(utf8(JSON.stringify([slot, kind, generation, digest, attempt, use ?? ''])));
@@ -39,7 +41,7 @@ export function noticeOf(
     id,
     account: place.account,
     event: kind,
-    way: place.way.kind,
+    way: place.method.kind,
     generation,
     attempt,
     ...(followsRaise && raised.skipped > 0 && { skipped: raised.skipped }),

@@ -10,7 +10,7 @@
 import { type SignedHttpMessage, signerOf } from '#platform/system';
 import { type Clock, codes, fail, fromBase64url, HoldfastError, type Id, utf8 } from '#protocol/base';
 import { type Moment, passedMs, type SlotRecord, skippedIn, type WaitProgress } from '#protocol/member';
-import { accountId, type Registration, type WayKind } from '#protocol/registration';
+import { accountId, type MethodKind, type Registration } from '#protocol/registration';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
 import type { Counters } from '#protocol/votes';
@@ -38,7 +38,7 @@ const question = v.strictObject({
 export interface SupportDependencies {
   readonly tenants: readonly TenantConfig[];
   readonly namespace: string;
-  readonly look: (tenant: string, account: Id) => Promise<readonly WayReport[]>;
+  readonly look: (tenant: string, account: Id) => Promise<readonly MethodReport[]>;
   readonly outbox: Pick<Outbox, 'tell'>;
   readonly clock: Clock;
   readonly logEvent: LogEvent;
@@ -89,8 +89,9 @@ export function supportLookup({
 }
 
 /** The state of a recovery method, as one node sees it. */
-export interface WayReport {
-  readonly way: WayKind;
+export interface MethodReport {
+  /** The recovery method, under the name that the route has for it. */
+  readonly way: MethodKind;
   readonly generation: number;
   readonly state: 'open' | 'locked' | 'erased' | 'deleted' | 'announced';
   readonly guessesUsed: number;
@@ -110,15 +111,15 @@ export interface WayReport {
 }
 
 /** @param current the registration in force, if there is one */
-export function reportWay(
+export function reportMethod(
   record: SlotRecord,
   current: Registration | undefined,
   counters: Counters,
   now: Moment,
-): WayReport {
+): MethodReport {
   const { tried, cleared, locked } = counters;
   const skipped = Math.min(skippedIn(record, counters), tried - cleared);
-  const { place, erased, announcements = [], freeing, history = [] } = record;
+  const { place, erased, announcements = [], pendingReset, history = [] } = record;
   const state = erased
     ? 'erased'
     : locked
@@ -131,14 +132,14 @@ export function reportWay(
   const guesses = current === undefined || current.core.tombstone ? 0 : current.core.policy.guesses;
   const secondsSince = (waited: WaitProgress) => Math.floor(passedMs(waited, now) / 1000);
   return {
-    way: place.way.kind,
+    way: place.method.kind,
     generation: current?.generation ?? 0,
     state,
     guessesUsed: tried - cleared - skipped,
     guessesLeft: Math.max(0, cleared + guesses - tried),
     ...(skipped > 0 && { guessesSkipped: skipped }),
     announcedSeconds: announcements.map(({ waited }) => secondsSince(waited)),
-    ...(freeing && { freeingSeconds: secondsSince(freeing.waited) }),
+    ...(pendingReset && { freeingSeconds: secondsSince(pendingReset.waited) }),
     history: history.map(({ kind, count, firstTime, time }) => ({
       event: kind,
       count,

@@ -3,7 +3,7 @@ import type { Translation } from '#platform/system';
 import { isObject } from '#platform/system';
 
 /** The longest that today's schema allows. Release 0.1 took access tokens of any lifetime. */
-const PASS_LIFE_MAX_MS = 30 * 86_400_000;
+const ACCESS_TOKEN_LIFE_MAX_MS = 30 * 86_400_000;
 /** Longer intervals were allowed once. They now mean the longest. */
 const CATCH_UP_INTERVAL_MAX_MS = 20_000;
 
@@ -21,7 +21,11 @@ const singleTenant: Translation = (json, refuse) => {
     return { json };
   }
   const { tenant: name, ...service } = passes;
-  const tenant = { name, accountServices: [{ passLifeMaxMs: PASS_LIFE_MAX_MS, ...service }], guessDelaysMs };
+  const tenant = {
+    name,
+    accountServices: [{ passLifeMaxMs: ACCESS_TOKEN_LIFE_MAX_MS, ...service }],
+    guessDelaysMs,
+  };
   const pathOf = (path: readonly unknown[]) => {
     const [top, , key, ...below] = path;
     if (top !== 'tenants') return path;

@@ -51,7 +51,7 @@ export class MissingRecords {
     const found = new Set<Id>();
     if (wanted === 0 || slotIndex === undefined || this.#isHealing()) return false;
     for (const slot of slotIndex.newestFirst()) {
-      if (listed.has(slot) || (await store.load(slot))?.standing !== undefined) continue;
+      if (listed.has(slot) || (await store.load(slot))?.activeRegistration !== undefined) continue;
       if ((await token.counters.read(slot)).active === 0) continue;
       this.withoutRow.add(slot);
       if (found.add(slot).size === wanted) break;
@@ -63,7 +63,7 @@ export class MissingRecords {
     return isBehindToken(
       counters,
       proof,
-      proof.standing && registrationOf(proof.standing, this.#dependencies.fleet),
+      proof.activeRegistration && registrationOf(proof.activeRegistration, this.#dependencies.fleet),
     );
   }
 

@@ -134,11 +134,12 @@ export class SnapshotImporter {
   /** Skips an invalid proof, or one lying node could spoil the whole snapshot. */
   async #learn(proof: Proof, peer: Id): Promise<void> {
     const { fleet, logEvent } = this.#dependencies;
-    const slotOf = (standing: ProvenRegistration): Id => registrationOf(standing, fleet).slot;
+    const slotOf = (activeRegistration: ProvenRegistration): Id =>
+      registrationOf(activeRegistration, fleet).slot;
     try {
-      const known = proof.standing && (await this.#driver.load(slotOf(proof.standing)));
+      const stored = proof.activeRegistration && (await this.#driver.load(slotOf(proof.activeRegistration)));
       // The token must count the guesses of a lock, also if the record has that lock already.
-      const unknown = proof.lock ? proof : newParts(completedProof(known), proof);
+      const unknown = proof.lock ? proof : newParts(completedProof(stored), proof);
       if (unknown) await this.#driver.run(slotsOf(unknown, slotOf), (member) => importProof(member, unknown));
     } catch (error) {
       if (!(error instanceof HoldfastError && INVALID_PROOF.includes(error.code))) throw error;

@@ -25,7 +25,7 @@ import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import { openShare } from '../member/own-shares.ts';
 
-type Arrival = Pick<Proof, 'copies' | 'lock'> & { readonly standing: ProvenRegistration };
+type Arrival = Pick<Proof, 'copies' | 'lock'> & { readonly activeRegistration: ProvenRegistration };
 type Sender = 'client' | 'peer';
 
 export class LateRecords {
@@ -38,15 +38,16 @@ export class LateRecords {
   }
 
   /** Tells whether a record needs `check`. The driver must have loaded its state. */
-  isLate(standing: ProvenRegistration, from: Sender): boolean {
+  isLate(activeRegistration: ProvenRegistration, from: Sender): boolean {
     const { restore, isNewSuccessor, isMergingLists } = this.#driver;
     if (from === 'peer') {
       // A resynchronisation ends only when the token has all that the others have, in any order.
       if (isNewSuccessor) return !isMergingLists;
       if (restore.latest === undefined || this.#dependencies.token.counters.quarantined) return false;
     }
-    if (restore.latest !== undefined && sideOfRestore(restore.latest, standing) !== 'after') return true;
-    return votersOf(standing).some(
+    if (restore.latest !== undefined && sideOfRestore(restore.latest, activeRegistration) !== 'after')
+      return true;
+    return votersOf(activeRegistration).some(
       ({ node, incarnation }) => incarnation < incarnationAt(this.#dependencies, restore.latest, node),
     );
   }
@@ -55,13 +56,13 @@ export class LateRecords {
   async check(arrival: Arrival, from: Sender): Promise<Refusal | undefined> {
     const { fleet, token } = this.#dependencies;
     const { restore, isNewSuccessor } = this.#driver;
-    const { standing } = arrival;
-    const { slot, generation, core } = registrationOf(standing, fleet);
+    const { activeRegistration } = arrival;
+    const { slot, generation, core } = registrationOf(activeRegistration, fleet);
     const { active } = await token.counters.read(slot);
     if (generation <= active) return undefined;
     if (restore.latest !== undefined && !isNewSuccessor) {
-      verifyProvenRegistration(this.#dependencies, standing);
-      if (await this.#hasChanged(restore.latest, standing))
+      verifyProvenRegistration(this.#dependencies, activeRegistration);
+      if (await this.#hasChanged(restore.latest, activeRegistration))
         return refuse('stale-generation', 'the account has changed since the restore');
       if (this.#driver.isHealing && (await this.#lacksRecordOf(core.place))) {
         this.#driver.deferred.add(slot, generation);
@@ -80,10 +81,10 @@ export class LateRecords {
   }
 
   /** For a returning token: notes a peer's registration that its own, from before the restore, keeps out. */
-  async noteChange(standing: ProvenRegistration): Promise<void> {
-    const { slot, generation, digest } = verifyProvenRegistration(this.#dependencies, standing);
-    const stored = (await this.#driver.load(slot))?.standing;
-    if (stored === undefined || !isByLaterTokens(standing, stored)) return;
+  async noteChange(activeRegistration: ProvenRegistration): Promise<void> {
+    const { slot, generation, digest } = verifyProvenRegistration(this.#dependencies, activeRegistration);
+    const stored = (await this.#driver.load(slot))?.activeRegistration;
+    if (stored === undefined || !isByLaterTokens(activeRegistration, stored)) return;
     const own = registrationOf(stored, this.#dependencies.fleet);
     if (own.generation >= generation && own.digest !== digest) this.#driver.absence.overwritten.add(slot);
   }
@@ -93,8 +94,8 @@ export class LateRecords {
     const { fleet, token } = this.#dependencies;
     const isLacking = async (slot: Id): Promise<boolean> => {
       const { active } = await token.counters.read(slot);
-      const standing = (await this.#driver.load(slot))?.standing;
-      return active > (standing ? registrationOf(standing, fleet).generation : 0);
+      const activeRegistration = (await this.#driver.load(slot))?.activeRegistration;
+      return active > (activeRegistration ? registrationOf(activeRegistration, fleet).generation : 0);
     };
     return (await Promise.all(accountSlots(place).map(slotId).map(isLacking))).includes(true);
   }
@@ -106,22 +107,25 @@ export class LateRecords {
       accountSlots(place).map((address) => this.#driver.load(slotId(address))),
     );
     // Only the latest restore is known. A lower generation by later tokens is a change since an earlier one.
-    const current = records[0]?.standing;
+    const current = records[0]?.activeRegistration;
     if (current !== undefined && isByLaterTokens(current, late)) return true;
     if (sideOfRestore(restored, late) !== 'before') return false;
-    return records.some((record) => record?.standing && sideOfRestore(restored, record.standing) === 'after');
+    return records.some(
+      (record) =>
+        record?.activeRegistration && sideOfRestore(restored, record.activeRegistration) === 'after',
+    );
   }
 
   /** (Attack: with a login alone, send the record without its copies. Then neither passcode would work.) */
-  async #canBeOpened({ standing, copies: received }: Arrival, from: Sender): Promise<boolean> {
+  async #canBeOpened({ activeRegistration, copies: received }: Arrival, from: Sender): Promise<boolean> {
     const { fleet, self } = this.#dependencies;
-    const registration = verifyProvenRegistration(this.#dependencies, standing);
+    const registration = verifyProvenRegistration(this.#dependencies, activeRegistration);
     // Only what an activation verifies and keeps. A thief could add altered copies that it drops unread.
     const copies = mergeCopies(this.#dependencies, registration, undefined, received);
     const holders = shareHolders(
       this.#dependencies,
       presentTokens(this.#dependencies, this.#driver.restore.latest),
-      standing,
+      activeRegistration,
       copies,
     );
     if (holders.length < fleet.threshold) return false;

@@ -67,13 +67,15 @@ export class StaleRecords {
 
   async #hasAccountChanged(slot: Id): Promise<boolean> {
     const record = await this.#driver.load(slot);
-    if (record?.standing === undefined) return false;
+    if (record?.activeRegistration === undefined) return false;
     const restored = this.#driver.restore.latest;
     for (const other of accountSlots(record.place).map(slotId)) {
-      const standing = (await this.#driver.load(other))?.standing;
-      if (standing === undefined || !isByLaterTokens(standing, record.standing)) continue;
+      const activeRegistration = (await this.#driver.load(other))?.activeRegistration;
+      if (activeRegistration === undefined || !isByLaterTokens(activeRegistration, record.activeRegistration))
+        continue;
       // After an ordinary takeover, one of this token's own late records may be by later tokens than another.
-      if (!this.#ahead.has(other) || (restored && sideOfRestore(restored, standing) === 'after')) return true;
+      if (!this.#ahead.has(other) || (restored && sideOfRestore(restored, activeRegistration) === 'after'))
+        return true;
     }
     return false;
   }

@@ -137,8 +137,8 @@ export class SnapshotWriter {
   /** How many of the recipients have all that they need of this slot. */
   #sparesFor(proof: Proof, { recipients }: SealedSnapshotKey): number {
     const { fleet } = this.#dependencies;
-    const { standing, lock } = proof;
-    if (standing === undefined || lock || registrationOf(standing, fleet).core.tombstone)
+    const { activeRegistration, lock } = proof;
+    if (activeRegistration === undefined || lock || registrationOf(activeRegistration, fleet).core.tombstone)
       return recipients.length;
     return recipients.filter(({ node, to }) =>
       drillShareOf(fleet, node, proof)?.copies.some((copy) => equalBytes(copy.to, to)),

@@ -27,7 +27,13 @@ import {
   toBase64url,
 } from '#protocol/base';
 import type { Caller } from '#protocol/member';
-import { accountId, canonicalIssuer, nonceNamesKey, thumbprintOf, type WayIn } from '#protocol/registration';
+import {
+  accountId,
+  canonicalIssuer,
+  nonceNamesKey,
+  type RecoveryMethodId,
+  thumbprintOf,
+} from '#protocol/registration';
 import { existingAccountAudience } from './guests.ts';
 
 /** An account service, and which of its access tokens a node accepts. */
@@ -60,7 +66,7 @@ export interface Issuer {
 }
 
 /** Only public-key signatures. With HMAC on this list, a node could forge access tokens for other nodes. */
-const PASS_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
+const ACCESS_TOKEN_ALGORITHMS = ['ES256', 'ES384', 'EdDSA', 'PS256', 'RS256'];
 
 /**
  * Verified access tokens to remember. An access token serves several requests, and each verification costs a
@@ -91,35 +97,44 @@ interface Verified {
   readonly forgetMs: number;
 }
 
-export interface Passes {
+export interface AccessTokenVerifier {
   /**
    * Verifies an access token.
    * @param clientKey 33 bytes
    * @throws `pass-refused`; `account-service-away` if the issuer's keys cannot be fetched
    */
-  check(pass: string, way: WayIn, clientKey: Uint8Array): Promise<Caller>;
+  check(accessToken: string, method: RecoveryMethodId, clientKey: Uint8Array): Promise<Caller>;
 }
 
 /** @param namespace the vault's namespace, which is part of each account id */
-export function makePasses(namespace: string, issuers: readonly Issuer[], clock: Clock): Passes {
+export function accessTokenVerifier(
+  namespace: string,
+  issuers: readonly Issuer[],
+  clock: Clock,
+): AccessTokenVerifier {
   const cache = new LruCache<string, Verified>(CACHE_MAX);
 
-  async function verified(pass: string): Promise<Verified> {
-    const name = hash('sha256', pass);
+  async function verified(accessToken: string): Promise<Verified> {
+    const name = hash('sha256', accessToken);
     const now = clock();
-    const known = cache.find(name);
-    if (known !== undefined && now < Math.min(known.expiresMs, known.forgetMs)) return known;
+    const cached = cache.find(name);
+    if (cached !== undefined && now < Math.min(cached.expiresMs, cached.forgetMs)) return cached;
     cache.drop(name);
-    const fresh = await verify(pass, issuerOf(pass, issuers), namespace, now);
+    const fresh = await verify(accessToken, issuerOf(accessToken, issuers), namespace, now);
     cache.keep(name, fresh);
     return fresh;
   }
 
   return {
-    async check(pass, way, clientKey) {
-      const found = await verified(pass);
-      const place = { tenant: found.tenant, account: found.account, way };
-      const caller = { place, clientKey, clientKeyId: boundKey(found, clientKey), pass: new Secret(pass) };
+    async check(accessToken, method, clientKey) {
+      const found = await verified(accessToken);
+      const place = { tenant: found.tenant, account: found.account, method };
+      const caller = {
+        place,
+        clientKey,
+        clientKeyId: boundKey(found, clientKey),
+        accessToken: new Secret(accessToken),
+      };
       return found.existingAccountOnly ? { ...caller, existingAccountOnly: true } : caller;
     },
   };
@@ -130,8 +145,8 @@ export function makePasses(namespace: string, issuers: readonly Issuer[], clock:
  * token is used many times.
  */
 function boundKey(verified: Verified, clientKey: Uint8Array): Id {
-  const { clientKey: known, binding } = verified;
-  if (known !== undefined && equalBytes(known.bytes, clientKey)) return known.id;
+  const { clientKey: cached, binding } = verified;
+  if (cached !== undefined && equalBytes(cached.bytes, clientKey)) return cached.id;
   const id = thumbprintOf(uncompress(clientKey));
   const thumbprint = toBase64url(idToBytes(id));
   const { claim, value } = binding;
@@ -159,10 +174,10 @@ function bindingOf({ cnf, nonce }: JWTPayload, boundByNonce: boolean): Binding {
 }
 
 /** Finds the account service that an access token names. Its signature is not verified yet. */
-function issuerOf(pass: string, issuers: readonly Issuer[]): Issuer {
+function issuerOf(accessToken: string, issuers: readonly Issuer[]): Issuer {
   const named = (): unknown => {
     try {
-      return decodeJwt(pass).iss;
+      return decodeJwt(accessToken).iss;
     } catch (error) {
       return refuse(error);
     }
@@ -184,14 +199,14 @@ function requireClaims(payload: JWTPayload, { requiredClaims = {} }: Issuer): vo
   }
 }
 
-async function verify(pass: string, service: Issuer, namespace: string, now: number) {
+async function verify(accessToken: string, service: Issuer, namespace: string, now: number) {
   const { issuer, audience, clients, tenant, keys, lifeMaxMs } = service;
   const { boundByNonce = false, subjectClaim = 'sub' } = service;
   const audiences = [audience].flat();
-  const { payload } = await jwtVerify(pass, keys, {
+  const { payload } = await jwtVerify(accessToken, keys, {
     issuer: spellingsOf(issuer),
     audience: [...audiences, ...audiences.map(existingAccountAudience)],
-    algorithms: PASS_ALGORITHMS,
+    algorithms: ACCESS_TOKEN_ALGORITHMS,
     requiredClaims: ['exp', subjectClaim, ...(boundByNonce ? [] : ['cnf'])],
     clockTolerance: CLOCK_TOLERANCE_SECONDS,
     currentDate: new Date(now),

@@ -10,7 +10,7 @@ import type { LogEvent } from '../log.ts';
 import type { AccountServiceHealth } from '../ports.ts';
 import { Sealer, type Tag } from '../store/sealer.ts';
 import { startLoop } from '../tasks/loop.ts';
-import { makePasses, type Passes } from './access-token.ts';
+import { type AccessTokenVerifier, accessTokenVerifier } from './access-token.ts';
 import { type FetchDocument, fetchTrusting } from './fetch-trusting.ts';
 import { type IssuerKeys, type IssuerKeysOptions, issuerKeys, staticIssuerKeys } from './issuer-keys.ts';
 
@@ -22,7 +22,7 @@ const RETRY_MS = 5_000;
 type AccountService = TenantConfig['accountServices'][number];
 
 export interface AccountServices {
-  readonly passes: Passes;
+  readonly accessTokens: AccessTokenVerifier;
   readonly health: () => readonly AccountServiceHealth[];
   /** Stops looking for new keys. */
   stop(): Promise<void>;
@@ -56,7 +56,7 @@ export async function accountServices({
       keys: keysOf(service, dataDir, sealer, logEvent),
     })),
   );
-  const passes = makePasses(
+  const accessTokens = accessTokenVerifier(
     namespace,
     issuers.map(({ keys, passLifeMaxMs, ...service }) => ({
       ...service,
@@ -72,7 +72,7 @@ export async function accountServices({
   };
   const loop = startLoop(turn, () => undefined, REFRESH_MS);
   return {
-    passes,
+    accessTokens,
     health: () =>
       issuers.map(({ issuer, keys }) => ({ issuer, trouble: keys.trouble(), fetchedMs: keys.fetchedMs() })),
     stop: () => loop.stop(),

@@ -8,20 +8,25 @@ import type { Fleet } from '#protocol/fleet';
 import type { SignedRequest, StatementRequest } from '#protocol/member';
 import type { PeerRequest } from '#protocol/peers';
 import { parseRegistration } from '#protocol/registration';
-import type { Passes } from './access-token.ts';
+import type { AccessTokenVerifier } from './access-token.ts';
 
 type CallerJson = Omit<Extract<PeerRequest, { op: 'status' }>, 'op'>;
 
 export function encodeCaller({ caller, request }: SignedRequest): CallerJson {
-  return { pass: caller.pass.reveal(), way: caller.place.way, clientKey: caller.clientKey, request };
+  return {
+    accessToken: caller.accessToken.reveal(),
+    method: caller.place.method,
+    clientKey: caller.clientKey,
+    request,
+  };
 }
 
 /** @throws `pass-refused` */
 export async function authenticateCaller(
-  { pass, way, clientKey, request }: CallerJson,
-  passes: Passes,
+  { accessToken, method, clientKey, request }: CallerJson,
+  accessTokens: AccessTokenVerifier,
 ): Promise<SignedRequest> {
-  return { caller: await passes.check(pass, way, clientKey), request };
+  return { caller: await accessTokens.check(accessToken, method, clientKey), request };
 }
 
 export function toPeerRequest(request: StatementRequest): PeerRequest {
@@ -35,11 +40,11 @@ export function toPeerRequest(request: StatementRequest): PeerRequest {
 export async function authenticateRequest(
   json: PeerRequest,
   fleet: Fleet,
-  passes: Passes,
+  accessTokens: AccessTokenVerifier,
 ): Promise<StatementRequest> {
-  if (!('pass' in json)) return json;
-  const { pass, way, clientKey, ...rest } = json;
-  const request = { ...rest, caller: await passes.check(pass, way, clientKey) };
+  if (!('accessToken' in json)) return json;
+  const { accessToken, method, clientKey, ...rest } = json;
+  const request = { ...rest, caller: await accessTokens.check(accessToken, method, clientKey) };
   return request.op === 'register-vote'
     ? { ...request, registration: parseRegistration(request.registration, fleet) }
     : request;

@@ -27,7 +27,7 @@ import {
 } from '#protocol/member';
 import { type Counters, withVote } from '#protocol/votes';
 import { noticeOf } from '../accounts/notices.ts';
-import { reportWay, type WayReport } from '../accounts/support.ts';
+import { type MethodReport, reportMethod } from '../accounts/support.ts';
 import { MissingRecords } from '../counters/missing-records.ts';
 import { TokenLimits } from '../counters/token-limits.ts';
 import { Absence } from '../fleet-snapshots/absence.ts';
@@ -187,14 +187,17 @@ export class Driver {
   /** Loads the record of a slot without the parts whose proof does not verify. */
   async load(slot: Id): Promise<SlotRecord | undefined> {
     const record = await this.#dependencies.store.load(slot);
-    if (record?.standing === undefined || this.#registration(slot, record.standing) !== undefined)
+    if (
+      record?.activeRegistration === undefined ||
+      this.#registration(slot, record.activeRegistration) !== undefined
+    )
       return record;
-    const { standing: _, ...rest } = record;
+    const { activeRegistration: _, ...rest } = record;
     return rest;
   }
 
   /** Returns what support may know of a slot. */
-  async show(slot: Id): Promise<WayReport | undefined> {
+  async show(slot: Id): Promise<MethodReport | undefined> {
     const [counters, record] = await Promise.all([
       this.#dependencies.token.counters.read(slot),
       this.load(slot),
@@ -202,7 +205,12 @@ export class Driver {
     if (record === undefined) this.missing.meet(slot, counters);
     return (
       record &&
-      reportWay(record, record.standing && this.#registration(slot, record.standing), counters, this.#now())
+      reportMethod(
+        record,
+        record.activeRegistration && this.#registration(slot, record.activeRegistration),
+        counters,
+        this.#now(),
+      )
     );
   }
 
@@ -248,7 +256,7 @@ export class Driver {
         return token.sign(effect.bytes);
       case 'history': {
         const record = await store.load(effect.slot);
-        if (record?.place.way.kind !== 'passcode') return record?.history ?? [];
+        if (record?.place.method.kind !== 'passcode') return record?.history ?? [];
         return countedEvents(record, await token.counters.read(effect.slot), token.counters.readmitted > 0);
       }
       case 'lastSequence':
@@ -304,7 +312,7 @@ export class Driver {
     const { token } = this.#dependencies;
     const found = withVote(inToken, stored);
     const noted = withProgress(stored, this.#now());
-    const current = noted.standing && this.#registration(slot, noted.standing);
+    const current = noted.activeRegistration && this.#registration(slot, noted.activeRegistration);
     const recalled = current ? restoreCounters(this.#dependencies, found, noted, current) : found;
     // A resynchronisation takes the raised counts from the others.
     const resyncs = this.#dependencies.resync || this.absence.isReturning;
@@ -328,9 +336,10 @@ export class Driver {
             event,
             this.#dependencies.clock(),
             record.announcements ?? [],
-            record.place.way.kind,
+            record.place.method.kind,
           );
-    const isDeleted = record.standing && this.#registration(slot, record.standing)?.core.tombstone;
+    const isDeleted =
+      record.activeRegistration && this.#registration(slot, record.activeRegistration)?.core.tombstone;
     const forgetting = event !== undefined && isDeleted && { grace: startWaiting(this.#now()) };
     const { tenant } = record.place;
     const needsNotice = event !== undefined && this.#dependencies.getsNotices?.(tenant) === true;
@@ -383,7 +392,7 @@ export class Driver {
   #dueAction(slot: Id, record: SlotRecord, counters: Counters | undefined): DueAction | undefined {
     const { lockDelayMs, rulesOf } = this.#dependencies;
     const { coolingOff } = rulesOf(record.place?.tenant);
-    const current = record.standing && this.#registration(slot, record.standing);
+    const current = record.activeRegistration && this.#registration(slot, record.activeRegistration);
     return nextDueAction(record, current, counters, {
       now: this.#now(),
       lockDelayMs,

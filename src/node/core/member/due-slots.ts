@@ -90,13 +90,14 @@ function nextNoteMs({ noted }: WaitProgress, now: Moment, eachMs = SAVE_PROGRESS
  * goes back. A tenant's signed order lapses after twice the waiting time (member/tenant-reset.ts).
  */
 function notes(
-  { announcements = [], lock, grace, erased, freeing }: SlotRecord,
+  { announcements = [], lock, grace, erased, pendingReset }: SlotRecord,
   { now, waitMaxMs }: DueRules,
 ): readonly DueAction[] {
   const waiting = announcements
     .map(({ waited }) => waited)
     .filter((progress) => passedMs(progress, now) < waitMaxMs);
-  const lapsing = freeing && passedMs(freeing.waited, now) < 2 * waitMaxMs ? [freeing.waited] : [];
+  const lapsing =
+    pendingReset && passedMs(pendingReset.waited, now) < 2 * waitMaxMs ? [pendingReset.waited] : [];
   return [...waiting, ...lapsing, ...(grace && lock && !erased ? [grace] : [])].map((progress) => ({
     what: 'note',
     atMs: nextNoteMs(progress, now),

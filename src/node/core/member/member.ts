@@ -99,7 +99,7 @@ export class MemberService implements MemberPort {
     if (!restore.isLoaded) await restore.load();
     const closed = this.#mayBeClosed && (await this.#refuseWhileClosed(request));
     if (closed) return closed;
-    const isLate = request.op === 'activate' && this.#late.isLate(request.standing, 'client');
+    const isLate = request.op === 'activate' && this.#late.isLate(request.activeRegistration, 'client');
     const refusal = isLate ? await this.#late.check(request, 'client') : undefined;
     return refusal ?? this.#answer(request);
   }
@@ -180,19 +180,20 @@ export class MemberService implements MemberPort {
       ({ activation }) => decodeMessage('unlock/activate', activation.bytes).slot,
     );
     if (slot === undefined) return false;
-    const known = async () => completedProof(await this.#driver.load(slot));
-    const unknown = newParts(await known(), proof);
+    const stored = async () => completedProof(await this.#driver.load(slot));
+    const unknown = newParts(await stored(), proof);
     if (unknown === undefined) return false;
     const { restore, limits } = this.#driver;
     if (!restore.isLoaded) await restore.load();
     while (this.#mayBeClosed && !limits.isLoaded) await limits.load();
-    const { standing } = unknown;
-    if (standing !== undefined && this.#driver.absence.isReturning) await this.#late.noteChange(standing);
-    const isLate = standing !== undefined && this.#late.isLate(standing, 'peer');
-    if (isLate && (await this.#late.check({ ...unknown, standing }, 'peer'))) return false;
+    const { activeRegistration } = unknown;
+    if (activeRegistration !== undefined && this.#driver.absence.isReturning)
+      await this.#late.noteChange(activeRegistration);
+    const isLate = activeRegistration !== undefined && this.#late.isLate(activeRegistration, 'peer');
+    if (isLate && (await this.#late.check({ ...unknown, activeRegistration }, 'peer'))) return false;
     if (this.#driver.isHealing) await verifyAhead(this.#dependencies, unknown);
     await this.#driver.run(slotsOf(unknown, this.#slotOf), (member) => this.#machines.learn(member, unknown));
-    return newParts(await known(), unknown) === undefined;
+    return newParts(await stored(), unknown) === undefined;
   }
 
   async proofOf(slot: Id): Promise<Proof | undefined> {
@@ -243,13 +244,13 @@ export class MemberService implements MemberPort {
     return { holdings, ...rest };
   }
 
-  readonly #slotOf = (standing: ProvenRegistration): Id =>
-    registrationOf(standing, this.#dependencies.fleet).slot;
+  readonly #slotOf = (activeRegistration: ProvenRegistration): Id =>
+    registrationOf(activeRegistration, this.#dependencies.fleet).slot;
 
   #slotsOf(request: StatementRequest): readonly Id[] {
     switch (request.op) {
       case 'activate':
-        return [this.#slotOf(request.standing)];
+        return [this.#slotOf(request.activeRegistration)];
       case 'confirm':
         return [decodeMessage('unlock/confirm', request.confirmed.confirm.bytes).slot];
       case 'lock':
@@ -272,8 +273,8 @@ export class MemberService implements MemberPort {
   async #beforeLock(slot: Id): Promise<number> {
     const counters = await this.#dependencies.token.counters.read(slot);
     const record = await this.#driver.load(slot);
-    if (record?.standing === undefined) return 0;
-    const { guesses } = registrationOf(record.standing, this.#dependencies.fleet).core.policy;
+    if (record?.activeRegistration === undefined) return 0;
+    const { guesses } = registrationOf(record.activeRegistration, this.#dependencies.fleet).core.policy;
     return isExhausted(counters, guesses) ? this.#pull(slot) : 0;
   }
 }
@@ -287,9 +288,15 @@ function holdingOf(
   self: Id,
 ): Holding | undefined {
   try {
-    if (isBehindToken(counters, record, record.standing && registrationOf(record.standing, fleet)))
+    if (
+      isBehindToken(
+        counters,
+        record,
+        record.activeRegistration && registrationOf(record.activeRegistration, fleet),
+      )
+    )
       return { slot, generation: counters.active, share: 'missing', copies: [] };
-    return record.standing && readHolding(slot, record, record.standing, fleet, self);
+    return record.activeRegistration && readHolding(slot, record, record.activeRegistration, fleet, self);
   } catch (error) {
     if (error instanceof HoldfastError) return undefined;
     throw error;
@@ -299,11 +306,11 @@ function holdingOf(
 function readHolding(
   slot: Id,
   record: SlotRecord,
-  standing: ProvenRegistration,
+  activeRegistration: ProvenRegistration,
   fleet: Fleet,
   self: Id,
 ): Holding {
-  const { generation, digest, core, shares } = registrationOf(standing, fleet);
+  const { generation, digest, core, shares } = registrationOf(activeRegistration, fleet);
   if (core.tombstone) return { slot, generation, share: core.credential.length > 0 ? 'moved' : 'deleted' };
   if (record.erased) return { slot, generation, share: 'erased' };
   const own = shares[shareIndex(fleet, self) - 1];

@@ -96,11 +96,11 @@ export async function copyOwnShare(
  */
 export function wasHeldBefore(
   dependencies: ShareHolder,
-  { standing, lock, copies }: Proof,
+  { activeRegistration, lock, copies }: Proof,
   { core }: Registration,
 ): boolean {
   const incarnation = incarnationOf(dependencies);
-  const hasVoted = standing?.votes.some(
+  const hasVoted = activeRegistration?.votes.some(
     (vote) =>
       decodeMessage('node/register-vote', vote.bytes).signer === dependencies.self &&
       incarnationOf(vote) < incarnation,

@@ -118,7 +118,7 @@ export interface StatusOutcome extends Replies {
    * The active registration at this node, with its proof. The client verifies it, and compares it with what
    * the members say.
    */
-  readonly standing?: ProvenRegistration;
+  readonly activeRegistration?: ProvenRegistration;
   /** The lock's certificate of that registration, if this node has one. */
   readonly lock?: readonly Signed[];
   /** Its copies for spares. */

@@ -11,17 +11,17 @@ import { selectCopies } from '#protocol/votes';
 import { attemptOf, confirmedOf, type Numbered } from '../store/summary.ts';
 
 /** @returns the new parts; undefined if there are none @throws `malformed` */
-export function newParts(known: Proof, received: Proof): Proof | undefined {
+export function newParts(stored: Proof, received: Proof): Proof | undefined {
   const parts: Proof = {
-    ...newStanding(known, received),
+    ...newRegistration(stored, received),
     ...(received.attempt &&
-      !covers(attemptOf(known.attempt), attemptOf(received.attempt)) && { attempt: received.attempt }),
+      !covers(attemptOf(stored.attempt), attemptOf(received.attempt)) && { attempt: received.attempt }),
     ...(received.confirmation &&
-      !coversConfirmation(known.confirmation, received.confirmation) && {
+      !coversConfirmation(stored.confirmation, received.confirmation) && {
         confirmation: received.confirmation,
       }),
-    ...(received.lock && !covers(lockOf(known.lock), lockOf(received.lock)) && { lock: received.lock }),
-    ...newCancels(known.cancels ?? [], received.cancels ?? []),
+    ...(received.lock && !covers(lockOf(stored.lock), lockOf(received.lock)) && { lock: received.lock }),
+    ...newCancels(stored.cancels ?? [], received.cancels ?? []),
   };
   return Object.keys(parts).length === 0 ? undefined : parts;
 }
@@ -32,27 +32,30 @@ export function newParts(known: Proof, received: Proof): Proof | undefined {
  */
 export function completedProof(record: SlotRecord | undefined): Proof {
   if (record === undefined) return {};
-  const { standing: _, ...rest } = record;
+  const { activeRegistration: _, ...rest } = record;
   return record.activationAck === undefined ? rest : record;
 }
 
 /** Copies are learned with their registration. */
-function newStanding(known: Proof, { standing, copies }: Proof): Pick<Proof, 'standing' | 'copies'> {
-  if (standing === undefined) return {};
-  const had = known.copies ?? [];
+function newRegistration(
+  stored: Proof,
+  { activeRegistration, copies }: Proof,
+): Pick<Proof, 'activeRegistration' | 'copies'> {
+  if (activeRegistration === undefined) return {};
+  const had = stored.copies ?? [];
   const isNew = (copy: Signed): boolean => !had.includes(copy);
   const hasNewCopies = () => copies?.some(isNew) && selectCopies([...had, ...copies]).some(isNew);
-  return !sameStanding(known.standing, standing) || hasNewCopies()
-    ? { standing, ...(copies && { copies }) }
+  return !isSameRegistration(stored.activeRegistration, activeRegistration) || hasNewCopies()
+    ? { activeRegistration, ...(copies && { copies }) }
     : {};
 }
 
 /** The activation names slot, generation and digest, and there is one for each. */
-function sameStanding(known: ProvenRegistration | undefined, received: ProvenRegistration): boolean {
+function isSameRegistration(stored: ProvenRegistration | undefined, received: ProvenRegistration): boolean {
   return (
-    known !== undefined &&
-    equalBytes(known.activation.bytes, received.activation.bytes) &&
-    !hasNewShares(received.registration, known.registration)
+    stored !== undefined &&
+    equalBytes(stored.activation.bytes, received.activation.bytes) &&
+    !hasNewShares(received.registration, stored.registration)
   );
 }
 
@@ -66,42 +69,45 @@ function lockOf([vote]: readonly Signed[] = []): Numbered | undefined {
 }
 
 /** Whether `known` is at least as new as `received`. */
-function covers(known: Numbered | undefined, received: Numbered | undefined): boolean {
-  if (known === undefined || received === undefined) return received === undefined;
+function covers(stored: Numbered | undefined, received: Numbered | undefined): boolean {
+  if (stored === undefined || received === undefined) return received === undefined;
   return (
-    known.generation > received.generation ||
-    (known.generation === received.generation && known.attempt >= received.attempt)
+    stored.generation > received.generation ||
+    (stored.generation === received.generation && stored.attempt >= received.attempt)
   );
 }
 
 /**
  * Acknowledgements are new if the known confirmation has none. A member that stated a lock alone needs them.
  */
-function coversConfirmation(known: Confirmed | undefined, received: Confirmed): boolean {
-  const had = confirmedOf(known);
+function coversConfirmation(stored: Confirmed | undefined, received: Confirmed): boolean {
+  const had = confirmedOf(stored);
   const has = confirmedOf(received);
   if (!covers(had, has)) return false;
   return (
     received.acks === undefined ||
-    known?.acks !== undefined ||
+    stored?.acks !== undefined ||
     had?.generation !== has?.generation ||
     had?.attempt !== has?.attempt
   );
 }
 
-function newCancels(known: readonly Cancelled[], received: readonly Cancelled[]): Pick<Proof, 'cancels'> {
+function newCancels(stored: readonly Cancelled[], received: readonly Cancelled[]): Pick<Proof, 'cancels'> {
   const digestOf = ({ cancel }: Cancelled): Id => decodeMessage('unlock/cancel', cancel.bytes).digest;
-  const digests = new Set(known.map(digestOf));
+  const digests = new Set(stored.map(digestOf));
   const cancels = received.filter((cancellation) => !digests.has(digestOf(cancellation)));
   return cancels.length === 0 ? {} : { cancels };
 }
 
 /** All slots that a proof is about. The member locks them while it learns the proof. @throws `malformed` */
-export function slotsOf(proof: Proof, slotOfStanding: (standing: ProvenRegistration) => Id): readonly Id[] {
+export function slotsOf(
+  proof: Proof,
+  slotOfRegistration: (activeRegistration: ProvenRegistration) => Id,
+): readonly Id[] {
   const [attempt] = proof.attempt?.votes ?? [];
   const [lock] = proof.lock ?? [];
   return [
-    ...(proof.standing ? [slotOfStanding(proof.standing)] : []),
+    ...(proof.activeRegistration ? [slotOfRegistration(proof.activeRegistration)] : []),
     ...(attempt ? [decodeMessage('node/attempt-vote', attempt.bytes).slot] : []),
     ...(proof.confirmation ? [decodeMessage('unlock/confirm', proof.confirmation.confirm.bytes).slot] : []),
     ...(lock ? [decodeMessage('node/lock-statement', lock.bytes).slot] : []),

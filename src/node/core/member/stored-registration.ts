@@ -12,15 +12,16 @@ import type { MemberDependencies } from './dependencies.ts';
  */
 export function storedRegistrations(
   dependencies: MemberDependencies,
-): (slot: Id, standing: ProvenRegistration) => Registration | undefined {
+): (slot: Id, activeRegistration: ProvenRegistration) => Registration | undefined {
   // The store returns the same object for an unchanged row, and one operation reads it several times.
   const proven = new WeakMap<ProvenRegistration, Registration>();
-  return (slot, standing) => {
+  return (slot, activeRegistration) => {
     try {
-      const registration = proven.get(standing) ?? verifyProvenRegistration(dependencies, standing);
+      const registration =
+        proven.get(activeRegistration) ?? verifyProvenRegistration(dependencies, activeRegistration);
       if (registration.slot !== slot)
         throw new HoldfastError('malformed', 'the stored registration is of another slot');
-      proven.set(standing, registration);
+      proven.set(activeRegistration, registration);
       return registration;
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;

@@ -12,13 +12,13 @@ import type { MemberDependencies } from './dependencies.ts';
 /** @throws `malformed`, and the errors of `registrationOf` */
 export async function verifyAhead(
   { fleet, verify: { ahead } }: Pick<MemberDependencies, 'fleet' | 'verify'>,
-  { standing, copies = [] }: Proof,
+  { activeRegistration, copies = [] }: Proof,
 ): Promise<void> {
-  if (ahead === undefined || standing === undefined) return;
-  const { unlockKey } = registrationOf(standing, fleet).core;
+  if (ahead === undefined || activeRegistration === undefined) return;
+  const { unlockKey } = registrationOf(activeRegistration, fleet).core;
   // A successor's key is known only after its chain was followed.
   const keyOf = (node: Id, { chain }: Signed) => (chain ? undefined : nodeOf(fleet, node)?.identityKey);
-  const votes = standing.votes.map((signed) => {
+  const votes = activeRegistration.votes.map((signed) => {
     const { signer } = decodeMessage('node/register-vote', signed.bytes);
     return { signed, key: keyOf(signer, signed) };
   });
@@ -26,6 +26,6 @@ export async function verifyAhead(
     const [copy] = copiesIn([signed]);
     return { signed, key: copy?.byMember ? keyOf(copy.node, signed) : unlockKey };
   });
-  const checks = [{ signed: standing.activation, key: unlockKey }, ...votes, ...copied];
+  const checks = [{ signed: activeRegistration.activation, key: unlockKey }, ...votes, ...copied];
   await Promise.all(checks.map(({ signed, key }) => key && ahead(key, signed.bytes, signed.signature)));
 }

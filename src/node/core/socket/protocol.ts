@@ -18,7 +18,7 @@ import {
   withdrawals,
 } from '#protocol/api';
 import type { EventKind } from '#protocol/member';
-import { CHANGES_MAX, peerOperations, summary } from '#protocol/peers';
+import { CHANGES_MAX, credentials, peerOperations, summary } from '#protocol/peers';
 import { OBSTACLES } from '#protocol/resync';
 import * as v from '#protocol/schema';
 import { BUNDLE_BYTES_MAX } from '#protocol/trust';
@@ -102,7 +102,6 @@ const sealed: v.Schema<Uint8Array> = v.codec(
 
 const bundle = v.text(BUNDLE_BYTES_MAX);
 const served = v.strictObject({ text: bundle, digest: id, freshUntilMs: v.number() });
-const { request: _, ...login } = peerOperations.events.request.entries;
 
 const memberHealth: v.Schema<MemberHealth> = v.strictObject({
   membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),
@@ -177,7 +176,7 @@ export const coreOperations = {
   healed: operation(nothing, nothing),
   health: operation(nothing, health),
   /** Says whose access token this is. It grants nothing: `ask` and `events` check the access token again. */
-  login: operation(v.strictObject(login), v.strictObject({ place, clientKeyId: id })),
+  login: operation(credentials, v.strictObject({ place, clientKeyId: id })),
 
   ask: peerOperations.ask,
   cancel: peerOperations.cancel,

@@ -13,7 +13,7 @@ import type { Publication } from '../fleet/publication.ts';
 import type { KnownWithdrawals } from '../fleet/withdrawals.ts';
 import type { snapshotOperations } from '../fleet-snapshots/api.ts';
 import type { Log } from '../log.ts';
-import type { Passes } from '../login/access-token.ts';
+import type { AccessTokenVerifier } from '../login/access-token.ts';
 import { authenticateCaller, authenticateRequest } from '../login/request-codec.ts';
 import type { NoticesPort } from '../ports.ts';
 import { Channel, type Handlers, type Result } from './channel.ts';
@@ -31,7 +31,7 @@ export interface OpenCore
   extends Pick<Handlers<CoreOperations>, 'certificate' | 'certificateRequest' | 'handshake' | 'support'> {
   readonly fleet: Fleet;
   readonly core: Core;
-  readonly passes: Passes;
+  readonly accessTokens: AccessTokenVerifier;
   readonly publication: Pick<Publication, 'served' | 'offer' | 'signEntry' | 'live'>;
   readonly notices: NoticesPort;
   readonly spare?: () => Result<CoreOperations, 'spare'>;
@@ -113,12 +113,13 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
     restored: () => current().core.restored(),
     healed: () => current().core.healed(),
     health: async () => ({ member: await current().core.health(), ...current().health() }),
-    login: async ({ pass, way, clientKey }) => {
-      const { place, clientKeyId } = await current().passes.check(pass, way, clientKey);
+    login: async ({ accessToken, method, clientKey }) => {
+      const { place, clientKeyId } = await current().accessTokens.check(accessToken, method, clientKey);
       return { place, clientKeyId };
     },
-    ask: async (body) => member().ask(await authenticateRequest(body, current().fleet, current().passes)),
-    events: async (body) => member().events(await authenticateCaller(body, current().passes)),
+    ask: async (body) =>
+      member().ask(await authenticateRequest(body, current().fleet, current().accessTokens)),
+    events: async (body) => member().events(await authenticateCaller(body, current().accessTokens)),
     cancel: ({ place, cancelled }) => member().cancel(place, cancelled),
     learn: (proof) => member().learn(proof),
     lacking: (summaries) => member().lacking(summaries),

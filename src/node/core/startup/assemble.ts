@@ -165,7 +165,7 @@ export async function assemble(
     core,
     store,
     publication,
-    passes: services.passes,
+    accessTokens: services.accessTokens,
     notices: signedNotices(fleet.id, notified, outbox, {
       publicKey: token.identityKey,
       sign: token.sign,

@@ -12,7 +12,7 @@ import { checkCode, checkCoreFiles, checkToken, namedFleet } from './preflight.t
 
 const POLL_INTERVAL_MS = 2_000;
 
-type Known = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log' | 'autoUnlock'>;
+type UnlockSetup = Pick<Setup, 'config' | 'entry' | 'measurement' | 'log' | 'autoUnlock'>;
 
 export interface Unlock {
   /** Answers a server, which asks only once its own checks have passed. */
@@ -22,8 +22,8 @@ export interface Unlock {
 }
 
 /** Reads a PIN that needs no people at once, so that no child inherits its descriptor. @throws `configuration` */
-export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Unlock> {
-  const { config, entry, measurement, log, autoUnlock } = known;
+export async function prepareUnlock(setup: UnlockSetup, stop: AbortSignal): Promise<Unlock> {
+  const { config, entry, measurement, log, autoUnlock } = setup;
   const { pin: source, label } = config.token;
   const obtain = (signal: AbortSignal) =>
     obtainPin(config.token, { logger: log, stop: signal, storesPin: config.pinStore?.protection });
@@ -43,7 +43,7 @@ export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Un
     },
     pin: async (afterServer) => {
       if (source !== undefined)
-        await waitForToken(known, stop, (why) => {
+        await waitForToken(setup, stop, (why) => {
           wait = { for: 'token', why: why.slice(0, 400) };
         });
       const fromCustodians = async (signal: AbortSignal): Promise<Secret<string>> => {
@@ -60,7 +60,11 @@ export async function prepareUnlock(known: Known, stop: AbortSignal): Promise<Un
   };
 }
 
-async function waitForToken({ config, entry, log }: Known, stop: AbortSignal, report: (why: string) => void) {
+async function waitForToken(
+  { config, entry, log }: UnlockSetup,
+  stop: AbortSignal,
+  report: (why: string) => void,
+) {
   for (let reported = ''; !stop.aborted; ) {
     try {
       return await checkToken(config, entry, stop);

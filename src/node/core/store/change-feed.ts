@@ -38,7 +38,7 @@ export class ChangeFeed {
     await write();
     const proof = proofOf(record);
     this.#recent.keep(cursor, { cursor, slot, proof });
-    const isActivated = record.standing !== undefined && record.activationAck !== undefined;
+    const isActivated = record.activeRegistration !== undefined && record.activationAck !== undefined;
     const summary = isActivated && tryVerify(() => summaryOf(proof));
     if (summary) this.#summaries.keep(slot, summary);
   }

@@ -68,13 +68,13 @@ export interface StoreWithOutbox extends Store {
 }
 
 /** What is known of another member. */
-interface Known {
+interface MemberState {
   readonly sequence: bigint;
   readonly by?: Signed;
   readonly cursor: number;
 }
 
-const UNKNOWN: Known = { sequence: 0n, cursor: 0 };
+const UNKNOWN: MemberState = { sequence: 0n, cursor: 0 };
 
 class Records implements StoreWithOutbox {
   readonly outbox: Outbox;
@@ -93,7 +93,7 @@ class Records implements StoreWithOutbox {
   #latest = 0;
   #cache = new RecordCache((slots) => this.#read(slots));
   #feed: ChangeFeed;
-  #members = new Map<Id, Known>();
+  #members = new Map<Id, MemberState>();
 
   constructor(tables: Rows, sealer: Sealer, onUnreadable: OnUnreadable) {
     this.#tables = tables;
@@ -158,9 +158,9 @@ class Records implements StoreWithOutbox {
   }
 
   async save(slot: Id, record: SlotRecord, dueMs?: number, notice?: Notice): Promise<void> {
-    const { tenant, way } = record.place;
+    const { tenant, method } = record.place;
     // Wait until a running count has read its last record, so that no account is counted twice.
-    const counted = way.kind === 'passcode' && (await this.#counted);
+    const counted = method.kind === 'passcode' && (await this.#counted);
     const isNew = counted && (await this.load(slot)) === undefined;
     const stored = this.#cache.find(slot);
     const sealed = this.#records.seal(slot, record, stored);
@@ -258,7 +258,7 @@ class Records implements StoreWithOutbox {
         const slot = this.#slotOf(name);
         const own = rows[i]?.own;
         const address = slot && own && this.#readable(slot, () => addressIn(this.#open('own', slot, own)));
-        if (address?.way.kind === 'passcode')
+        if (address?.method.kind === 'passcode')
           accounts.set(address.tenant, (accounts.get(address.tenant) ?? 0) + 1);
       }
     }
@@ -327,7 +327,7 @@ class Records implements StoreWithOutbox {
   }
 
   /** Callers only ask for nodes of the fleet, so the map stays small. */
-  #known(node: Id): Known {
+  #known(node: Id): MemberState {
     return this.#members.get(node) ?? UNKNOWN;
   }
 
@@ -341,7 +341,7 @@ class Records implements StoreWithOutbox {
    * Takes the sequence from the sealed statement, because its column is in clear. (Attack: the server names a
    * huge one, and this member remembers no further vote of that node.)
    */
-  #knownOf({ node, signed, cursor }: MemberRow): Known {
+  #knownOf({ node, signed, cursor }: MemberRow): MemberState {
     const seen =
       signed &&
       this.#readable(undefined, () =>

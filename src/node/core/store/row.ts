@@ -16,6 +16,7 @@ import {
   signedStatement,
   slotEvent,
   votes,
+  WIRE_NAMES,
 } from '#protocol/api';
 import { fail } from '#protocol/base';
 import type { Announcement, Proof, SlotRecord } from '#protocol/member';
@@ -60,9 +61,13 @@ const own = v.strictObject({
   passkey: v.exactOptional(v.strictObject({ element: id, signCount: u32, used: u32, copied: u32 })),
   history: v.exactOptional(history),
 });
+const ownRecord = v.renamed(WIRE_NAMES, own) as unknown as v.Schema<Own>;
+
+/** The name of a part in a `SlotRecord`, by its name in a row, if they differ. */
+const RECORD_NAMES: Readonly<Record<string, string>> = WIRE_NAMES;
 
 const PROOF_PARTS: ReadonlySet<string> = new Set<keyof Proof>([
-  'standing',
+  'activeRegistration',
   'attempt',
   'confirmation',
   'lock',
@@ -112,7 +117,7 @@ function encodeParts(
   encode = encodePart,
 ): string {
   const parts = Object.entries(shape).flatMap(([name, type]) => {
-    const value = record[name as keyof SlotRecord];
+    const value = record[(RECORD_NAMES[name] ?? name) as keyof SlotRecord];
     return value === undefined
       ? []
       : `"${name}":${typeof value === 'object' ? encode(type, value) : JSON.stringify(value)}`;
@@ -121,8 +126,8 @@ function encodeParts(
 }
 
 function encodePart(type: v.Schema, part: object): string {
-  const known = encodedParts.get(part);
-  if (known !== undefined) return known;
+  const cached = encodedParts.get(part);
+  if (cached !== undefined) return cached;
   // An event changes one line of the history.
   const text =
     type === own.entries.history && Array.isArray(part)
@@ -139,7 +144,7 @@ export function proofOf(record: Partial<SlotRecord>): Proof {
 
 /** @throws `malformed` */
 export function decodeRow(row: Row): SlotRecord {
-  return { ...decodeProof(row.proof), ...read(own as unknown as v.Schema<Own>, row.own) };
+  return { ...decodeProof(row.proof), ...read(ownRecord, row.own) };
 }
 
 const addressed = v.object({ place });

@@ -21,7 +21,8 @@ export function confirmedOf(confirmed: Confirmed | undefined): Numbered | undefi
 
 /** @throws `malformed` */
 export function summaryOf({ attempt, confirmation, ...others }: Proof): Summary {
-  const active = others.standing && decodeMessage('unlock/activate', others.standing.activation.bytes);
+  const active =
+    others.activeRegistration && decodeMessage('unlock/activate', others.activeRegistration.activation.bytes);
   const numberOf = (numbered: Numbered | undefined) =>
     numbered && numbered.generation === active?.generation ? numbered.attempt : 0;
   return {
@@ -51,9 +52,9 @@ export function summaryCovers(own: Summary, received: Summary): boolean {
 }
 
 /** As `summaryCovers`, and also for release 0.4, which does not sort the copies. */
-export function proofCovers(known: Proof, received: Summary): boolean {
-  const own = summaryOf(known);
+export function proofCovers(stored: Proof, received: Summary): boolean {
+  const own = summaryOf(stored);
   if (summaryCovers(own, received)) return true;
-  const isUnsorted = known.copies !== undefined && sorted(known.copies) !== known.copies;
-  return isUnsorted && summaryCovers({ ...own, rest: digestOfRest(known) }, received);
+  const isUnsorted = stored.copies !== undefined && sorted(stored.copies) !== stored.copies;
+  return isUnsorted && summaryCovers({ ...own, rest: digestOfRest(stored) }, received);
 }

@@ -90,18 +90,18 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
 function isLostByFleet(
   dependencies: MemberDependencies,
   { restore }: Driver,
-  { standing, copies }: Proof,
+  { activeRegistration, copies }: Proof,
 ): boolean {
   const { fleet, self } = dependencies;
   const others = presentTokens(dependencies, restore.latest).filter(({ node }) => node !== self);
-  const holders = standing ? shareHolders(dependencies, others, standing, copies) : [];
+  const holders = activeRegistration ? shareHolders(dependencies, others, activeRegistration, copies) : [];
   return fleet.nodes.length - 1 - holders.length >= weakQuorum(fleet);
 }
 
 /** A depositor's copy is not enough, because nobody has tried it. */
-function needsCopy({ standing, copies }: Proof, { signer, spareSealingKey }: Spare): boolean {
+function needsCopy({ activeRegistration, copies }: Proof, { signer, spareSealingKey }: Spare): boolean {
   return (
-    standing !== undefined &&
+    activeRegistration !== undefined &&
     !copiesIn(copies).some(
       ({ byMember, node, to }) => byMember && node === signer && equalBytes(to, spareSealingKey),
     )
@@ -116,8 +116,8 @@ async function copy(
   slot: Id,
 ): Promise<'made' | 'lost' | 'nothing'> {
   const record = await driver.load(slot);
-  if (record?.standing === undefined || !needsCopy(record, spare)) return 'nothing';
-  const registration = registrationOf(record.standing, dependencies.fleet);
+  if (record?.activeRegistration === undefined || !needsCopy(record, spare)) return 'nothing';
+  const registration = registrationOf(record.activeRegistration, dependencies.fleet);
   const { generation, digest } = registration;
   const keys = { from: spare.sealingKey, to: spare.spareSealingKey };
   const held = { registration, copies: record.copies };

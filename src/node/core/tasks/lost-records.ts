@@ -47,7 +47,7 @@ async function countAndIndex(
   stop: AbortSignal,
 ): Promise<Missing> {
   const slotsIn = (changes: readonly Change[]): Id[] =>
-    changes.filter(({ proof }) => proof.standing).map(({ slot }) => slot);
+    changes.filter(({ proof }) => proof.activeRegistration).map(({ slot }) => slot);
   let records = 0;
   const found = await missing.count(self, stop, (changes) => {
     records += slotsIn(changes).length;

@@ -40,7 +40,8 @@ export function takeoverTask(
     // A slot that changes, as by a new copy, comes again in the feed.
     const { changes, next, head } = await dependencies.store.changesAfter(cursor, PAGE);
     for (const { slot, proof } of changes) {
-      const registration = proof.standing && registrationOf(proof.standing, dependencies.fleet);
+      const registration =
+        proof.activeRegistration && registrationOf(proof.activeRegistration, dependencies.fleet);
       const isNeeded = registration !== undefined && wasHeldBefore(dependencies, proof, registration);
       if (isNeeded && !(await openShare(dependencies, { registration, copies: proof.copies })))
         lost.add(slot);

@@ -91,20 +91,20 @@ export class Coordinator implements CoordinatorPort {
       this.#timeouts(this.#limits.answerLingerMs),
     );
     const replies = await runConversation(this.#members, machine, this.#stop);
-    const own = this.#generation(record?.standing);
+    const own = this.#generation(record?.activeRegistration);
     // The members may know a later generation that this one missed. The client needs its registration to
     // continue.
     if (replies.said.some(({ signed }) => this.#saysLater(signed, own))) {
       await this.#members.sync(this.#dependencies.self, slot, this.#signal());
       record = await this.#dependencies.core.member.proofOf(slot);
     }
-    const { standing, lock, copies } = record ?? {};
+    const { activeRegistration, lock, copies } = record ?? {};
     // Only successors restore. The others' reports still serve if this core is older, or its token is away.
     const hasSuccessor = replies.said.some(({ signed }) => signed.chain !== undefined);
     const restored = hasSuccessor && (await this.#dependencies.core.restored().catch(() => undefined));
     return {
       ...replies,
-      ...(standing && { standing }),
+      ...(activeRegistration && { activeRegistration }),
       ...(lock && { lock }),
       ...(copies && { copies }),
       ...(restored && { restored }),
@@ -122,13 +122,13 @@ export class Coordinator implements CoordinatorPort {
   }
 
   async activate(
-    standing: ProvenRegistration,
+    activeRegistration: ProvenRegistration,
     address: SlotAddress,
     copies?: readonly Signed[],
   ): Promise<Replies> {
-    mustBeOf(address, parseRegistration(standing.registration, this.#dependencies.fleet).slot);
+    mustBeOf(address, parseRegistration(activeRegistration.registration, this.#dependencies.fleet).slot);
     return this.#gather(
-      { op: 'activate', standing, ...(copies && { copies }) },
+      { op: 'activate', activeRegistration, ...(copies && { copies }) },
       undefined,
       this.#limits.recordLingerMs,
     );
@@ -281,10 +281,10 @@ export class Coordinator implements CoordinatorPort {
     }
   }
 
-  #generation(standing: ProvenRegistration | undefined): number {
-    return standing === undefined
+  #generation(activeRegistration: ProvenRegistration | undefined): number {
+    return activeRegistration === undefined
       ? 0
-      : decodeMessage('unlock/activate', standing.activation.bytes).generation;
+      : decodeMessage('unlock/activate', activeRegistration.activation.bytes).generation;
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { fail, Secret } from '#protocol/base';
 import type { ServedBundle } from '../../core/fleet/bundle-check.ts';
-import type { Passes } from '../../core/login/access-token.ts';
+import type { AccessTokenVerifier } from '../../core/login/access-token.ts';
 import { encodeCaller, toPeerRequest } from '../../core/login/request-codec.ts';
 import type { CorePort, MemberHealth, NoticesPort, OwnMember } from '../../core/ports.ts';
 import type { Call, Result } from '../../core/socket/channel.ts';
@@ -22,7 +22,7 @@ const HEALTH_MS = 5_000;
 export class CoreClient implements CorePort {
   readonly member: OwnMember;
   readonly forward: PeerDependencies['forward'];
-  readonly passes: Passes;
+  readonly accessTokens: AccessTokenVerifier;
   readonly notices: NoticesPort;
   readonly publication: PublicationPort;
   /** What the core reported at the last call of `health`. */
@@ -55,11 +55,11 @@ export class CoreClient implements CorePort {
       return ifCurrent(() => channel.forward(op, json));
     };
     this.publication = publicationOver(call, served);
-    this.passes = {
-      check: async (pass, way, clientKey) => ({
-        ...(await call('login', { pass, way, clientKey })),
+    this.accessTokens = {
+      check: async (accessToken, method, clientKey) => ({
+        ...(await call('login', { accessToken, method, clientKey })),
         clientKey,
-        pass: new Secret(pass),
+        accessToken: new Secret(accessToken),
       }),
     };
     this.notices = {

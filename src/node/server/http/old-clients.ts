@@ -16,7 +16,7 @@ export function withoutChains(
     said,
     refused,
     votes,
-    standing,
+    activeRegistration,
     lock,
     spares: _,
     withdrawals: __,
@@ -30,13 +30,14 @@ export function withoutChains(
     const left = all?.filter(isOriginal) ?? [];
     return left.length >= quorum || left.length === all?.length ? left : undefined;
   };
-  const [attempted, registered, locked] = [votes, standing?.votes, lock].map(certificate);
+  const [attempted, registered, locked] = [votes, activeRegistration?.votes, lock].map(certificate);
   return {
     ...rest,
     said: said.filter(({ signed }) => isOriginal(signed)),
     refused: refused.filter(({ refusal }) => isOriginal(refusal.statement)),
     ...(attempted && { votes: attempted }),
-    ...(standing && registered && { standing: { ...standing, votes: registered } }),
+    ...(activeRegistration &&
+      registered && { activeRegistration: { ...activeRegistration, votes: registered } }),
     ...(locked && { lock: locked }),
   };
 }
@@ -54,10 +55,12 @@ export function withoutReplacements(
     const left = all.filter((vote) => !isByReplacement?.(vote));
     return left.length >= quorum ? left : all;
   };
-  const { standing, lock, withdrawals: _, ...rest } = whole;
+  const { activeRegistration, lock, withdrawals: _, ...rest } = whole;
   return {
     ...rest,
-    ...(standing && { standing: { ...standing, votes: certificate(standing.votes) } }),
+    ...(activeRegistration && {
+      activeRegistration: { ...activeRegistration, votes: certificate(activeRegistration.votes) },
+    }),
     ...(lock && { lock: certificate(lock) }),
   };
 }

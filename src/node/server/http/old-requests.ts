@@ -26,11 +26,11 @@ interface Body {
  * down.
  */
 export function refuseFormat1(json: unknown): void {
-  const { registration, standing, element } = (json ?? {}) as Body;
+  const { registration, standing: activeRegistration, element } = (json ?? {}) as Body;
   const isOld = (text: unknown): boolean => typeof text === 'string' && text.startsWith(FORMAT_1_TAG, 4);
   if (
     isOld(registration) ||
-    isOld(standing?.registration) ||
+    isOld(activeRegistration?.registration) ||
     (typeof element === 'string' && element.length === FORMAT_1_ELEMENT_LETTERS)
   )
     fail('malformed', UPDATE);

@@ -6,6 +6,7 @@
 import type { Express, Request, RequestHandler, Response } from 'express';
 import { jsonBody } from '#platform/server';
 import {
+  ACCESS_TOKEN_LENGTH_MAX,
   BUNDLE_HEADER,
   decodeJson,
   type Envelope,
@@ -13,7 +14,6 @@ import {
   encodeText,
   envelope,
   nodeStatement,
-  PASS_LENGTH_MAX,
   PUBLIC_BODY_BYTES_MAX,
   type PublicOperation,
   publicOperations,
@@ -25,9 +25,9 @@ import {
 import { fail } from '#protocol/base';
 import { openApi } from '#protocol/coordinator';
 import type { Caller } from '#protocol/member';
-import { parseRegistration, slotId, withStanding } from '#protocol/registration';
+import { parseRegistration, slotId, withOldMembershipName } from '#protocol/registration';
 import type { Signed } from '#protocol/statements';
-import type { Passes } from '../../core/login/access-token.ts';
+import type { AccessTokenVerifier } from '../../core/login/access-token.ts';
 import type { CoordinatorPort } from '../../core/member/ports.ts';
 import type { Admission, Stage } from '../overload/admission.ts';
 import { LoadShedder } from '../overload/load-shedding.ts';
@@ -38,7 +38,7 @@ import { addPublicationRoutes, bundleFor } from './publication-routes.ts';
 import { type NodeHealth, readinessOf, troublesIn } from './readiness.ts';
 
 export interface PublicDependencies extends NodeHealth {
-  readonly passes: Passes;
+  readonly accessTokens: AccessTokenVerifier;
   /** Called for each request of a tenant's people. @throws `rate-limited` */
   readonly limitTenant: (name: string) => void;
   readonly admission: Admission;
@@ -61,8 +61,12 @@ function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): O
       ...(spares?.statements.length && { spares: spares.statements }),
       ...withdrawn(),
     }),
-    register: async ({ request, registration, approval, owners, freed, copies }, caller) => {
-      const shown = { ...(approval && { approval }), ...(owners && { owners }), ...(freed && { freed }) };
+    register: async ({ request, registration, approval, owners, resetOrder, copies }, caller) => {
+      const shown = {
+        ...(approval && { approval }),
+        ...(owners && { owners }),
+        ...(resetOrder && { resetOrder }),
+      };
       return enveloped(
         await clients.register({
           caller,
@@ -73,8 +77,8 @@ function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): O
         }),
       );
     },
-    activate: async ({ standing, copies }, { place }) =>
-      enveloped(await clients.activate(standing, place, copies)),
+    activate: async ({ activeRegistration, copies }, { place }) =>
+      enveloped(await clients.activate(activeRegistration, place, copies)),
     attempt: async ({ request, element, shown = [] }, caller) =>
       enveloped(await clients.attempt({ caller, request, element, shown })),
     confirm: async ({ confirmed }, { place }) => enveloped(await clients.confirm(confirmed, place)),
@@ -98,18 +102,18 @@ function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): O
   };
 }
 
-type Outcome = Pick<Envelope, 'votes' | 'standing' | 'copies' | 'restored'> & {
+type Outcome = Pick<Envelope, 'votes' | 'activeRegistration' | 'copies' | 'restored'> & {
   readonly lock?: readonly Signed[];
   readonly said: readonly Envelope['said'][number][];
   readonly refused: readonly Envelope['refused'][number][];
 };
 
-function enveloped({ said, refused, votes, standing, lock, copies, restored }: Outcome): Envelope {
+function enveloped({ said, refused, votes, activeRegistration, lock, copies, restored }: Outcome): Envelope {
   return {
     said: [...said],
     refused: [...refused],
     ...(votes && { votes }),
-    ...(standing && { standing }),
+    ...(activeRegistration && { activeRegistration }),
     ...(lock && { lock: [...lock] }),
     ...(copies && { copies }),
     ...(restored && { restored }),
@@ -126,16 +130,17 @@ async function stageOf(
   if (operation === 'confirm' || operation === 'activate' || operation === 'cancel') return 'finishing';
   if (!isFirst(operation)) return 'continuing';
   // Both begin with a status. The difference matters only if somebody has to wait.
-  const isEmpty = admission.isBusy && (await vault.member.proofOf(slotId(place)))?.standing === undefined;
+  const isEmpty =
+    admission.isBusy && (await vault.member.proofOf(slotId(place)))?.activeRegistration === undefined;
   return isEmpty ? 'registering' : 'recovering';
 }
 
 /** @throws `pass-refused` */
-function passOf(request: Request): string {
-  const [, pass] = /^Bearer ([A-Za-z0-9._-]+)$/.exec(request.get('authorization') ?? '') ?? [];
-  if (pass === undefined || pass.length > PASS_LENGTH_MAX)
+function accessTokenOf(request: Request): string {
+  const [, accessToken] = /^Bearer ([A-Za-z0-9._-]+)$/.exec(request.get('authorization') ?? '') ?? [];
+  if (accessToken === undefined || accessToken.length > ACCESS_TOKEN_LENGTH_MAX)
     return fail('pass-refused', 'expected the header Authorization: Bearer <access token>');
-  return pass;
+  return accessToken;
 }
 
 /** Answers in the form that the client's release can verify, as its header `Accept` says. */
@@ -171,7 +176,7 @@ export function addPublicRoutes(
   dependencies: PublicDependencies,
   costly: RequestHandler,
 ): void {
-  const { vault, passes, limitTenant, admission, entryLine, publication } = dependencies;
+  const { vault, accessTokens, limitTenant, admission, entryLine, publication } = dependencies;
   const perform = performerOf(vault);
   const shedder = new LoadShedder(admission);
   let description: object | undefined;
@@ -180,8 +185,8 @@ export function addPublicRoutes(
       const arrivedMs = performance.now();
       refuseFormat1(request.body);
       const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
-      const caller = await passes.check(passOf(request), body.way, body.clientKey);
-      if (isFirst(operation)) shedder.learn(passOf(request), caller.place.tenant);
+      const caller = await accessTokens.check(accessTokenOf(request), body.method, body.clientKey);
+      if (isFirst(operation)) shedder.learn(accessTokenOf(request), caller.place.tenant);
       limitTenant(caller.place.tenant);
       const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
       const { tenant, account } = caller.place;
@@ -196,7 +201,8 @@ export function addPublicRoutes(
       );
       const answer = encodeText(envelope, { ...bundle, ...outcome });
       // Our later clients all send this header.
-      const mayBeOld = outcome.standing !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
+      const mayBeOld =
+        outcome.activeRegistration !== undefined && request.get(REQUEST_ID_HEADER) === undefined;
       response
         .setHeader('content-type', 'application/json; charset=utf-8')
         .end(mayBeOld ? withUpdateNotice(answer) : answer);
@@ -204,12 +210,12 @@ export function addPublicRoutes(
     app.post(
       `/v1/${operation}`,
       (request, _, next) => {
-        passOf(request);
+        accessTokenOf(request);
         next();
       },
       ...jsonBody(PUBLIC_BODY_BYTES_MAX),
       isFirst(operation)
-        ? (request, response) => shedder.run(passOf(request), () => serve(request, response))
+        ? (request, response) => shedder.run(accessTokenOf(request), () => serve(request, response))
         : serve,
     );
   }
@@ -231,7 +237,7 @@ export function addPublicRoutes(
     const state = await readinessOf(dependencies);
     // This route is public, so it omits details. The metrics listener names tenants, nodes and reasons.
     const troubles = state.troubles && { troubles: troublesIn(state) };
-    response.status(state.ready ? 200 : 503).json({ ...withStanding(state), ...troubles });
+    response.status(state.ready ? 200 : 503).json({ ...withOldMembershipName(state), ...troubles });
   });
   app.get('/openapi.json', (_, response) => {
     description ??= openApi();

@@ -19,7 +19,7 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 import { type Answer, HEALTH_PAGE, metricsPage, type Page } from '#platform/server';
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
-import { withStanding } from '#protocol/registration';
+import { withOldMembershipName } from '#protocol/registration';
 import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import type { Repair } from '../../core/tasks/repair-progress.ts';
 import { meterSnapshotJob, meterSnapshots } from '../fleet-snapshots/ages.ts';
@@ -218,7 +218,7 @@ export function operatorPages(
     type,
     text: async () => {
       const state = await readinessOf(node);
-      return { status: state.ready ? 200 : 503, text: JSON.stringify(withStanding(state)) };
+      return { status: state.ready ? 200 : 503, text: JSON.stringify(withOldMembershipName(state)) };
     },
   };
   return {

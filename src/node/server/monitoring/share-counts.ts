@@ -106,7 +106,7 @@ async function countOnce(
     const slot = here.map((holding) => holding.slot).reduce((least, slot) => (slot < least ? slot : least));
     const holdings = here.filter((holding) => holding.slot === slot);
     onLive(count(counts, holdings, liarsMax));
-    for (const cursor of cursors) cursor.pass(slot);
+    for (const cursor of cursors) cursor.skip(slot);
   }
 }
 
@@ -183,7 +183,7 @@ class Cursor {
     return this.#inventory.page(this.#next, this.#limit);
   }
 
-  pass(slot: Id): void {
+  skip(slot: Id): void {
     if (this.#page[this.#at]?.slot === slot) this.#at += 1;
   }
 }

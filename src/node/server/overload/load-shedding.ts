@@ -8,7 +8,7 @@ import { type Admission, add } from './admission.ts';
 interface Issuer {
   readonly tenant: string;
   /** Its access tokens that have a first request here now, with the number of those. A device sends several at once. */
-  readonly passes: Map<string, number>;
+  readonly accessTokens: Map<string, number>;
 }
 
 export class LoadShedder {
@@ -21,28 +21,28 @@ export class LoadShedder {
   }
 
   /** Call it when the core has verified an access token. */
-  learn(pass: string, tenant: string): void {
-    const iss = issuerOf(pass);
-    if (!this.#issuers.has(iss)) this.#issuers.set(iss, { tenant, passes: new Map() });
+  learn(accessToken: string, tenant: string): void {
+    const iss = issuerOf(accessToken);
+    if (!this.#issuers.has(iss)) this.#issuers.set(iss, { tenant, accessTokens: new Map() });
   }
 
   /**
    * Runs a first request. Its access token is not verified yet, so that decides only whether to refuse it.
    * @throws `overloaded` without having called `perform`
    */
-  async run(pass: string, perform: () => Promise<void>): Promise<void> {
-    const issuer = this.#issuers.get(issuerOf(pass));
+  async run(accessToken: string, perform: () => Promise<void>): Promise<void> {
+    const issuer = this.#issuers.get(issuerOf(accessToken));
     if (issuer === undefined) return perform();
-    const { tenant, passes } = issuer;
-    if (!passes.has(pass)) this.#admission.requireRoom(tenant, passes.size);
-    add(passes, pass, 1);
-    await perform().finally(() => add(passes, pass, -1));
+    const { tenant, accessTokens } = issuer;
+    if (!accessTokens.has(accessToken)) this.#admission.requireRoom(tenant, accessTokens.size);
+    add(accessTokens, accessToken, 1);
+    await perform().finally(() => add(accessTokens, accessToken, -1));
   }
 }
 
-function issuerOf(pass: string): unknown {
+function issuerOf(accessToken: string): unknown {
   try {
-    return decodeJwt(pass).iss;
+    return decodeJwt(accessToken).iss;
   } catch {
     return undefined;
   }

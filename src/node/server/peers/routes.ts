@@ -6,7 +6,7 @@ import { fail, type Id, propertiesOf } from '#protocol/base';
 import { type PeerOperation, peerOperations } from '#protocol/peers';
 import { type Output, unknown } from '#protocol/schema';
 import { decodeMessage } from '#protocol/statements';
-import type { Passes } from '../../core/login/access-token.ts';
+import type { AccessTokenVerifier } from '../../core/login/access-token.ts';
 import { authenticateCaller } from '../../core/login/request-codec.ts';
 import type { PublicationPort, ServicePort } from '../http/ports.ts';
 import { bundleFor } from '../http/publication-routes.ts';
@@ -17,7 +17,7 @@ import type { Answer } from './stream/client.ts';
 type Forwarded = 'ask' | 'changes';
 
 export interface PeerDependencies {
-  readonly passes: Passes;
+  readonly accessTokens: AccessTokenVerifier;
   /**
    * Passes the JSON of a call on to the core, and returns that of the reply. The core checks form and pass in
    * any case, so the server does not.
@@ -41,7 +41,10 @@ type Handlers = {
   ) => Promise<Output<(typeof peerOperations)[Op]['reply']>>;
 };
 
-function handlers({ member, spares }: ServicePort, { passes, publication }: PeerDependencies): Handlers {
+function handlers(
+  { member, spares }: ServicePort,
+  { accessTokens, publication }: PeerDependencies,
+): Handlers {
   return {
     cancel: ({ place, cancelled }) => member.cancel(place, cancelled),
     teach: async ({ proof }) => {
@@ -66,7 +69,7 @@ function handlers({ member, spares }: ServicePort, { passes, publication }: Peer
       spares?.learn(sent.spares, sent.withdrawals);
       return {};
     },
-    events: async (body) => member.events(await authenticateCaller(body, passes)),
+    events: async (body) => member.events(await authenticateCaller(body, accessTokens)),
   };
 }
 

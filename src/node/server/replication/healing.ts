@@ -33,11 +33,15 @@ export async function healing(
   const isNew = slots === 0 && !quarantined;
   if (!begun && (isNew || (!asked && (await tables.count()) > 0))) return undefined;
   if (!begun && !asked) {
-    const ways =
+    const advice =
       'put its own store back, or have it heal from the others: holdfast node start --heal, one node at a time';
-    return fail('configuration', `the store is empty, and this token counts ${slots} slots. Either ${ways}`, {
-      slots,
-    });
+    return fail(
+      'configuration',
+      `the store is empty, and this token counts ${slots} slots. Either ${advice}`,
+      {
+        slots,
+      },
+    );
   }
   if (!begun) await tables.keepHealing(true);
   return { done: () => tables.keepHealing(false) };

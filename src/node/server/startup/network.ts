@@ -74,7 +74,7 @@ export async function startNetwork(server: OpenServer) {
     server;
   const { fleet } = entryFleet;
   const { logger } = log;
-  const { passes, publication } = core;
+  const { accessTokens, publication } = core;
   const { timing, tenants } = config;
   const { toPeers, toClients, peers, clocks } = await connect(server);
   const verify = fastVerify();
@@ -139,7 +139,7 @@ export async function startNetwork(server: OpenServer) {
   const closeListener = (listener: Listener) => listener.close(Math.max(0, stopByMs - clock()));
   const forPeers = {
     credentials: toPeers,
-    passes,
+    accessTokens,
     forward: core.forward,
     publication,
     ...config.peer,
@@ -155,7 +155,7 @@ export async function startNetwork(server: OpenServer) {
   const meter = createMetrics(token, admission);
   const node = {
     vault,
-    passes,
+    accessTokens,
     limitTenant: limitTenants(config),
     admission,
     tenants: {

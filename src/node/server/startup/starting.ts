@@ -3,7 +3,7 @@
 import { HEALTH_PAGE, servePages } from '#platform/server';
 import type { Readiness } from '#protocol/api';
 import type { FleetEntry } from '#protocol/fleet';
-import { withStanding } from '#protocol/registration';
+import { withOldMembershipName } from '#protocol/registration';
 import type { Config } from '../../core/config/config.ts';
 import { ownMeasurement } from '../../core/startup/measurement.ts';
 
@@ -31,7 +31,7 @@ export async function reportStart({ metrics, self }: Config, { fleets }: FleetEn
     '/health': HEALTH_PAGE,
     '/ready': {
       type: 'application/json',
-      text: async () => ({ status: 503, text: JSON.stringify(withStanding(state())) }),
+      text: async () => ({ status: 503, text: JSON.stringify(withOldMembershipName(state())) }),
     },
     '/metrics': {
       type: 'text/plain; version=0.0.4; charset=utf-8',

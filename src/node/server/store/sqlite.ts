@@ -100,8 +100,8 @@ export async function sqliteTables(folder: string, heal = false): Promise<Tables
   const mark = join(folder, 'healing');
   const writer = await openWriter(folder, heal || existsSync(mark));
   const room = watchDiskSpace(writer.commit, async () => {
-    const known = first<{ mark: Uint8Array }>('mark');
-    if (known !== undefined) await batches.write([{ kind: 'mark', ...known }]);
+    const stored = first<{ mark: Uint8Array }>('mark');
+    if (stored !== undefined) await batches.write([{ kind: 'mark', ...stored }]);
   });
   const batches: GroupCommit = new GroupCommit(room.commit);
   const database = new DatabaseSync(file, { readOnly: true });

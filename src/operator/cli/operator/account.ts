@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { ownerFrom } from '#client';
-import type { WayReport } from '#node/config';
+import type { MethodReport } from '#node/config';
 import { HttpClient } from '#platform/http';
 import { print, printJson, printTable, say } from '#platform/output';
 import { readSecret, signedHeaders } from '#platform/system';
@@ -30,7 +30,7 @@ interface Options {
 
 interface LookupResult {
   readonly url: string;
-  readonly ways?: readonly WayReport[];
+  readonly ways?: readonly MethodReport[];
   readonly why?: string;
   readonly code?: Code;
 }
@@ -58,7 +58,7 @@ export function account(): Command {
       const results = await Promise.all(
         urls.map((url) => lookUp(new URL('/account', url).href, body, signer)),
       );
-      if (results.every(({ ways }) => ways === undefined)) failAll(results);
+      if (results.every(({ ways: methods }) => methods === undefined)) failAll(results);
       if (json) printJson(results);
       else show(results);
     })
@@ -105,8 +105,8 @@ async function lookUp(
 function show(results: readonly LookupResult[]): void {
   for (const result of results)
     if (result.ways === undefined) say(`did not answer: ${describeFailure(result)}`);
-  const isReported = results.flatMap(({ url, ways = [] }) =>
-    ways.map((way) => ({ node: new URL(url).host, ...way })),
+  const isReported = results.flatMap(({ url, ways: methods = [] }) =>
+    methods.map((method) => ({ node: new URL(url).host, ...method })),
   );
   if (isReported.length === 0) return print('The nodes know nothing of this account.');
   printTable(
@@ -114,7 +114,7 @@ function show(results: readonly LookupResult[]): void {
     isReported.map(
       ({
         node,
-        way,
+        way: method,
         state,
         guessesUsed,
         guessesLeft,
@@ -125,9 +125,9 @@ function show(results: readonly LookupResult[]): void {
       }) =>
         [
           node,
-          way,
+          method,
           state,
-          way === 'passcode'
+          method === 'passcode'
             ? `${guessesLeft}, ${guessesUsed} used${guessesSkipped ? `, ${guessesSkipped} taken by a readmission` : ''}`
             : '-',
           [...announcedSeconds, ...(freeingSeconds === undefined ? [] : [freeingSeconds])]

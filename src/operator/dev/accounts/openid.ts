@@ -31,7 +31,7 @@ export type Reply =
   | { readonly html: string; readonly status?: number }
   | { readonly location: string };
 
-const PASS_SECONDS = 900;
+const ACCESS_TOKEN_SECONDS = 900;
 const CODE_MS = 60_000;
 const CODES_MAX = 1000;
 /** A session ends when its refresh token expires. */
@@ -205,8 +205,8 @@ export class OpenId {
     return {
       json: {
         token_type: 'DPoP',
-        expires_in: PASS_SECONDS,
-        access_token: await sign({ ...bound, aud: audience }, `${PASS_SECONDS}s`),
+        expires_in: ACCESS_TOKEN_SECONDS,
+        access_token: await sign({ ...bound, aud: audience }, `${ACCESS_TOKEN_SECONDS}s`),
         refresh_token: await sign({ ...bound, sid, aud: this.#tokenUrl }, SESSION_LIFETIME),
         ...(identity && { id_token: await sign({ sub, sid, name: sub, ...identity }, SESSION_LIFETIME) }),
       },

@@ -49,7 +49,7 @@ export interface RunningAccounts {
   close(): Promise<void>;
 }
 
-const PASS_LIFETIME = '15 minutes';
+const ACCESS_TOKEN_LIFETIME = '15 minutes';
 const BODY_BYTES_MAX = 4096;
 const NOTICES_BYTES_MAX = 65_536;
 const KEY_FILE = 'signing-key.json';
@@ -158,7 +158,7 @@ async function logIn(body: string, { audience }: AccountsConfig, { sign }: Token
   const { user, clientKey } = input.output;
   return sign(
     { sub: user, aud: audience, cnf: { jkt: await calculateJwkThumbprint(clientKey) } },
-    PASS_LIFETIME,
+    ACCESS_TOKEN_LIFETIME,
   );
 }
 

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { fetchStatus } from '#appliance/operator-client';
 import type { HttpClient } from '#platform/http';
-import { withStanding } from '#protocol/registration';
+import { withOldMembershipName } from '#protocol/registration';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
 import { fetchReadiness, probeClient } from '../../clients/readiness.ts';
 import { type FleetLayout, type Member, membersOf } from '../../local/layout.ts';
@@ -69,7 +69,7 @@ async function memberStatus(member: Member, client: HttpClient): Promise<MemberS
       member.metrics === undefined
         ? undefined
         : sequenceIn((await client.read(member.metrics)).body.toString());
-    return { name, pid, url, ...withStanding(readiness), ...(sequence && { sequence }) };
+    return { name, pid, url, ...withOldMembershipName(readiness), ...(sequence && { sequence }) };
   } catch (error) {
     return { name, pid, ready: false, why: `it does not answer: ${(error as Error).message}`, url };
   }

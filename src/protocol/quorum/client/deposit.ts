@@ -22,13 +22,13 @@ import {
   type CallResult,
   type Client,
   type ClientMachine,
-  loadMemo,
+  loadPending,
   type Opened,
   type Owner,
   type PendingDeposit,
   perform,
   switchCoordinator,
-  updateMemo,
+  updatePending,
 } from './effects.ts';
 import { explainRefusals, type Refusals } from './refusals.ts';
 import { fetchStatus, isAtMost, nextWithin, type SlotStatus, type Status } from './status.ts';
@@ -81,7 +81,7 @@ export interface Permission {
    * tenant/free statements by two people: the account's present registrations need not approve
    * (member/tenant-reset.ts).
    */
-  readonly freed?: readonly Signed[] | undefined;
+  readonly resetOrder?: readonly Signed[] | undefined;
   /**
    * The generation from which the new registration was made. Then the deposit is done only if it overwrites no
    * other that was reported as done, and none that is under way can overwrite it unseen.
@@ -95,13 +95,13 @@ export function* deposit(
   permission: Permission = {},
   mayDeal = true,
 ): ClientMachine<Deposited> {
-  const { authority, freed, owner, basedOn } = permission;
-  let { deposit: pending } = yield* loadMemo();
+  const { authority, resetOrder, owner, basedOn } = permission;
+  let { deposit: pending } = yield* loadPending();
   // An earlier call has reported this one as active, so this call is a new deposit. (The old one may
   // wait for ever for a node that is lost for good.)
   if (pending?.told) pending = undefined;
   // No member has taken the last registration: begin again with the tenant's new statements.
-  const hasNewOrder = freed !== undefined && pending?.votes === undefined;
+  const hasNewOrder = resetOrder !== undefined && pending?.votes === undefined;
   if (
     pending !== undefined &&
     (hasNewOrder || (authority !== undefined && isOverruled(client, pending, authority)))
@@ -116,7 +116,7 @@ export function* deposit(
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
     const status = yield* fetchStatus(client, FOR_DEPOSIT);
     const { reports, registration: active } = status;
-    if (client.place.way.kind === 'passcode' && active?.core.tombstone !== false)
+    if (client.place.method.kind === 'passcode' && active?.core.tombstone !== false)
       owners ??= yield* perform('owners', {});
     const next = nextWithin(
       GENERATION_STEP,
@@ -160,9 +160,9 @@ export function* deposit(
     // An earlier command may have asked for something that nodes never accept, for example too long a waiting
     // time. It must not block this one, also if one node voted for it and too few others live to refuse it.
     // What was announced is kept, because its waiting time counts.
-    const givesWay = pending === earlier && !isRejected && !pending.announced && refused.length > 0;
-    if (isRejected || givesWay) yield* savePending(undefined);
-    if (!givesWay) return verdict;
+    const isReplaceable = pending === earlier && !isRejected && !pending.announced && refused.length > 0;
+    if (isRejected || isReplaceable) yield* savePending(undefined);
+    if (!isReplaceable) return verdict;
     pending = undefined;
   }
   return fail(
@@ -174,7 +174,7 @@ export function* deposit(
 /** Sends the registration. Returns the votes for it that verify, and the refusals. */
 function* requestVotes(
   client: Client,
-  { registration, approval, freed, copies }: PendingDeposit,
+  { registration, approval, freed: resetOrder, copies }: PendingDeposit,
   owners: readonly Signed[] | undefined,
 ): ClientMachine<{ readonly votes: readonly Signed[]; readonly refused: CallResult['refused'] }> {
   const { slot, generation, digest } = parseRegistration(registration, client.fleet);
@@ -188,7 +188,7 @@ function* requestVotes(
   const proofs = {
     ...(approval && { approval }),
     ...(owners?.length && { owners }),
-    ...(freed && { freed }),
+    ...(resetOrder && { resetOrder }),
     ...(copies && { copies }),
   };
   const { said, refused } = yield* perform('call', {
@@ -232,7 +232,7 @@ function* deal(
   client: Client,
   generation: number,
   spares: Spares,
-  { authority, owner, freed }: Permission,
+  { authority, owner, resetOrder }: Permission,
 ): ClientMachine<PendingDeposit> {
   const {
     registration: encoded,
@@ -253,7 +253,11 @@ function* deal(
   const approver = owner ?? authority?.opened.owner ?? own;
   const approval =
     approver && signMessage('owner/approve', { ...fields, signer: keyId(approver.publicKey) }, approver.sign);
-  const proofs = { ...(approval && { approval }), ...(freed && { freed }), ...(copies && { copies }) };
+  const proofs = {
+    ...(approval && { approval }),
+    ...(resetOrder && { freed: resetOrder }),
+    ...(copies && { copies }),
+  };
   const pending = { registration: encoded, activation, ...proofs, ...(note !== undefined && { note }) };
   yield* savePending(pending);
   return pending;
@@ -270,7 +274,7 @@ function* activate(
   const reply = yield* perform('call', {
     call: {
       op: 'activate',
-      standing: { registration: encoded, votes, activation },
+      activeRegistration: { registration: encoded, votes, activation },
       ...(copies && { copies }),
     },
   });
@@ -323,7 +327,7 @@ function guessesByOthers(acks: readonly Message<'node/activation-ack'>[], before
   return Math.max(0, ...moved);
 }
 
-const savePending = (deposit: PendingDeposit | undefined): ClientMachine<void> => updateMemo({ deposit });
+const savePending = (deposit: PendingDeposit | undefined): ClientMachine<void> => updatePending({ deposit });
 
 function classifyRefusals(client: Client, refused: CallResult['refused']): 'renumber' | Deposited {
   const refusedWith = (code: Refusal['refused']) => refused.filter(({ refusal }) => refusal.refused === code);

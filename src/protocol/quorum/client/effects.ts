@@ -6,7 +6,7 @@ import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import type { Spares } from '../../fleet/spares.ts';
 import type { Registration } from '../../registration/registration.ts';
-import type { SlotAddress, WayIn } from '../../registration/slot.ts';
+import type { RecoveryMethodId, SlotAddress } from '../../registration/slot.ts';
 import type { Operation } from '../../statements/message.ts';
 import type { Sign, Signed, Verify } from '../../statements/signed.ts';
 import type { Assertion } from '../assertion.ts';
@@ -66,7 +66,7 @@ export interface PendingDeposit {
   readonly activation: Signed;
   /** owner/approve, if the device had the owner key. */
   readonly approval?: Signed;
-  /** tenant/free statements by two people, if the tenant frees the account for this registration. */
+  /** The tenant's reset order. Apps store this object as it is, so the member keeps its name. */
   readonly freed?: readonly Signed[];
   /** The unlock/copies statement, if nodes have spares. */
   readonly copies?: readonly Signed[];
@@ -95,7 +95,7 @@ export interface PendingAttempt {
 }
 
 /** What must survive a crash of the client. It is saved before the client acts on it. */
-export interface Memo {
+export interface PendingOperations {
   readonly deposit?: PendingDeposit;
   readonly attempt?: PendingAttempt;
   readonly confirmation?: Confirmed;
@@ -120,7 +120,7 @@ export interface Conflict {
   /** The id of the slot. */
   readonly slot: Id;
   /** What was set, replaced or removed. */
-  readonly kind: WayIn['kind'];
+  readonly kind: RecoveryMethodId['kind'];
   /** `missing`: the fleet has an earlier state, and the device keeps trying. `replaced`: another change took its place. */
   readonly state: 'missing' | 'replaced';
 }
@@ -147,10 +147,14 @@ export type Call =
       readonly registration: Uint8Array;
       readonly approval?: Signed;
       readonly owners?: readonly Signed[];
-      readonly freed?: readonly Signed[];
+      readonly resetOrder?: readonly Signed[];
       readonly copies?: readonly Signed[];
     }
-  | { readonly op: 'activate'; readonly standing: ProvenRegistration; readonly copies?: readonly Signed[] }
+  | {
+      readonly op: 'activate';
+      readonly activeRegistration: ProvenRegistration;
+      readonly copies?: readonly Signed[];
+    }
   | {
       readonly op: 'attempt';
       readonly request: Signed;
@@ -182,7 +186,7 @@ export interface Feed {
 /** What a coordinator returns for a call. Nothing in it is verified yet, unless a field says so. */
 export interface CallResult extends Replies {
   /** For a status: the active registration at the coordinator, with its proof. */
-  readonly standing?: ProvenRegistration;
+  readonly activeRegistration?: ProvenRegistration;
   /**
    * For a status, instead of `standing`: a registration of format version 1, which the driver has verified.
    */
@@ -218,9 +222,9 @@ export interface OpenResult {
 
 interface Effects {
   /** Loads the memo. */
-  recall: { result: Memo };
+  recall: { result: PendingOperations };
   /** Saves the memo. Resumes once it is durable. */
-  keep: { memo: Memo; result: undefined };
+  keep: { pending: PendingOperations; result: undefined };
   /** Signs a client/request with the client key. The driver chooses the nonce (32 bytes) and the expiry. */
   request: {
     operation: Operation;
@@ -260,14 +264,14 @@ export function* perform<K extends keyof Effects>(
   return (yield { kind, ...input } as unknown as ClientEffect) as Effects[K]['result'];
 }
 
-export const loadMemo = (): ClientMachine<Memo> => perform('recall', {});
+export const loadPending = (): ClientMachine<PendingOperations> => perform('recall', {});
 
 /** Replaces parts of the memo durably. A part that is given as undefined is removed. */
-export function* updateMemo(
-  changes: { readonly [Part in keyof Memo]?: Memo[Part] | undefined },
+export function* updatePending(
+  changes: { readonly [Part in keyof PendingOperations]?: PendingOperations[Part] | undefined },
 ): ClientMachine<void> {
-  const parts = Object.entries({ ...(yield* loadMemo()), ...changes });
-  yield* perform('keep', { memo: Object.fromEntries(parts.filter(([, part]) => part !== undefined)) });
+  const parts = Object.entries({ ...(yield* loadPending()), ...changes });
+  yield* perform('keep', { pending: Object.fromEntries(parts.filter(([, part]) => part !== undefined)) });
 }
 
 export const switchCoordinator = (): ClientMachine<void> => perform('turn', {});

@@ -23,7 +23,7 @@ export function credibleDelayMs({ fleet }: Client, waits: readonly Wait[]): numb
  *   know this request
  */
 export function* fetchGuessDelay(client: Client): ClientMachine<number> {
-  if (client.place.way.kind !== 'passcode') return 0;
+  if (client.place.method.kind !== 'passcode') return 0;
   const reply = yield* ifAnswered(send(yield* signQuery(client, 'wait')));
   if (reply === undefined) return 0;
   const expected = { slot: slotId(client.place), nonce: reply.nonce };

@@ -25,7 +25,7 @@ export function compareWithKept(fleet: Fleet, kept: KeptRecord, status: SlotStat
     reports.filter(agrees).length >= fleet.quorum;
   // The first passcode of a new era is above all earlier ones, also those that a restore has lost.
   const follows = (later: number): boolean =>
-    later > generation && (core.place.way.kind !== 'passcode' || serialOf(later) > serialOf(generation));
+    later > generation && (core.place.method.kind !== 'passcode' || serialOf(later) > serialOf(generation));
   // A member that has only lost the record reports no digest.
   const holds = (report: Status): boolean =>
     report.generation === generation ? [digest, NO_ID].includes(report.digest) : follows(report.generation);

@@ -21,13 +21,13 @@ import {
   type CallResult,
   type Client,
   type ClientMachine,
-  loadMemo,
+  loadPending,
   type Opened,
   type OpenResult,
   type PendingAttempt,
   perform,
   switchCoordinator,
-  updateMemo,
+  updatePending,
 } from './effects.ts';
 import { credibleDelayMs, fetchGuessDelay } from './guess-delay.ts';
 import { type MissingNodes, missingForLock } from './missing-nodes.ts';
@@ -118,7 +118,7 @@ export function* recover(
     const { reports, registration, locked } = status;
     if (registration === undefined || registration.core.tombstone) return { kind: 'nothing' };
     if (locked) {
-      yield* updateMemo({ attempt: undefined });
+      yield* updatePending({ attempt: undefined });
       return { kind: 'locked' };
     }
     const pending =
@@ -149,7 +149,7 @@ export function* recover(
     const blocking = weakQuorum(client.fleet);
     const { guesses } = registration.core.policy;
     if (refusals.filter((counters) => isExhausted(counters, guesses)).length >= blocking) {
-      yield* updateMemo({ attempt: undefined });
+      yield* updatePending({ attempt: undefined });
       return yield* unsettled(client, reports);
     }
     // The number is used up (by a split vote or another device), so take the next one. While nodes are down,
@@ -160,7 +160,7 @@ export function* recover(
       if (forced === FORCED_MAX) return { kind: 'unfinished', ...explainRefusals(client, allRefusals) };
       forced += 1;
     }
-    yield* updateMemo({ attempt: undefined });
+    yield* updatePending({ attempt: undefined });
   }
   return fail(
     'no-quorum',
@@ -197,7 +197,7 @@ function* unsettled(client: Client, reports: readonly Status[]): ClientMachine<R
 
 /** Returns the interrupted guess, if this is the same passcode and the same registration. */
 function* resumeAttempt({ generation, digest }: Registration): ClientMachine<PendingAttempt | undefined> {
-  const { attempt } = yield* loadMemo();
+  const { attempt } = yield* loadPending();
   if (attempt === undefined || attempt.generation !== generation || attempt.digest !== digest)
     return undefined;
   const { element } = yield* perform('blind', { blind: attempt.blind });
@@ -220,7 +220,7 @@ function* beginAttempt(
   if (attempt > cleared + guesses) return 'used-up';
   const { blind, element } = yield* perform('blind', {});
   const pending = { generation, digest, attempt, element, blind };
-  yield* updateMemo({ attempt: pending });
+  yield* updatePending({ attempt: pending });
   return pending;
 }
 
@@ -337,7 +337,7 @@ function* finishAttempt(
   const { opened, sure, answers, votes } = opening;
   const liars = answers.filter(({ index }) => opening.liars.includes(index)).map(({ node }) => node);
   if (opened === undefined) {
-    if (sure) yield* updateMemo({ attempt: undefined });
+    if (sure) yield* updatePending({ attempt: undefined });
     // A member may be silent now, or have another registration in force. Then its earlier status counts:
     // without it, the client would miss the last success, and tell the person that no guess is left.
     const status = yield* ifAnswered(fetchStatus(client));
@@ -352,7 +352,7 @@ function* finishAttempt(
     { fleet: client.fleet.id, signer, slot, generation, digest, attempt: pending.attempt },
     opened.sign,
   );
-  yield* updateMemo({ attempt: undefined, confirmation: { confirm, votes } });
+  yield* updatePending({ attempt: undefined, confirmation: { confirm, votes } });
   // Nodes lock the passcode if the last guess is not confirmed within minutes.
   const mayWait = confirmLater && guessesLeft(client.fleet, registration, before, pending.attempt) > 0;
   const confirmed = !mayWait && ((yield* ifAnswered(pushConfirmation(client))) ?? false);

@@ -7,11 +7,11 @@ import {
   type CallResult,
   type Client,
   type ClientMachine,
-  loadMemo,
+  loadPending,
   type PendingDeposit,
   perform,
   switchCoordinator,
-  updateMemo,
+  updatePending,
 } from './effects.ts';
 import { fetchStatus } from './status.ts';
 
@@ -22,7 +22,7 @@ import { fetchStatus } from './status.ts';
  * @returns true if q nodes have acknowledged the confirmation, or none is saved
  */
 export function* pushConfirmation(client: Client): ClientMachine<boolean> {
-  const { confirmation } = yield* loadMemo();
+  const { confirmation } = yield* loadPending();
   if (confirmation === undefined) return true;
   const { slot, generation, digest, attempt } = decodeMessage('unlock/confirm', confirmation.confirm.bytes);
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
@@ -43,7 +43,7 @@ export function* pushConfirmation(client: Client): ClientMachine<boolean> {
       });
     }
     if (done || (yield* isObsolete(client, generation))) {
-      yield* updateMemo({ confirmation: undefined });
+      yield* updatePending({ confirmation: undefined });
       return done;
     }
     yield* switchCoordinator();
@@ -66,13 +66,13 @@ function* isObsolete(client: Client, generation: number): ClientMachine<boolean>
  * @returns true if all nodes have opened their shares now, or nothing is saved
  */
 export function* pushActivation(client: Client): ClientMachine<boolean> {
-  const { deposit } = yield* loadMemo();
+  const { deposit } = yield* loadPending();
   if (deposit?.votes === undefined) return true;
   const { said } = yield* sendActivation(deposit);
   const { digest } = decodeMessage('unlock/activate', deposit.activation.bytes);
   const acks = verifiedStatements(client, 'node/activation-ack', said, { digest, opened: true });
   if (acks.length < client.fleet.nodes.length) return false;
-  yield* updateMemo({ deposit: undefined });
+  yield* updatePending({ deposit: undefined });
   return true;
 }
 
@@ -83,6 +83,10 @@ export function sendActivation({
   copies,
 }: PendingDeposit): ClientMachine<CallResult> {
   return perform('call', {
-    call: { op: 'activate', standing: { registration, votes, activation }, ...(copies && { copies }) },
+    call: {
+      op: 'activate',
+      activeRegistration: { registration, votes, activation },
+      ...(copies && { copies }),
+    },
   });
 }

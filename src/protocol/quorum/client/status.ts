@@ -104,18 +104,18 @@ export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): C
   let best: SlotStatus | undefined;
   let refusals: CallResult['refused'] = [];
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
-    const { said, refused, nonce, standing, lock, spares, copies, restored, version1 } = yield* send(
-      yield* signQuery(client, 'status', generation),
-    );
+    const { said, refused, nonce, activeRegistration, lock, spares, copies, restored, version1 } =
+      yield* send(yield* signQuery(client, 'status', generation));
     refusals = [...refused, ...refusals];
     const reports = verifiedStatements(client, 'node/status', said, { slot, nonce });
     if (reports.length >= client.fleet.quorum) {
-      const registration = version1 ?? (standing && verifiedRegistration(client, standing, slot));
+      const registration =
+        version1 ?? (activeRegistration && verifiedRegistration(client, activeRegistration, slot));
       const proven = registration?.generation ?? 0;
       if (best === undefined || proven > (best.registration?.generation ?? 0)) {
         const shown = registration && {
           registration,
-          ...(standing && { proof: standing }),
+          ...(activeRegistration && { proof: activeRegistration }),
           ...(copies && { copies }),
         };
         best = { reports, ...shown, locked: false, ...(spares && { spares }), ...(restored && { restored }) };

@@ -59,7 +59,7 @@ export function replyMatcher(
       );
     }
     case 'activate': {
-      const { slot, generation, digest } = registrationOf(request.standing, fleet);
+      const { slot, generation, digest } = registrationOf(request.activeRegistration, fleet);
       return statementMatcher('node/activation-ack', { slot, generation, digest }, fleet, verify);
     }
     case 'confirm': {

@@ -47,7 +47,7 @@ export function* activate(
       'the registration came without the share of this member: send it with its shares',
     );
   }
-  const stored = record?.standing && registrationOf(record.standing, member.fleet);
+  const stored = record?.activeRegistration && registrationOf(record.activeRegistration, member.fleet);
   // If the stored record lacks this member's share, because its sender had erased it or left it out, a whole
   // registration repairs it.
   const isRepair =
@@ -68,8 +68,8 @@ export function* activate(
   if (known && stored) merged = known.erased ? stored : addShares(stored, registration, member.fleet);
   // No copy outlives the erasure of the shares.
   const copies = known?.erased ? undefined : mergeCopies(member, merged, known?.copies, received);
-  const standing = withRegistration((storedAck && known?.standing) ?? proven, merged);
-  const active = { standing, ...(copies && { copies }) };
+  const activeRegistration = withRegistration((storedAck && known?.activeRegistration) ?? proven, merged);
+  const active = { activeRegistration, ...(copies && { copies }) };
   if (storedAck !== undefined && known !== undefined) {
     if (merged === stored && copies === known.copies) return storedAck;
     // If the share did not open last time, go on and try again: a successor may just have received the copy that it
@@ -84,12 +84,17 @@ export function* activate(
 }
 
 /** Returns the same object if it can, which need not be parsed and encoded again. */
-function withRegistration(standing: ProvenRegistration, { bytes }: Registration): ProvenRegistration {
-  return equalBytes(standing.registration, bytes) ? standing : { ...standing, registration: bytes };
+function withRegistration(
+  activeRegistration: ProvenRegistration,
+  { bytes }: Registration,
+): ProvenRegistration {
+  return equalBytes(activeRegistration.registration, bytes)
+    ? activeRegistration
+    : { ...activeRegistration, registration: bytes };
 }
 
 /** The parts of a record that come and go with its registration. */
-type Active = Pick<SlotRecord, 'copies'> & { readonly standing: ProvenRegistration };
+type Active = Pick<SlotRecord, 'copies'> & { readonly activeRegistration: ProvenRegistration };
 
 /**
  * Moves the slot to a later generation. The record comes before the token, because the token can catch up
@@ -104,13 +109,13 @@ function* supersede(
 ): Machine<Reply> {
   const { slot, generation, digest } = registration;
   const { counters } = state;
-  yield* recordVotes(active.standing.votes);
+  yield* recordVotes(active.activeRegistration.votes);
   // If the token has no room for a new slot, this commit fails before the record is saved. Otherwise the store
   // would keep a registration that the token can never count.
   if (counters.voted === 0 && !state.hasRoom)
     yield* perform('commit', { slot, counters: afterVote(counters, generation) });
   const opened = yield* opens(member, state, active, registration);
-  const kind = state.record?.freeing?.for === digest ? 'freed' : eventOf(registration, counters);
+  const kind = state.record?.pendingReset?.for === digest ? 'freed' : eventOf(registration, counters);
   const record = supersedingRecord(state, registration, active);
   yield* perform('save', { slot, record, event: { kind, generation, digest, attempt: 0 } });
   const sequence = yield* perform('commit', { slot, counters: afterActivation(counters, generation) });
@@ -132,7 +137,8 @@ function* completeRecord(
   registration: Registration,
 ): Machine<Reply> {
   const { slot, generation, digest } = registration;
-  const stored = state.record?.standing && registrationOf(state.record.standing, member.fleet);
+  const stored =
+    state.record?.activeRegistration && registrationOf(state.record.activeRegistration, member.fleet);
   const isSame = stored?.digest === digest;
   if (stored?.generation === generation && !isSame) {
     return refuse('stale-generation', 'another registration is in force under this generation');
@@ -153,7 +159,7 @@ function* completeRecord(
 function* opens(
   member: Member,
   { record }: SlotState,
-  { standing, copies }: Active,
+  { activeRegistration, copies }: Active,
   registration: Registration,
 ): Machine<boolean> {
   if (registration.core.tombstone) return true;
@@ -166,7 +172,7 @@ function* opens(
   // A member that has lost its store finds its vote in the verified certificate.
   const isOwn = ({ bytes, chain }: Signed): boolean =>
     chain === undefined && decodeMessage('node/register-vote', bytes).signer === member.self;
-  const hasVoted = stored !== undefined || standing.votes.some(isOwn);
+  const hasVoted = stored !== undefined || activeRegistration.votes.some(isOwn);
   if (hasVoted && member.chain === undefined && !lacksShare(member, registration)) return true;
   return yield* perform('open', { registration, copies });
 }
@@ -176,7 +182,7 @@ function* opens(
  * for a later one.
  */
 function supersedingRecord(state: SlotState, registration: Registration, active: Active): SlotRecord {
-  const { registerVote, votedOwner, heirs, announcements, cancels, freeing } = state.record ?? {};
+  const { registerVote, votedOwner, heirs, announcements, cancels, pendingReset } = state.record ?? {};
   return {
     place: registration.core.place,
     ...active,
@@ -187,7 +193,7 @@ function supersedingRecord(state: SlotState, registration: Registration, active:
       announcements: announcements.filter((waiting) => waiting.generation > registration.generation),
     }),
     ...(cancels && { cancels }),
-    ...(freeing && freeing.for !== registration.digest && { freeing }),
+    ...(pendingReset && pendingReset.for !== registration.digest && { pendingReset }),
   };
 }
 

@@ -10,9 +10,9 @@ import { isRefusal, type Member, type Refusal, refuse } from '../requests.ts';
 export function activeRegistration(member: Member, state: SlotState): Registration | Refusal {
   const { counters, record } = state;
   if (counters.active === 0) return refuse('not-found', 'no registration is in force in this slot');
-  if (record?.standing === undefined)
+  if (record?.activeRegistration === undefined)
     return refuse('unknown-generation', 'the store has no record of the generation in force');
-  const registration = registrationOf(record.standing, member.fleet);
+  const registration = registrationOf(record.activeRegistration, member.fleet);
   // The disk may have been rolled back. The token decides which generation is in force.
   if (registration.generation !== counters.active) {
     return refuse('unknown-generation', 'the store is behind the token', {

@@ -59,15 +59,15 @@ export function checkAdmission(
 ): Refusal | undefined {
   const { tombstone, place } = registration.core;
   if (tombstone) {
-    const voted = open.find(({ way }) => slotId({ ...place, way }) === registration.slot);
+    const voted = open.find(({ method }) => slotId({ ...place, method }) === registration.slot);
     // A passcode takes the place of one that was never activated, so votes for its deletion need no other
     // deletion.
-    const isNeeded = place.way.kind === 'passcode' ? voted?.owner !== undefined : voted !== undefined;
+    const isNeeded = place.method.kind === 'passcode' ? voted?.owner !== undefined : voted !== undefined;
     return isNeeded
       ? undefined
-      : refuse('not-found', `there is no ${place.way.kind} to delete in this account`);
+      : refuse('not-found', `there is no ${place.method.kind} to delete in this account`);
   }
-  if (place.way.kind !== 'passcode')
+  if (place.method.kind !== 'passcode')
     return refuse('not-allowed', 'an account begins with a passcode: deposit under one first');
   // An account whose key was deleted still has its place in the token.
   let exists = counters.voted > 0;

@@ -73,7 +73,7 @@ export function* voteForAttempt(
   if (awaitsReadmission(member, counters, registration, attempt))
     return refuse('no-quorum', 'this member has yet to follow the latest readmission', { starting: true });
   const leftMs =
-    registration.core.place.way.kind === 'passcode'
+    registration.core.place.method.kind === 'passcode'
       ? guessDelayMs(member, state, registration, attempt)
       : yield* perform('rateLimit', { slot, device: request.caller.clientKeyId });
   if (leftMs > 0) return yield* refuseTooSoon(member, { ...guess, nonce }, leftMs);
@@ -180,9 +180,9 @@ function guessableRegistration(
     return refuse('unknown-generation', 'the store lacks the last success that the token counts');
   // Otherwise somebody with the login and a passkey's leaked value could send it as a guess, and would get the key
   // without the authenticator.
-  const { way } = registration.core.place;
-  if (way.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
-  return isDataSlot(way) ? refuse('not-allowed', 'this slot is no recovery method') : registration;
+  const { method } = registration.core.place;
+  if (method.kind === 'passkey') return refuse('not-allowed', 'a passkey needs an assertion, not a guess');
+  return isDataSlot(method) ? refuse('not-allowed', 'this slot is no recovery method') : registration;
 }
 
 /**
@@ -198,7 +198,7 @@ function* awaitObjection(
   element: Uint8Array,
 ): Machine<Refusal | undefined> {
   const { slot, generation, core } = current;
-  if (core.place.way.kind !== 'contacts') return undefined;
+  if (core.place.method.kind !== 'contacts') return undefined;
   requireProven(member, element);
   const account = { current, others: [], open: [], isLost: false };
   const request = { slot, generation: generation + 1, digest: hash(element) };

@@ -10,7 +10,13 @@
 
 import { concatBytes, equalBytes, type Id } from '../../base/bytes.ts';
 import { isFromRotation, type Registration } from '../../registration/registration.ts';
-import { ALL_WAYS, SINGLE_WAYS, type SlotAddress, slotId, type WayIn } from '../../registration/slot.ts';
+import {
+  ALL_METHODS,
+  type RecoveryMethodId,
+  type SlotAddress,
+  slotId,
+  TYPED_METHODS,
+} from '../../registration/slot.ts';
 import { hash, keyId, matches, type Signed, tryVerify, verifySigned } from '../../statements/signed.ts';
 import { weakQuorum } from '../certificate.ts';
 import { type Machine, perform } from '../effects.ts';
@@ -30,7 +36,7 @@ export interface Account {
    * a quorum can activate it at any time.
    */
   readonly open: readonly (Pick<SlotRecord, 'heirs'> & {
-    readonly way: WayIn;
+    readonly method: RecoveryMethodId;
     readonly owner: Uint8Array | undefined;
   })[];
   /** True if the token counts a registration whose record neither this member nor enough others have. */
@@ -39,14 +45,14 @@ export interface Account {
 
 /** Returns all slots of the account. The driver locks them together. */
 export function accountSlots(place: SlotAddress): readonly SlotAddress[] {
-  const others = ALL_WAYS.filter(
-    ({ kind, name }) => kind !== place.way.kind || !equalBytes(name, place.way.name),
+  const others = ALL_METHODS.filter(
+    ({ kind, name }) => kind !== place.method.kind || !equalBytes(name, place.method.name),
   );
-  return [place, ...others.map((way) => ({ ...place, way }))];
+  return [place, ...others.map((method) => ({ ...place, method }))];
 }
 
 /** Tells whether the keys that a registration names have a say in the account. */
-export const givesAuthority = ({ way }: SlotAddress): boolean => way.kind !== 'key-history';
+export const givesAuthority = ({ method }: SlotAddress): boolean => method.kind !== 'key-history';
 
 /**
  * Reads the account at this member.
@@ -72,7 +78,7 @@ export function* loadAccount(
       isLost = true;
     } else if (!(isRefusal(registration) || registration.core.tombstone)) registrations.push(registration);
     const { votedOwner, heirs } = state.record ?? {};
-    if (voted > active) open.push({ way: address.way, owner: votedOwner, ...(heirs && { heirs }) });
+    if (voted > active) open.push({ method: address.method, owner: votedOwner, ...(heirs && { heirs }) });
   }
   const own = slotId(anySlot);
   return {
@@ -112,7 +118,7 @@ export function firstDepositorKey({
   isLost,
 }: Account): Uint8Array | undefined {
   if (registration !== undefined || others.length > 0 || isLost) return undefined;
-  return open.find(({ way }) => way.kind === 'passcode')?.owner;
+  return open.find(({ method }) => method.kind === 'passcode')?.owner;
 }
 
 /**
@@ -207,8 +213,8 @@ export function needsOwnerKey(
   // The slot of the earlier keys allows no announced change at all, because the owner would not see it there.
   if (!givesAuthority(place)) return true;
   const isKnown =
-    registration !== undefined || isLost || open.some(({ way }) => slotId({ ...place, way }) === slot);
-  return !SINGLE_WAYS.some(({ kind }) => kind === place.way.kind) && !(tombstone && isKnown);
+    registration !== undefined || isLost || open.some(({ method }) => slotId({ ...place, method }) === slot);
+  return !TYPED_METHODS.some(({ kind }) => kind === place.method.kind) && !(tombstone && isKnown);
 }
 
 /**

@@ -48,7 +48,7 @@ export function* cancel(
   // objection and votes of members that it did not reach form a quorum for the registration.)
   // A recovery by contacts needs no such vote, so one for another registration must not protect it.
   const isRecovery =
-    address.way.kind === 'contacts' &&
+    address.method.kind === 'contacts' &&
     record?.announcements?.some((announcement) => announcement.digest === digest);
   if (
     counters.voted >= generation &&
@@ -59,10 +59,10 @@ export function* cancel(
       voted: counters.voted,
     });
   }
-  const known = record?.cancels ?? [];
-  if (known.some((earlier) => decodeMessage('unlock/cancel', earlier.cancel.bytes).digest === digest))
+  const stored = record?.cancels ?? [];
+  if (stored.some((earlier) => decodeMessage('unlock/cancel', earlier.cancel.bytes).digest === digest))
     return true;
-  const cancels = [...known, { by, cancel: signed }].slice(-CANCELS_MAX);
+  const cancels = [...stored, { by, cancel: signed }].slice(-CANCELS_MAX);
   const announcements = record?.announcements?.filter((waiting) => waiting.digest !== digest);
   yield* perform('save', {
     slot,

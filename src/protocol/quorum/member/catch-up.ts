@@ -39,8 +39,8 @@ export function* learn(member: Member, proof: Proof, mayLackShare = false): Mach
 }
 
 function* learnParts(member: Member, proof: Proof, mayLackShare: boolean): Machine<void> {
-  if (proof.standing !== undefined)
-    yield* activate(member, proof.standing, mayLackShare || isLocked(member, proof), proof.copies);
+  if (proof.activeRegistration !== undefined)
+    yield* activate(member, proof.activeRegistration, mayLackShare || isLocked(member, proof), proof.copies);
   if (proof.confirmation !== undefined) yield* confirm(member, proof.confirmation);
   if (proof.attempt !== undefined) yield* learnAttempt(member, proof.attempt);
   if (proof.lock !== undefined) yield* learnLock(member, proof.lock);
@@ -98,9 +98,13 @@ function hasCertificate(
 }
 
 /** @throws if the proof has a lock that is no certificate */
-export function isLocked(member: Pick<Member, 'fleet' | 'verify'>, { standing, lock }: Proof): boolean {
-  if (standing === undefined || lock === undefined) return false;
+export function isLocked(
+  member: Pick<Member, 'fleet' | 'verify'>,
+  { activeRegistration, lock }: Proof,
+): boolean {
+  if (activeRegistration === undefined || lock === undefined) return false;
   return (
-    verifyLock(member, lock).digest === decodeMessage('unlock/activate', standing.activation.bytes).digest
+    verifyLock(member, lock).digest ===
+    decodeMessage('unlock/activate', activeRegistration.activation.bytes).digest
   );
 }

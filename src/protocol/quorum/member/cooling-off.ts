@@ -44,17 +44,17 @@ function checkpoint(waited: WaitProgress, now: Moment): WaitProgress {
 
 /** @returns the record with the progress of all its waiting times; the same object if none had to be saved */
 export function withProgress(record: SlotRecord, now: Moment): SlotRecord {
-  const { announcements = [], grace, freeing, heirs } = record;
+  const { announcements = [], grace, pendingReset, heirs } = record;
   const noted = announcements.map((announcement) => ({
     ...announcement,
     waited: checkpoint(announcement.waited, now),
   }));
   const graceNoted = grace && checkpoint(grace, now);
-  const freeingNoted = freeing && checkpoint(freeing.waited, now);
+  const resetNoted = pendingReset && checkpoint(pendingReset.waited, now);
   const heirsNoted = heirs && checkpoint(heirs.waited, now);
   const isSame =
     graceNoted === grace &&
-    freeingNoted === freeing?.waited &&
+    resetNoted === pendingReset?.waited &&
     heirsNoted === heirs?.waited &&
     noted.every(({ waited }, i) => waited === announcements[i]?.waited);
   if (isSame) return record;
@@ -62,7 +62,7 @@ export function withProgress(record: SlotRecord, now: Moment): SlotRecord {
     ...record,
     ...(record.announcements && { announcements: noted }),
     ...(graceNoted && { grace: graceNoted }),
-    ...(freeing && freeingNoted && { freeing: { ...freeing, waited: freeingNoted } }),
+    ...(pendingReset && resetNoted && { pendingReset: { ...pendingReset, waited: resetNoted } }),
     ...(heirs && heirsNoted && { heirs: { ...heirs, waited: heirsNoted } }),
   };
 }

@@ -30,7 +30,7 @@ export function guessDelayMs(
   // member cannot tell.
   const wrongGuesses =
     attempt - 1 - counters.cleared - (record === undefined ? 0 : skippedIn(record, counters));
-  if (registration.core.place.way.kind !== 'passcode' || wrongGuesses <= 0) return 0;
+  if (registration.core.place.method.kind !== 'passcode' || wrongGuesses <= 0) return 0;
   const delayMs = guessDelaysMs[Math.min(wrongGuesses, guessDelaysMs.length) - 1] ?? 0;
   return Math.max(0, Math.ceil(delayMs - sinceCountedMs));
 }

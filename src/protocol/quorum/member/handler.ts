@@ -41,7 +41,7 @@ export function handleRequest(member: Member, request: StatementRequest, self: M
     case 'assert':
       return answerAssertion(member, request);
     case 'activate':
-      return activate(member, request.standing, false, request.copies);
+      return activate(member, request.activeRegistration, false, request.copies);
     case 'attempt-vote':
       return voteForAttempt(member, request);
     case 'answer':

@@ -139,7 +139,12 @@ export function* erase(member: Member, address: SlotAddress): Machine<boolean> {
   const state = yield* perform('load', { slot });
   const active = activeRegistration(member, state);
   const { record } = state;
-  if (isRefusal(active) || record?.lock === undefined || record.standing === undefined || record.erased)
+  if (
+    isRefusal(active) ||
+    record?.lock === undefined ||
+    record.activeRegistration === undefined ||
+    record.erased
+  )
     return false;
   // Do not trust the disk: only a valid certificate for exactly this registration erases anything.
   const lock = verifyLock(member, record.lock);
@@ -150,10 +155,13 @@ export function* erase(member: Member, address: SlotAddress): Machine<boolean> {
   const { copies: _, ...kept } = record;
   // If the record came without shares, the others had erased them before.
   const isLate = lacksShare(member, active);
-  const registration = dropShares(registrationOf(record.standing, member.fleet), member.fleet).bytes;
+  const registration = dropShares(
+    registrationOf(record.activeRegistration, member.fleet),
+    member.fleet,
+  ).bytes;
   yield* perform('save', {
     slot,
-    record: { ...kept, standing: { ...record.standing, registration }, erased: true },
+    record: { ...kept, activeRegistration: { ...record.activeRegistration, registration }, erased: true },
     event: { kind: 'erased', generation: lock.generation, digest: lock.digest, attempt: lock.tried, isLate },
   });
   return true;

@@ -74,7 +74,7 @@ function checkRegistration(
 ): Refusal | undefined {
   const { tombstone, place } = registration.core;
   if (tombstone) return refuse('not-found', 'what was registered here is deleted');
-  if (place.way.kind !== 'passkey')
+  if (place.method.kind !== 'passkey')
     return refuse('not-allowed', 'an assertion opens what was registered for a passkey, and nothing else');
   // A token that was rolled back may have forgotten that the owner removed this passkey.
   if (!mayVoteOn(member, state, registration)) return refuseVote(state.membership);

@@ -61,8 +61,8 @@ export function skippedIn({ raised }: Pick<SlotRecord, 'raised'>, { active, clea
 }
 
 /** Returns the generation after which a new passcode has all its guesses. Other slots have no eras. */
-export function inCurrentEra({ readmission }: Member, { way }: SlotAddress, voted: number): number {
-  return way.kind === 'passcode' ? inEra(voted, readmission?.recorded ?? 0) : voted;
+export function inCurrentEra({ readmission }: Member, { method }: SlotAddress, voted: number): number {
+  return method.kind === 'passcode' ? inEra(voted, readmission?.recorded ?? 0) : voted;
 }
 
 /**

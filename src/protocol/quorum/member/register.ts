@@ -35,7 +35,7 @@ import { refuseVote } from './not-voting.ts';
 import { inCurrentEra } from './readmission.ts';
 import { restoreLeftMs } from './restored.ts';
 import { signStatement, storedStatement } from './sign.ts';
-import { isFreed } from './tenant-reset.ts';
+import { isResetByTenant } from './tenant-reset.ts';
 import { verifyRequest } from './verify-request.ts';
 
 /**
@@ -114,14 +114,14 @@ export function* voteForRegistration(
   const { votedOwner: _, heirs: __, ...before } = record;
   const { tombstone, ownerKey } = registration.core;
   const announcements = record.announcements?.filter((waiting) => waiting.digest !== digest);
-  const freeing = request.freed && record.freeing && { ...record.freeing, for: digest };
+  const pendingReset = request.resetOrder && record.pendingReset && { ...record.pendingReset, for: digest };
   const owners = successorKeys(member, account, registration, request.approval);
   const heirs = owners && { owners, waited: startWaiting(member.now) };
   const kept = {
     ...(!tombstone && { votedOwner: ownerKey }),
     ...(heirs && { heirs }),
     ...(announcements && { announcements }),
-    ...(freeing && { freeing }),
+    ...(pendingReset && { pendingReset }),
   };
   yield* perform('save', { slot, record: { ...before, registerVote: vote, ...kept } });
   return vote;
@@ -132,7 +132,7 @@ export function* voteForRegistration(
  * limit, one tenant's account service could invent users until no room is left for other tenants.
  */
 function* isTenantFull({ accountsMax }: Member, { core: { place } }: Registration): Machine<boolean> {
-  if (accountsMax === undefined || place.way.kind !== 'passcode') return false;
+  if (accountsMax === undefined || place.method.kind !== 'passcode') return false;
   return (yield* perform('accounts', { tenant: place.tenant })) >= accountsMax;
 }
 
@@ -152,17 +152,17 @@ function* checkAuthority(
   const hasOwner = owners.length > 0 || account.isLost;
   const firstDepositor = firstDepositorKey(account);
   const isEmpty = !hasOwner && firstDepositor === undefined;
-  const freed = yield* isFreed(member, request, isEmpty);
-  if (typeof freed === 'object') return freed;
+  const isReset = yield* isResetByTenant(member, request, isEmpty);
+  if (typeof isReset === 'object') return isReset;
   const approved = isApproved(member, firstDepositor ? [firstDepositor] : owners, registration, approval);
   // With the tenant's signed order, a passkey can only be deleted, even one that was never activated.
-  if (!approved && needsOwnerKey(registration, account) && !(freed && registration.core.tombstone))
+  if (!approved && needsOwnerKey(registration, account) && !(isReset && registration.core.tombstone))
     return refuse(
       'not-allowed',
       'only the owner key of the account adds a passkey, contacts or secrets: open another recovery method first',
     );
   const refusal = hasOwner ? undefined : checkAdmission(member, account, state.counters, request);
-  if (refusal !== undefined || freed) return refusal;
+  if (refusal !== undefined || isReset) return refusal;
   const open = checkOpenVotes(account, registration);
   if (open !== undefined || isEmpty) return open;
   if (!approved) return yield* checkCoolingOff(member, state, record, account, registration);
@@ -197,11 +197,11 @@ function checkOpenVotes(account: Account, next: Registration): Refusal | undefin
   const allStay = before.length > 0 && before.every((owner) => hasKey(after, owner));
   // If no recovery method remains, the account is empty again.
   if (allStay || after.length === 0) return undefined;
-  const open = account.open.find(({ way }) => slotId({ ...next.core.place, way }) !== next.slot);
+  const open = account.open.find(({ method }) => slotId({ ...next.core.place, method }) !== next.slot);
   if (open === undefined) return undefined;
   return refuse(
     'not-allowed',
-    `somebody may hold the votes for a ${open.way.kind}: replace or delete it first`,
+    `somebody may hold the votes for a ${open.method.kind}: replace or delete it first`,
   );
 }
 

@@ -22,9 +22,9 @@ export function* restoreLeftMs(
   if (restore === undefined) return 0;
   let seconds = 0;
   for (const { slot } of current ? [current, ...others] : others) {
-    const standing = (yield* perform('load', { slot })).record?.standing;
-    if (standing && sideOfRestore(restore, standing) !== 'after')
-      seconds = Math.max(seconds, registrationOf(standing, fleet).core.policy.coolingOffSeconds);
+    const activeRegistration = (yield* perform('load', { slot })).record?.activeRegistration;
+    if (activeRegistration && sideOfRestore(restore, activeRegistration) !== 'after')
+      seconds = Math.max(seconds, registrationOf(activeRegistration, fleet).core.policy.coolingOffSeconds);
   }
   return 1000 * Math.min(seconds, coolingOff.maxSeconds) - restore.passedMs;
 }

@@ -102,9 +102,9 @@ export function mayVoteOn(
   registration: Registration,
 ): boolean {
   if (membership === 'full') return true;
-  if (membership === 'none' || record?.standing === undefined) return false;
-  if (registrationOf(record.standing, member.fleet).digest !== registration.digest) return false;
-  return record.standing.votes.every(({ bytes }) => {
+  if (membership === 'none' || record?.activeRegistration === undefined) return false;
+  if (registrationOf(record.activeRegistration, member.fleet).digest !== registration.digest) return false;
+  return record.activeRegistration.votes.every(({ bytes }) => {
     const { signer, sequence } = decodeMessage('node/register-vote', bytes);
     const since = membership.newSince.get(signer);
     return since !== undefined && sequence > since;

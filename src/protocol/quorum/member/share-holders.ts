@@ -13,16 +13,16 @@ import { type SiteToken, votersOf } from '../restore-order.ts';
 export function shareHolders(
   { fleet }: Pick<Member, 'fleet'>,
   tokens: readonly SiteToken[],
-  standing: ProvenRegistration,
+  activeRegistration: ProvenRegistration,
   verifiedCopies: readonly Signed[] = [],
 ): readonly Id[] {
-  const { shares } = registrationOf(standing, fleet);
+  const { shares } = registrationOf(activeRegistration, fleet);
   const hasSealedShare = (node: Id): boolean => {
     const share = shares[shareIndex(fleet, node) - 1];
     return share !== undefined && !('hash' in share);
   };
   const copies = copiesIn(verifiedCopies);
-  const voters = votersOf(standing);
+  const voters = votersOf(activeRegistration);
 
   const canOpen = ({ node, incarnation }: SiteToken): boolean => {
     const voter = voters.find((voter) => voter.node === node);

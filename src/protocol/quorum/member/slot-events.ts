@@ -6,7 +6,7 @@
  * (Attack: somebody with the login guesses at the recovery code until the owner no longer sees what happened
  * to the passcode, and so has no digest to object to.)
  */
-import type { WayKind } from '../../registration/slot.ts';
+import type { MethodKind } from '../../registration/slot.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Counters } from '../counters.ts';
 import { type Announcement, type SlotEvent, type SlotRecord, UNKNOWN_TIME } from '../record.ts';
@@ -51,16 +51,16 @@ export function guessEvent(
  * @param waiting announcements that still wait; their lines are always kept. (Attack: while the owner objects
  *   to one after the other, the thief announces more, until one is dropped from the history that comes into
  *   force later.)
- * @param way the recovery method whose history this is
+ * @param method the recovery method whose history this is
  */
 export function appendEvent(
   history: readonly SlotEvent[],
   { count = 1, isLate = false, ...event }: NewEvent,
   time: number,
   waiting: readonly Announcement[],
-  way: WayKind,
+  method: MethodKind,
 ): readonly SlotEvent[] {
-  const linesMax = way === 'passcode' || way === 'recovery-code' ? LINES_KEPT : OTHER_LINES_KEPT;
+  const linesMax = method === 'passcode' || method === 'recovery-code' ? LINES_KEPT : OTHER_LINES_KEPT;
   const isSame = (other: SlotEvent) =>
     other.attempt === event.attempt &&
     other.kind === event.kind &&
@@ -91,11 +91,12 @@ export function appendEvent(
  * @param wasReadmitted then some numbers were skipped, and are no guesses
  */
 export function countedEvents(
-  { history = [], standing, announcements = [] }: SlotRecord,
+  { history = [], activeRegistration, announcements = [] }: SlotRecord,
   { active, tried, cleared, locked }: Counters,
   wasReadmitted: boolean,
 ): readonly SlotEvent[] {
-  const activation = standing && decodeMessage('unlock/activate', standing.activation.bytes);
+  const activation =
+    activeRegistration && decodeMessage('unlock/activate', activeRegistration.activation.bytes);
   if (activation?.generation !== active) return history;
   const late = { generation: active, digest: activation.digest, isLate: true };
   const events: NewEvent[] = [];

@@ -34,21 +34,21 @@ const SIGNERS_MIN = 2;
  *   without the order, or puts something else in its place.)
  * @returns a refusal while the order waits, or if it is missing
  */
-export function* isFreed(
+export function* isResetByTenant(
   member: Member,
-  { caller, registration, approval, freed }: MemberRequest & { op: 'register-vote' },
+  { caller, registration, approval, resetOrder }: MemberRequest & { op: 'register-vote' },
   isEmpty: boolean,
 ): Machine<boolean | Refusal> {
-  const place = { ...caller.place, way: PASSCODE };
+  const place = { ...caller.place, method: PASSCODE };
   const slot = slotId(place);
   const { record } = yield* perform('load', { slot });
-  const order = freed && verifyOrder(member, slot, freed);
+  const order = resetOrder && verifyOrder(member, slot, resetOrder);
   const waitMs = member.coolingOff.maxSeconds * 1000;
-  const passed = record?.freeing && passedMs(record.freeing.waited, member.now);
-  const known = passed !== undefined && passed < 2 * waitMs ? record?.freeing : undefined;
+  const passed = record?.pendingReset && passedMs(record.pendingReset.waited, member.now);
+  const stored = passed !== undefined && passed < 2 * waitMs ? record?.pendingReset : undefined;
   if (order === undefined) {
     return (
-      known !== undefined &&
+      stored !== undefined &&
       refuse(
         'not-allowed',
         'the tenant resets this account: only the holder of its signed order can register here',
@@ -62,11 +62,11 @@ export function* isFreed(
     );
   }
   const leftMs = waitMs - (passed ?? 0);
-  if (known?.digest === order.digest)
+  if (stored?.digest === order.digest)
     return leftMs > 0 && !isEmpty
       ? refuseUntilOver(leftMs)
-      : yield* checkOtherWaysDeleted(member, registration);
-  if (isEmpty && known === undefined) return false;
+      : yield* checkOtherMethodsDeleted(member, registration);
+  if (isEmpty && stored === undefined) return false;
   const { earliest, latest } = clockBoundsMs(member);
   const untilMs = order.until * 1000;
   if (untilMs <= latest || untilMs > earliest + waitMs) {
@@ -77,8 +77,8 @@ export function* isFreed(
     );
   }
   const event = { kind: 'freeing', generation: 0, digest: order.digest, attempt: 0 } as const;
-  const freeing = { digest: order.digest, waited: startWaiting(member.now) };
-  yield* perform('save', { slot, record: { place, ...record, freeing }, event });
+  const pendingReset = { digest: order.digest, waited: startWaiting(member.now) };
+  yield* perform('save', { slot, record: { place, ...record, pendingReset }, event });
   return refuseUntilOver(waitMs);
 }
 
@@ -88,18 +88,18 @@ export function* isFreed(
  * votes for a recovery code, and activates it after the owner has registered. The thief's owner key would
  * decide again.)
  */
-function* checkOtherWaysDeleted(
+function* checkOtherMethodsDeleted(
   member: Member,
   { core: { tombstone, place } }: Registration,
 ): Machine<true | Refusal> {
-  const usesUp = !tombstone || place.way.kind === 'passcode';
+  const usesUp = !tombstone || place.method.kind === 'passcode';
   for (const other of usesUp ? accountSlots(place).slice(1) : []) {
     const state = yield* perform('load', { slot: slotId(other) });
     const { voted, active } = state.counters;
     const registration = activeRegistration(member, state);
     const isEmpty = isRefusal(registration) ? active === 0 : registration.core.tombstone;
     if (!isEmpty || voted > active)
-      return refuse('not-allowed', `delete the ${other.way.kind} first, by the same signed order`, {
+      return refuse('not-allowed', `delete the ${other.method.kind} first, by the same signed order`, {
         voted,
         active,
       });

@@ -167,7 +167,7 @@ export function isAtTarget(
   target: Target,
   readmitted: number,
 ): boolean {
-  const activation = record?.standing?.activation;
+  const activation = record?.activeRegistration?.activation;
   const stored = activation && tryVerify(() => decodeMessage('unlock/activate', activation.bytes));
   return (
     readmitted === 0 &&

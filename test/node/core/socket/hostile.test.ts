@@ -76,8 +76,8 @@ const statementsIn = (replies: readonly (Signed | string)[]) =>
   replies.filter((reply) => typeof reply !== 'string');
 
 async function loginAs(user: string) {
-  const { clientKey, pass } = await fleet.login(user);
-  const login = { pass: pass.reveal(), way: PASSCODE, clientKey: clientKey.publicKey };
+  const { clientKey, accessToken } = await fleet.login(user);
+  const login = { accessToken: accessToken.reveal(), method: PASSCODE, clientKey: clientKey.publicKey };
   const place: SlotAddress = (await first.call('login', login)).place;
   const sign = async (fields: Partial<Message<'client/request'>>) => {
     const bytes = encodeMessage('client/request', {
@@ -139,15 +139,15 @@ describe('hostile servers', () => {
   test('cannot log in as somebody else', async () => {
     const [thief, victim] = [await loginAs('bob'), await loginAs('cyd')];
     const own = await thief.sign({ slot: slotId(victim.place) });
-    const [head, , signature] = thief.login.pass.split('.');
-    const [, claims] = victim.login.pass.split('.');
+    const [head, , signature] = thief.login.accessToken.split('.');
+    const [, claims] = victim.login.accessToken.split('.');
     const unsigned = `${toBase64url(utf8('{"alg":"none"}'))}.${claims}.`;
     const asked = (login: object) => ask(first, { op: 'status', ...own, ...login });
     expect([
       await asked({}),
-      await asked({ pass: victim.login.pass }),
-      await asked({ pass: `${head}.${claims}.${signature}` }),
-      await asked({ pass: unsigned }),
+      await asked({ accessToken: victim.login.accessToken }),
+      await asked({ accessToken: `${head}.${claims}.${signature}` }),
+      await asked({ accessToken: unsigned }),
       // They saw the victim's pass and public key go by.
       await asked(victim.login),
     ]).toEqual(['pass-refused', 'pass-refused', 'pass-refused', 'pass-refused', 'not-signed']);

@@ -2,44 +2,50 @@
 import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { describe, expect, test } from 'vitest';
 import { claimsOf } from '../../../../src/client/login/access-token.ts';
-import { makePasses } from '../../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../../src/node/core/login/access-token.ts';
 import { Secret } from '../../../../src/protocol/base/secret.ts';
 import { clientKeyJwk } from '../../../../src/protocol/registration/client-key.ts';
 import { accountId, PASSCODE } from '../../../../src/protocol/registration/slot.ts';
-import { claims, ISSUER, issuerWith, newClientKey, newIssuer, passesWith, thumbprint } from './passes.ts';
+import { claims, ISSUER, issuerWith, newClientKey, newIssuer, thumbprint, verifierWith } from './passes.ts';
 
 const NOW = Date.UTC(2026, 5, 1);
 const NAMESPACE = 'example.org/vault';
 const issuer = await newIssuer();
 const clientKey = newClientKey();
-const passes = (now = NOW) => passesWith(issuer.jwks, NAMESPACE, () => now);
+const accessTokens = (now = NOW) => verifierWith(issuer.jwks, NAMESPACE, () => now);
 const good = claims(clientKey, NOW);
 
 test('a valid pass identifies the caller', async () => {
-  const pass = await issuer.sign(good);
-  const caller = await passes().check(pass, PASSCODE, clientKey);
+  const accessToken = await issuer.sign(good);
+  const caller = await accessTokens().check(accessToken, PASSCODE, clientKey);
   expect(caller.place).toEqual({
     tenant: 'example',
     account: accountId(NAMESPACE, ISSUER, 'alice'),
-    way: PASSCODE,
+    method: PASSCODE,
   });
-  expect(caller.pass.reveal()).toBe(pass);
-  expect(JSON.stringify(caller)).not.toContain(pass);
+  expect(caller.accessToken.reveal()).toBe(accessToken);
+  expect(JSON.stringify(caller)).not.toContain(accessToken);
 });
 
 test('a nonce binds a pass only where the configuration allows it, and never against cnf', async () => {
   const { cnf: _, ...idToken } = { ...good, cnf: undefined, nonce: thumbprint(clientKey) };
-  const allowing = makePasses(NAMESPACE, [issuerWith(issuer.jwks, { boundByNonce: true })], () => NOW);
+  const allowing = accessTokenVerifier(
+    NAMESPACE,
+    [issuerWith(issuer.jwks, { boundByNonce: true })],
+    () => NOW,
+  );
   const { place } = await allowing.check(await issuer.sign(idToken), PASSCODE, clientKey);
   expect(place.account).toBe(accountId(NAMESPACE, ISSUER, 'alice'));
-  await expect(passes().check(await issuer.sign(idToken), PASSCODE, clientKey)).rejects.toThrow('claim');
+  await expect(accessTokens().check(await issuer.sign(idToken), PASSCODE, clientKey)).rejects.toThrow(
+    'claim',
+  );
   const ofAnother = await issuer.sign({ ...idToken, cnf: { jkt: thumbprint(newClientKey()) } });
   await expect(allowing.check(ofAnother, PASSCODE, clientKey)).rejects.toThrow('another client key');
 });
 
 test("both spellings of Google's issuer lead to one account", async () => {
   const google = 'https://accounts.google.com';
-  const node = makePasses(
+  const node = accessTokenVerifier(
     NAMESPACE,
     [issuerWith(issuer.jwks, { issuer: google, boundByNonce: true })],
     () => NOW,
@@ -74,30 +80,36 @@ describe('a pass is refused, and not quoted in the error, if it is', () => {
     ['without a client key', noKey],
     ['for another client key', { ...good, cnf: { jkt: thumbprint(newClientKey()) } }],
   ])('%s', async (_, payload) => {
-    const pass = await issuer.sign(payload);
-    const error = await passes()
-      .check(pass, PASSCODE, clientKey)
+    const accessToken = await issuer.sign(payload);
+    const error = await accessTokens()
+      .check(accessToken, PASSCODE, clientKey)
       .catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'pass-refused' });
-    expect(`${(error as Error).message}${JSON.stringify(error)}`).not.toContain(pass.slice(0, 20));
+    expect(`${(error as Error).message}${JSON.stringify(error)}`).not.toContain(accessToken.slice(0, 20));
   });
 
   test('signed by a stranger', async () => {
-    const pass = await (await newIssuer()).sign(good);
-    await expect(passes().check(pass, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
+    const accessToken = await (await newIssuer()).sign(good);
+    await expect(accessTokens().check(accessToken, PASSCODE, clientKey)).rejects.toMatchObject({
+      code: 'pass-refused',
+    });
   });
 
   test('unsigned, or signed with the public key as an HMAC secret', async () => {
     const body = Buffer.from(JSON.stringify(good)).toString('base64url');
     const none = `${Buffer.from('{"alg":"none"}').toString('base64url')}.${body}.`;
-    await expect(passes().check(none, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
+    await expect(accessTokens().check(none, PASSCODE, clientKey)).rejects.toMatchObject({
+      code: 'pass-refused',
+    });
     const secret = new TextEncoder().encode(JSON.stringify(issuer.jwks.keys[0]));
     const hmac = await new SignJWT(good).setProtectedHeader({ alg: 'HS256', kid: 'one' }).sign(secret);
-    await expect(passes().check(hmac, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
+    await expect(accessTokens().check(hmac, PASSCODE, clientKey)).rejects.toMatchObject({
+      code: 'pass-refused',
+    });
   });
 
   test('not a JWT', async () => {
-    await expect(passes().check('no pass', PASSCODE, clientKey)).rejects.toMatchObject({
+    await expect(accessTokens().check('no pass', PASSCODE, clientKey)).rejects.toMatchObject({
       code: 'pass-refused',
     });
   });
@@ -105,19 +117,25 @@ describe('a pass is refused, and not quoted in the error, if it is', () => {
 
 test('a cached pass still expires, and still belongs to its client key', async () => {
   let now = NOW;
-  const remembering = passesWith(issuer.jwks, NAMESPACE, () => now);
-  const pass = await issuer.sign({ ...good, exp: NOW / 1000 + 30 });
-  await remembering.check(pass, PASSCODE, clientKey);
-  await remembering.check(pass, PASSCODE, clientKey);
-  await expect(remembering.check(pass, PASSCODE, newClientKey())).rejects.toMatchObject({
+  const remembering = verifierWith(issuer.jwks, NAMESPACE, () => now);
+  const accessToken = await issuer.sign({ ...good, exp: NOW / 1000 + 30 });
+  await remembering.check(accessToken, PASSCODE, clientKey);
+  await remembering.check(accessToken, PASSCODE, clientKey);
+  await expect(remembering.check(accessToken, PASSCODE, newClientKey())).rejects.toMatchObject({
     code: 'pass-refused',
   });
   now = NOW + 36_000;
-  await expect(remembering.check(pass, PASSCODE, clientKey)).rejects.toMatchObject({ code: 'pass-refused' });
+  await expect(remembering.check(accessToken, PASSCODE, clientKey)).rejects.toMatchObject({
+    code: 'pass-refused',
+  });
 });
 
 test('a pass is valid for the applications that the configuration names', async () => {
-  const own = makePasses(NAMESPACE, [issuerWith(issuer.jwks, { clients: ['vault', 'command'] })], () => NOW);
+  const own = accessTokenVerifier(
+    NAMESPACE,
+    [issuerWith(issuer.jwks, { clients: ['vault', 'command'] })],
+    () => NOW,
+  );
   const check = async (more: object) =>
     own.check(await issuer.sign({ ...good, ...more }), PASSCODE, clientKey);
   await expect(check({ azp: 'vault' })).resolves.toBeDefined();
@@ -129,7 +147,7 @@ test('a pass is valid for the applications that the configuration names', async 
 test('each account service can issue passes only for its own tenant and accounts', async () => {
   const other = await newIssuer();
   const elsewhere = 'https://login.example.net';
-  const both = makePasses(
+  const both = accessTokenVerifier(
     NAMESPACE,
     [issuerWith(issuer.jwks), issuerWith(other.jwks, { issuer: elsewhere, tenant: 'another' })],
     () => NOW,
@@ -138,7 +156,7 @@ test('each account service can issue passes only for its own tenant and accounts
   expect(place).toEqual({
     tenant: 'another',
     account: accountId(NAMESPACE, elsewhere, 'alice'),
-    way: PASSCODE,
+    method: PASSCODE,
   });
   await expect(both.check(await other.sign(good), PASSCODE, clientKey)).rejects.toMatchObject({
     code: 'pass-refused',

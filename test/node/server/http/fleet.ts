@@ -1,6 +1,6 @@
 /** Fleets whose private keys the test holds, certificates of their nodes, and a vault that only answers. */
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import type { Passes } from '../../../../src/node/core/login/access-token.ts';
+import type { AccessTokenVerifier } from '../../../../src/node/core/login/access-token.ts';
 import { authenticateRequest } from '../../../../src/node/core/login/request-codec.ts';
 import type { MemberPort } from '../../../../src/node/core/member/ports.ts';
 import { issueLeaf } from '../../../../src/node/core/tls.ts';
@@ -68,14 +68,14 @@ export async function credentialsOf(node: Pick<TestNode, 'id' | 'identity' | 'tl
 const absent = () => Promise.reject(new Error('not part of this test'));
 
 /** Answers what a peer listener forwards, for a vault that has no core behind a socket. */
-export function forwardTo({ fleet, member }: ServicePort, passes: Passes) {
+export function forwardTo({ fleet, member }: ServicePort, accessTokens: AccessTokenVerifier) {
   const { ask, changes } = peerOperations;
   return async (operation: 'ask' | 'changes', json: string) => {
     if (operation === 'changes') {
       const { after, limit, brief } = decodeText(changes.request, json, 'the body');
       return encode<unknown>(changes.reply, await member.changes(after, limit, brief));
     }
-    const request = await authenticateRequest(decodeText(ask.request, json, 'the body'), fleet, passes);
+    const request = await authenticateRequest(decodeText(ask.request, json, 'the body'), fleet, accessTokens);
     return encode(ask.reply, await member.ask(request));
   };
 }

@@ -2,7 +2,7 @@
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { makePasses } from '../../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier } from '../../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../../src/node/core/login/issuer-keys.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { claims, issuerWith, newClientKey, newIssuer } from './passes.ts';
@@ -46,12 +46,16 @@ function startedNode(keptMs = 60_000) {
     },
   };
   const keys = issuerKeys({ url }, { kept, keptMs, onTrouble: (why) => told.push(why) });
-  const passes = makePasses('example', [issuerWith(issuer.jwks, { keys: keys.find })], Date.now);
+  const accessTokens = accessTokenVerifier(
+    'example',
+    [issuerWith(issuer.jwks, { keys: keys.find })],
+    Date.now,
+  );
   return {
     told,
     keys,
     logIn: async (by = issuer) =>
-      passes.check(await by.sign(claims(clientKey, Date.now())), PASSCODE, clientKey),
+      accessTokens.check(await by.sign(claims(clientKey, Date.now())), PASSCODE, clientKey),
   };
 }
 

@@ -10,20 +10,20 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 const TARGET_MS = 1000;
-const passOf = (iss: string, person: number) => new UnsecuredJWT({ iss, sub: `${person}` }).encode();
+const accessTokenOf = (iss: string, person: number) => new UnsecuredJWT({ iss, sub: `${person}` }).encode();
 const never = () => new Promise<void>(() => undefined);
 
 /** A node of the tenants a and b, at which requests of a, in this stage, have just waited in vain. */
 async function refusing(stage: Stage) {
   const admission = new Admission(TARGET_MS, () => Date.now());
   const shedder = new LoadShedder(admission);
-  for (const tenant of 'ab') shedder.learn(passOf(tenant, 0), tenant);
+  for (const tenant of 'ab') shedder.learn(accessTokenOf(tenant, 0), tenant);
   for (let i = 0; i <= admission.limit; i += 1)
     admission.run({ tenant: 'a', account: `${i}` as Id, stage }, vi.fn(), never, () => false).catch(String);
   await vi.advanceTimersByTimeAsync(TARGET_MS / 2);
-  const enters = (pass: string): boolean => {
+  const enters = (accessToken: string): boolean => {
     const perform = vi.fn(never);
-    shedder.run(pass, perform).catch(String);
+    shedder.run(accessToken, perform).catch(String);
     return perform.mock.calls.length > 0;
   };
   return { admission, shedder, enters };
@@ -37,7 +37,7 @@ test('only new people of the overloaded tenant are shed, once four are here, and
       const { admission, enters } = await refusing('recovering');
       const ofA = crowd.filter(([iss]) => iss === 'a');
       const first = [...new Set(ofA.map(([, person]) => person))].slice(0, 4);
-      const shed = crowd.filter((one) => !enters(passOf(...one)));
+      const shed = crowd.filter((one) => !enters(accessTokenOf(...one)));
       expect(shed).toEqual(ofA.filter(([, person]) => !first.includes(person)));
       expect(admission.refused.get('recovering')).toBe(1 + shed.length);
     }),
@@ -47,22 +47,22 @@ test('nobody is shed while only registrations are refused, because it might be a
   fc.assert(
     fc.asyncProperty(crowds, async (crowd) => {
       const { enters } = await refusing('registering');
-      expect(crowd.filter((one) => !enters(passOf(...one)))).toEqual([]);
+      expect(crowd.filter((one) => !enters(accessTokenOf(...one)))).toEqual([]);
     }),
   ));
 
 test('forged passes cannot keep the shedding up', async () => {
   const { enters } = await refusing('recovering');
   for (let i = 0; i < 20; i += 1) {
-    expect(enters(passOf('a', i))).toBe(i < 4);
+    expect(enters(accessTokenOf('a', i))).toBe(i < 4);
     await vi.advanceTimersByTimeAsync(TARGET_MS / 10);
   }
-  expect(enters(passOf('a', 20))).toBe(true);
+  expect(enters(accessTokenOf('a', 20))).toBe(true);
 });
 
 test('a request that fails gives its place back, and what is no pass goes on to be refused as such', async () => {
   const { shedder, enters } = await refusing('recovering');
   for (let i = 0; i < 9; i += 1)
-    await expect(shedder.run(passOf('a', i), () => Promise.reject('failed'))).rejects.toBe('failed');
+    await expect(shedder.run(accessTokenOf('a', i), () => Promise.reject('failed'))).rejects.toBe('failed');
   expect(enters('no.pass')).toBe(true);
 });

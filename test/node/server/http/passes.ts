@@ -8,7 +8,7 @@ import {
   type JWTPayload,
   SignJWT,
 } from 'jose';
-import { type Issuer, makePasses } from '../../../../src/node/core/login/access-token.ts';
+import { accessTokenVerifier, type Issuer } from '../../../../src/node/core/login/access-token.ts';
 import { idToBytes, toBase64url } from '../../../../src/protocol/base/bytes.ts';
 import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 
@@ -27,8 +27,8 @@ export const issuerWith = (jwks: JSONWebKeySet, changed: Partial<Issuer> = {}): 
 });
 
 /** The passes of one account service. */
-export const passesWith = (jwks: JSONWebKeySet, namespace: string, clock = Date.now) =>
-  makePasses(namespace, [issuerWith(jwks)], clock);
+export const verifierWith = (jwks: JSONWebKeySet, namespace: string, clock = Date.now) =>
+  accessTokenVerifier(namespace, [issuerWith(jwks)], clock);
 
 export function newClientKey(): Uint8Array {
   const ecdh = createECDH('prime256v1');

@@ -32,20 +32,20 @@ import { CHECKED_BYTES } from '../../../../src/protocol/oprf/checked.ts';
 import { PASSCODE } from '../../../../src/protocol/registration/slot.ts';
 import { calm } from './calm.ts';
 import { newFleet, newPair, type TestNode, unpublished, vaultOf } from './fleet.ts';
-import { claims, newClientKey, newIssuer, passesWith } from './passes.ts';
+import { claims, newClientKey, newIssuer, verifierWith } from './passes.ts';
 
 const { fleet, nodes } = newFleet();
 const [one, two] = nodes as [TestNode, TestNode];
 const issuer = await newIssuer();
 const clientKey = newClientKey();
-const pass = await issuer.sign(claims(clientKey, Date.now()));
+const accessToken = await issuer.sign(claims(clientKey, Date.now()));
 const statement = { bytes: Uint8Array.of(1, 2), signature: new Uint8Array(64) };
-const standing = { registration: Uint8Array.of(9), votes: [statement], activation: statement };
+const activeRegistration = { registration: Uint8Array.of(9), votes: [statement], activation: statement };
 const reply = {
   said: [{ node: one.id, signed: statement }],
   refused: [{ node: two.id, refusal: { refused: 'locked', message: 'no' } as const }],
 };
-const caller = { place: { tenant: 'example', way: PASSCODE }, clientKey };
+const caller = { place: { tenant: 'example', method: PASSCODE }, clientKey };
 
 const tls = newPair();
 const certificates = await makeTlsCertificates(
@@ -70,7 +70,7 @@ const record =
     return Promise.resolve(outcome);
   };
 const clients = {
-  status: record('status', { ...reply, standing }),
+  status: record('status', { ...reply, activeRegistration }),
   register: record('register', reply),
   activate: record('activate', reply),
   attempt: record('attempt', { ...reply, votes: [statement] }),
@@ -79,12 +79,12 @@ const clients = {
     return Promise.reject(new HoldfastError('not-signed', 'the signature does not verify', { got: 1 }));
   },
   cancel: (place: unknown) => record('cancel', { storedBy: [one.id], refused: reply.refused })(place),
-  events: () => Promise.reject(new Error(`a bug that would print ${pass}`)),
+  events: () => Promise.reject(new Error(`a bug that would print ${accessToken}`)),
 } as unknown as CoordinatorPort;
 
 const trace: string[] = [];
 const logger = pino({ level: 'trace' }, { write: (line: string) => void trace.push(line) });
-const passes = passesWith(issuer.jwks, fleet.namespace);
+const accessTokens = verifierWith(issuer.jwks, fleet.namespace);
 let health: Health = {
   membership: 'voting',
   sequence: 7n,
@@ -115,7 +115,7 @@ const parts = {
   ...calm,
   surroundings: { ...calm.surroundings, certificate },
   vault,
-  passes,
+  accessTokens,
   limitTenant: (name: string) => limited.push(name),
   admission: new Admission(60_000),
   tenants: {
@@ -167,22 +167,22 @@ const element = new Uint8Array(CHECKED_BYTES).fill(3);
 const bodies = {
   status: { request: statement },
   register: { request: statement, registration: Uint8Array.of(1) },
-  activate: { standing },
+  activate: { activeRegistration },
   attempt: { request: statement, element },
   confirm: { confirmed: { confirm: statement, votes: [statement] } },
-  cancel: { cancelled: { by: { tenant: 'example', account: one.id, way: PASSCODE }, cancel: statement } },
+  cancel: { cancelled: { by: { tenant: 'example', account: one.id, method: PASSCODE }, cancel: statement } },
   events: { request: statement },
 };
 const spell = (operation: keyof typeof bodies) =>
   JSON.stringify(
-    encodeJson<unknown>(requests[operation], { way: PASSCODE, clientKey, ...bodies[operation] }),
+    encodeJson<unknown>(requests[operation], { method: PASSCODE, clientKey, ...bodies[operation] }),
   );
 
 const attemptOn = (element: Uint8Array) =>
   JSON.stringify({ ...JSON.parse(spell('attempt')), element: toBase64url(element) });
 
 async function post(path: string, body: string | Buffer, headers: Record<string, string> = {}, at = base) {
-  const sent = { 'content-type': 'application/json', authorization: `Bearer ${pass}`, ...headers };
+  const sent = { 'content-type': 'application/json', authorization: `Bearer ${accessToken}`, ...headers };
   const response = await request(`${at}${path}`, { method: 'POST', body, headers: sent, dispatcher: agent });
   return {
     status: response.statusCode,
@@ -230,10 +230,10 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
 
 test('the listener sheds a status before its pass is checked, and logs no more than for any request', async () => {
   const admission = new Admission(60_000);
-  const check = vi.fn(passes.check);
+  const check = vi.fn(accessTokens.check);
   const meter = createMetrics(token, admission);
   const listener = await startPublicListener(
-    { ...parts, admission, passes: { check } },
+    { ...parts, admission, accessTokens: { check } },
     { ...options, meter },
   );
   open.push(listener);
@@ -254,7 +254,10 @@ test('the listener sheds a status before its pass is checked, and logs no more t
 describe('the public listener passes on', () => {
   test('status, with the registration in force', async () => {
     const { status, body } = await post('/v1/status', spell('status'));
-    expect([status, decodeJson(envelope, body, 'the answer')]).toEqual([200, { ...reply, standing }]);
+    expect([status, decodeJson(envelope, body, 'the answer')]).toEqual([
+      200,
+      { ...reply, activeRegistration },
+    ]);
     expect(calls.at(-1)).toMatchObject({ operation: 'status', asked: { request: statement, caller } });
   });
 
@@ -310,7 +313,11 @@ describe('the public listener passes on', () => {
 
   test('nothing about a bug, except that there was one', async () => {
     const { status, body } = await post('/v1/events', spell('events'));
-    expect([status, body.error?.code, JSON.stringify(body).includes(pass)]).toEqual([500, 'alarm', false]);
+    expect([status, body.error?.code, JSON.stringify(body).includes(accessToken)]).toEqual([
+      500,
+      'alarm',
+      false,
+    ]);
   });
 });
 
@@ -329,7 +336,9 @@ describe('the listener refuses, before the vault is asked,', () => {
 
   test('a request without a pass, with a forged one, or with one for another client key', async () => {
     await refused([401, 'pass-refused'], '/v1/status', spell('status'), { authorization: '' });
-    await refused([401, 'pass-refused'], '/v1/status', spell('status'), { authorization: `Basic ${pass}` });
+    await refused([401, 'pass-refused'], '/v1/status', spell('status'), {
+      authorization: `Basic ${accessToken}`,
+    });
     await refused([401, 'pass-refused'], '/v1/status', spell('status'), {
       authorization: `Bearer ${'x'.repeat(5000)}`,
     });
@@ -577,8 +586,8 @@ test('the log contains nothing of a request but its path and outcome', () => {
   expect(lines).toContain('/v1/status');
   expect(lines).toContain('not-signed');
   for (const secret of [
-    pass,
-    pass.split('.')[1]!.slice(0, 30),
+    accessToken,
+    accessToken.split('.')[1]!.slice(0, 30),
     toBase64url(clientKey),
     'AQI',
     'authorization',

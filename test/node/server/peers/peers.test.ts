@@ -26,15 +26,15 @@ import {
   unpublished,
   vaultOf,
 } from '../http/fleet.ts';
-import { claims, newClientKey, newIssuer, passesWith } from '../http/passes.ts';
+import { claims, newClientKey, newIssuer, verifierWith } from '../http/passes.ts';
 
 const { fleet, nodes } = newFleet();
 const [one, two, three] = nodes as [TestNode, TestNode, TestNode];
 const issuer = await newIssuer();
-const passes = passesWith(issuer.jwks, fleet.namespace);
+const accessTokens = verifierWith(issuer.jwks, fleet.namespace);
 const slot = hash(Uint8Array.of(1));
 const statement = { bytes: Uint8Array.of(1, 2), signature: new Uint8Array(64) };
-const lock = { op: 'lock', place: { tenant: 'example', account: slot, way: PASSCODE } } as const;
+const lock = { op: 'lock', place: { tenant: 'example', account: slot, method: PASSCODE } } as const;
 
 const open: { close(deadlineMs: number): Promise<unknown> }[] = [];
 afterAll(() => Promise.all(open.map((it) => it.close(100))));
@@ -64,8 +64,8 @@ async function serve(credentials: TlsCredentials, member = answering, publicatio
   const listener = await startPeerListener(vault, {
     address,
     credentials,
-    passes,
-    forward: forwardTo(vault, passes),
+    accessTokens,
+    forward: forwardTo(vault, accessTokens),
     publication,
     ...bounds,
     logger,
@@ -160,14 +160,18 @@ describe('two nodes of a fleet', () => {
       },
     });
     const link = await reach(port, await credentialsOf(two));
-    const caller = await passes.check(await issuer.sign(claims(clientKey, Date.now())), PASSCODE, clientKey);
+    const caller = await accessTokens.check(
+      await issuer.sign(claims(clientKey, Date.now())),
+      PASSCODE,
+      clientKey,
+    );
     const status = { op: 'status', caller, request: statement } as const;
     await expect(link.ask(status)).resolves.toEqual(statement);
     expect(asked).toEqual([status]);
     const forged = await (await newIssuer()).sign(claims(clientKey, Date.now()));
     const forging = {
       ...status,
-      caller: { ...caller, pass: { reveal: () => forged } as typeof caller.pass },
+      caller: { ...caller, accessToken: { reveal: () => forged } as typeof caller.accessToken },
     };
     await expect(link.ask(forging)).rejects.toMatchObject({ code: 'pass-refused' });
     expect(asked).toHaveLength(1);

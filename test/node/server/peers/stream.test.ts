@@ -29,7 +29,7 @@ import {
   unpublished,
   vaultOf,
 } from '../http/fleet.ts';
-import { newIssuer, passesWith } from '../http/passes.ts';
+import { newIssuer, verifierWith } from '../http/passes.ts';
 
 // Whether a stream counts as silent must not depend on how busy this machine is.
 beforeEach(() => {
@@ -91,7 +91,7 @@ async function twoNodes(answer: (word: string) => string | Promise<string>) {
   };
   const parts = {
     credentials: await credentialsOf(one),
-    passes: passesWith((await newIssuer()).jwks, ''),
+    accessTokens: verifierWith((await newIssuer()).jwks, ''),
     publication: unpublished,
     logger,
   };
@@ -101,7 +101,7 @@ async function twoNodes(answer: (word: string) => string | Promise<string>) {
   };
   const vault = vaultOf(fleet, one, member);
   const listener = await startPeerListener(vault, {
-    forward: forwardTo(vault, parts.passes),
+    forward: forwardTo(vault, parts.accessTokens),
     address: { host: '127.0.0.1', port: 0 },
     ...parts,
     ...limits,
@@ -126,7 +126,7 @@ async function twoNodes(answer: (word: string) => string | Promise<string>) {
     await Promise.all([peers.close(), listener.close(0)]);
   });
   const ask = (tenant: string, { signal } = new AbortController()) =>
-    peers.at(one.id, signal).ask({ op: 'lock', place: { tenant, account: NO_ID, way: PASSCODE } });
+    peers.at(one.id, signal).ask({ op: 'lock', place: { tenant, account: NO_ID, method: PASSCODE } });
   await expect.poll(() => ask('first').then(() => streamed.mock.calls.length)).toBe(1);
   return {
     ask,

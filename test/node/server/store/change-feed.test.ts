@@ -24,7 +24,10 @@ const voteFor = (attempt: number) =>
   signed(encodeMessage('node/attempt-vote', { ...head, attempt, element: anyId(), sequence: 1n }));
 
 const CHANGES = {
-  register: ({ place }) => ({ place, standing: { registration: anySigned().bytes, votes: [], activation } }),
+  register: ({ place }) => ({
+    place,
+    activeRegistration: { registration: anySigned().bytes, votes: [], activation },
+  }),
   acknowledge: (record) => ({ ...record, activationAck: anySigned() }),
   vote: (record) => ({ ...record, attemptVote: anySigned() }),
   guess: (record, step) => ({ ...record, attempt: { votes: [voteFor(step + 1)] } }),

@@ -50,7 +50,7 @@ test.each(kinds)(
       const store = await openRecords(await openSite(site), tagOf('token'), (_, why) => expect.fail(why));
       for (const [digit, n] of acknowledged) {
         const account = digit.repeat(64) as Id;
-        const record = await store.load(slotId({ tenant: 'tenant', account, way: PASSCODE }));
+        const record = await store.load(slotId({ tenant: 'tenant', account, method: PASSCODE }));
         expect(record?.grace?.passedMs).toBeGreaterThanOrEqual(n);
         expect(await store.seen(account)).toBeGreaterThanOrEqual(BigInt(n));
       }

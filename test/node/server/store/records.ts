@@ -16,7 +16,7 @@ export const tagOf = (secret: string) => async (bytes: Uint8Array) =>
 
 export const anyId = (): Id => toHex(noise(32)) as Id;
 export const anySigned = (): Signed => ({ bytes: noise(250), signature: noise(64) });
-export const anyPlace = (): SlotAddress => ({ tenant: 'tenant', account: anyId(), way: PASSCODE });
+export const anyPlace = (): SlotAddress => ({ tenant: 'tenant', account: anyId(), method: PASSCODE });
 
 export const anyWaited = (): WaitProgress => ({
   passedMs: 5,
@@ -25,7 +25,11 @@ export const anyWaited = (): WaitProgress => ({
 
 export function anyProof(): Proof {
   return {
-    standing: { registration: noise(1200), votes: [anySigned(), anySigned()], activation: anySigned() },
+    activeRegistration: {
+      registration: noise(1200),
+      votes: [anySigned(), anySigned()],
+      activation: anySigned(),
+    },
     attempt: { votes: [anySigned(), anySigned()] },
   };
 }

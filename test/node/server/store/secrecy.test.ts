@@ -38,10 +38,10 @@ const SUBJECTS = Array.from({ length: 100 }, (_, i) => `+49 30 555${i.toString()
 const CUSTOMERS = SUBJECTS.filter((_, i) => i % 9 === 0);
 const TIME = 1_765_432_109_876;
 const placesOf = (subject: string): readonly SlotAddress[] =>
-  [PASSCODE, RECOVERY_CODE].map((way) => ({
+  [PASSCODE, RECOVERY_CODE].map((method) => ({
     tenant: 'tenant',
     account: accountId('https://a.example', 'issuer', subject),
-    way,
+    method,
   }));
 
 /** Bytes that would reveal a subject or the time, in every encoding that the store uses. */

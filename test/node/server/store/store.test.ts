@@ -114,7 +114,7 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       const begin = async (tenant: string) => {
         const { slot, record } = anyRecord({ ...anyPlace(), tenant });
         await store.save(slot, record);
-        const code = { ...record.place, way: RECOVERY_CODE };
+        const code = { ...record.place, method: RECOVERY_CODE };
         await store.save(slotId(code), { ...record, place: code });
         await store.save(slot, { ...record, ...anyProof() });
       };
@@ -191,7 +191,11 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
         expect(await columns()).toEqual({ proof, own, guesses: expect.any(Uint8Array) });
         expect(await store.load(slot)).toEqual({ ...guessed, attemptVote: voted.attemptVote });
         expect((await store.changesAfter(next, 1)).changes).toEqual([
-          { cursor: next + 1, slot, proof: { standing: record.standing, attempt: guessed.attempt } },
+          {
+            cursor: next + 1,
+            slot,
+            proof: { activeRegistration: record.activeRegistration, attempt: guessed.attempt },
+          },
         ]);
       });
 
@@ -279,7 +283,10 @@ describe.each([sqliteKind(), postgresKind()])('on $name,', (kind) => {
       expect(seen).toEqual([...all.slice(1).map(({ slot }) => slot), first.slot]);
       expect((await store.changesAfter(cursor, 3)).head).toBe(cursor);
       const [last] = (await store.changesAfter(cursor - 1, 1)).changes;
-      expect(last?.proof).toEqual({ standing: changed.standing, attempt: changed.attempt });
+      expect(last?.proof).toEqual({
+        activeRegistration: changed.activeRegistration,
+        attempt: changed.attempt,
+      });
     });
 
     test("leaves out the member's own votes", async () => {

@@ -13,7 +13,7 @@ const store = await openRecords(await openSite(JSON.parse(site) as Site), tagOf(
 const accounts = Array.from({ length: 8 }, (_, i) => `${i}`.repeat(64) as Id);
 
 async function saveOn(account: Id): Promise<never> {
-  const place = { tenant: 'tenant', account, way: PASSCODE };
+  const place = { tenant: 'tenant', account, method: PASSCODE };
   const slot = slotId(place);
   for (let n = Number(from); ; n += 1) {
     await store.save(slot, { place, grace: { passedMs: n, noted: { wallMs: n, run: 'run', steadyMs: n } } });

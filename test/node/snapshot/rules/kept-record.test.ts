@@ -1,6 +1,6 @@
 /** A device gives up the record that it keeps only for one that follows it (docs/spec/restore.md, "Devices"). */
 import { expect, test } from 'vitest';
-import { memoryMemos } from '../../../../src/client/device-state/pending-store.ts';
+import { memoryPendingStore } from '../../../../src/client/device-state/pending-store.ts';
 import { keepRecord, loadRecord, type Reader } from '../../../../src/client/fleet-restore/records.ts';
 import type { SlotStatus } from '../../../../src/protocol/quorum/client/status.ts';
 import { inEra } from '../../../../src/protocol/quorum/eras.ts';
@@ -11,12 +11,12 @@ import { type Certified, FLEET, headOf, record, type TokenName, verify } from '.
 const OLD: TokenName[] = ['a0', 'b0'];
 const NEW: TokenName[] = ['a1', 'b1'];
 
-function statusOf({ standing }: Certified): SlotStatus {
-  const report = headOf({ standing }) as unknown as SlotStatus['reports'][number];
+function statusOf({ activeRegistration }: Certified): SlotStatus {
+  const report = headOf({ activeRegistration }) as unknown as SlotStatus['reports'][number];
   return {
     reports: [report, report],
-    registration: registrationOf(standing, FLEET),
-    proof: standing,
+    registration: registrationOf(activeRegistration, FLEET),
+    proof: activeRegistration,
     locked: false,
   };
 }
@@ -27,13 +27,16 @@ test.each([
   [2, NEW, 3, OLD, false],
 ])(
   'generation %i by %s gives way to %i by %s: %s',
-  async (generation, voters, next, nextVoters, givesWay) => {
+  async (generation, voters, next, nextVoters, isReplaceable) => {
     const [kept, shown] = [await record(generation, voters), await record(next, nextVoters)];
-    const { place } = registrationOf(kept.standing, FLEET).core;
-    const reader = { memos: memoryMemos(), client: { fleet: FLEET, verify, place } } as unknown as Reader;
+    const { place } = registrationOf(kept.activeRegistration, FLEET).core;
+    const reader = {
+      pendingStore: memoryPendingStore(),
+      client: { fleet: FLEET, verify, place },
+    } as unknown as Reader;
     for (const one of [kept, shown]) await keepRecord(reader, PASSCODE, statusOf(one));
-    expect(headOf({ standing: (await loadRecord(reader, PASSCODE))! })).toEqual(
-      headOf(givesWay ? shown : kept),
+    expect(headOf({ activeRegistration: (await loadRecord(reader, PASSCODE))! })).toEqual(
+      headOf(isReplaceable ? shown : kept),
     );
   },
 );

@@ -8,13 +8,13 @@ const OLD: TokenName[] = ['a0', 'b0'];
 const NEW: TokenName[] = ['a1', 'b1'];
 const first = await record(1, OLD);
 const late = await record(3, OLD);
-const bare = { standing: late.standing };
+const bare = { activeRegistration: late.activeRegistration };
 const onlyForA = await record(3, OLD, { dealtTo: ['a0'] });
 const onlyForB = await record(3, OLD, { dealtTo: ['b0'] });
 const deletion = await record(3, OLD, { isDeletion: true });
 const change = await record(2, NEW);
-const oldCode = await record(1, OLD, { way: RECOVERY_CODE });
-const newCode = await record(1, NEW, { way: RECOVERY_CODE });
+const oldCode = await record(1, OLD, { method: RECOVERY_CODE });
+const newCode = await record(1, NEW, { method: RECOVERY_CODE });
 
 const restored = (absent: TokenName[] = []) => restoredMember('a1', { restored: restoreBy(NEW), absent });
 
@@ -39,7 +39,7 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
     ['after a change of another slot', [first, newCode], late, [], 'stale-generation'],
     ['into an empty slot of a changed account', [newCode], late, [], 'stale-generation'],
     ['one that is in force already', [late, newCode], bare, [], true],
-    ['a further change', [first, newCode], { standing: change.standing }, [], true],
+    ['a further change', [first, newCode], { activeRegistration: change.activeRegistration }, [], true],
   ])('%s', async (_, held, proof, absent, outcome) => {
     const member = await restored(absent);
     await member.hold(...held);
@@ -66,10 +66,10 @@ describe.each(['client', 'peer'])('after a restore, from a %s', (from) => {
 
   test('a record that only survivors voted for is taken after a change, if it opens', async () => {
     const member = await restoredMember('a1', { restored: restoreBy(['a1']), absent: ['c0'] });
-    const { standing, copies } = await record(3, ['b0', 'c0']);
-    await member.hold(first, await record(1, ['a1', 'b0'], { way: RECOVERY_CODE }));
-    expect(await send(member, { standing }, from)).toBe(from === 'client' && 'share-refused');
-    expect(await send(member, { standing, copies: copies! }, from)).toBe(true);
+    const { activeRegistration, copies } = await record(3, ['b0', 'c0']);
+    await member.hold(first, await record(1, ['a1', 'b0'], { method: RECOVERY_CODE }));
+    expect(await send(member, { activeRegistration }, from)).toBe(from === 'client' && 'share-refused');
+    expect(await send(member, { activeRegistration, copies: copies! }, from)).toBe(true);
   });
 });
 
@@ -82,7 +82,9 @@ test('a locked record needs no share', async () => {
 test('nobody learns from a forged record whether an account has changed', async () => {
   const member = await restored();
   await member.hold(newCode);
-  const forged = { standing: { ...late.standing, votes: first.standing.votes } };
+  const forged = {
+    activeRegistration: { ...late.activeRegistration, votes: first.activeRegistration.votes },
+  };
   await expect(send(member, forged, 'client')).rejects.toMatchObject({ code: 'not-certified' });
 });
 

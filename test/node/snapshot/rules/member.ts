@@ -126,11 +126,11 @@ export async function memberOf(name: TokenName, entry: Entry = {}) {
     },
     async holds(proof: Certified): Promise<boolean> {
       const { slot, generation, digest } = headOf(proof);
-      const standing = (await driver.load(slot))?.standing;
+      const activeRegistration = (await driver.load(slot))?.activeRegistration;
       return (
         (await counters.read(slot)).active === generation &&
-        standing !== undefined &&
-        headOf({ standing }).digest === digest
+        activeRegistration !== undefined &&
+        headOf({ activeRegistration }).digest === digest
       );
     },
     async loseStore(): Promise<void> {

@@ -41,7 +41,7 @@ const [first, second] = [await record(1, OLD), await record(2, OLD)];
 const forTwo = await record(1, OLD, { dealtTo: OLD });
 const forOne = await record(1, OLD, { dealtTo: ['a0'] });
 const forOthers = await record(1, OLD, { dealtTo: ['a1', 'b1', 'c1'] });
-const withoutShares = dropShares(registrationOf(first.standing, FLEET), FLEET).bytes;
+const withoutShares = dropShares(registrationOf(first.activeRegistration, FLEET), FLEET).bytes;
 const deletion = await record(1, OLD, { isDeletion: true });
 
 async function partOf({ parts, driver }: LoneMember): Promise<Part> {
@@ -85,7 +85,7 @@ describe('a writer', () => {
     [forTwo, 1, 0],
     [forOne, 1, 1],
     [forOthers, 1, 1],
-    [{ standing: { ...first.standing, registration: withoutShares } }, 1, 1],
+    [{ activeRegistration: { ...first.activeRegistration, registration: withoutShares } }, 1, 1],
     [deletion, 0, 0],
     [locked(first), 0, 0],
   ])('counts the records that spares cannot open (%#)', async (proof, incomplete, unrestorable) => {
@@ -222,7 +222,9 @@ describe('an importer', () => {
   });
 
   test('skips a forged proof, but no failure of its own', async () => {
-    const forged = { standing: { ...second.standing, votes: first.standing.votes } };
+    const forged = {
+      activeRegistration: { ...second.activeRegistration, votes: first.activeRegistration.votes },
+    };
     const { run, holds, parts } = await spareFor(partWith('a0', [forged]), partWith('b0', [first]));
     vi.spyOn(parts.store, 'save').mockRejectedValueOnce(new HoldfastError('overloaded', 'the disk is full'));
     await expect(run()).rejects.toThrow('the disk is full');

@@ -130,7 +130,7 @@ test('a spare opens with its import and readmission', async () => {
   await member.counters.readmit(2, true);
   expect(await closedFor(member)).toEqual([false, false, false]);
   member.entry.restored = { ...restored, entry: 3 };
-  for (const way of [PASSCODE, RECOVERY_CODE]) member.driver.deferred.add(slotOf(way), 2);
+  for (const method of [PASSCODE, RECOVERY_CODE]) member.driver.deferred.add(slotOf(method), 2);
   expect(await closedFor(member, member.driver)).toEqual([false, true, false]);
 });
 

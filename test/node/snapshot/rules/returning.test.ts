@@ -21,8 +21,8 @@ const NEW: TokenName[] = ['a1', 'b1'];
 const restored = restoreBy(NEW);
 const [first, second, third] = [await record(1, OLD), await record(2, OLD), await record(3, OLD)];
 const change = await record(2, NEW);
-const oldCode = await record(1, OLD, { way: RECOVERY_CODE });
-const newCode = await record(1, NEW, { way: RECOVERY_CODE });
+const oldCode = await record(1, OLD, { method: RECOVERY_CODE });
+const newCode = await record(1, NEW, { method: RECOVERY_CODE });
 const running = new AbortController().signal;
 
 test.each<[TokenName, number, boolean, boolean]>([
@@ -55,7 +55,7 @@ describe('without the entry', () => {
   function hear({ driver: { absence } }: LoneMember, stated: Hellos, answered = NEW): number {
     const hellos = (Object.keys(stated) as TokenName[]).map((name) => helloOf(name, stated[name]!));
     absence.learnFromHellos(
-      [...hellos, ...change.standing.votes],
+      [...hellos, ...change.activeRegistration.votes],
       new Map(answered.map((name) => [tokenOf(name).node, 0n])),
     );
     return absence.missedEntry;
@@ -128,8 +128,8 @@ test.each([
 test('another certificate of its own record is no change', async () => {
   const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));
   const { service, hold, driver } = await returning([], []);
-  await hold({ standing: first.standing });
-  await service.teach({ ...first, standing: { ...first.standing, votes } });
+  await hold({ activeRegistration: first.activeRegistration });
+  await service.teach({ ...first, activeRegistration: { ...first.activeRegistration, votes } });
   expect(driver.absence.overwritten.size).toBe(0);
 });
 

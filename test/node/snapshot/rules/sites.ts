@@ -30,7 +30,12 @@ import { copyScalar } from '../../../../src/protocol/registration/copy.ts';
 import { DEFAULT_KDF } from '../../../../src/protocol/registration/kdf.ts';
 import { parseRegistration } from '../../../../src/protocol/registration/registration.ts';
 import { PKCS8_SCALAR_AT, wrappingKey } from '../../../../src/protocol/registration/seal.ts';
-import { accountId, PASSCODE, slotId, type WayIn } from '../../../../src/protocol/registration/slot.ts';
+import {
+  accountId,
+  PASSCODE,
+  type RecoveryMethodId,
+  slotId,
+} from '../../../../src/protocol/registration/slot.ts';
 import { decodeMessage, type MessageType } from '../../../../src/protocol/statements/message.ts';
 import type { Sign } from '../../../../src/protocol/statements/signed.ts';
 
@@ -119,22 +124,22 @@ export function restoreBy(names: readonly TokenName[], entry = 2, snapshot = NO_
   };
 }
 
-const placeOf = (way: WayIn, user: string) => ({
+const placeOf = (method: RecoveryMethodId, user: string) => ({
   tenant: 'test',
   account: accountId('test', 'test', user),
-  way,
+  method,
 });
-export const slotOf = (way = PASSCODE, user = 'ada'): Id => slotId(placeOf(way, user));
+export const slotOf = (method = PASSCODE, user = 'ada'): Id => slotId(placeOf(method, user));
 
 interface RecordOptions {
-  readonly way?: WayIn;
+  readonly method?: RecoveryMethodId;
   readonly user?: string;
   readonly isDeletion?: boolean;
   /** The tokens that get a share, with a copy for their spares. By default the first ones. */
   readonly dealtTo?: readonly TokenName[];
 }
 
-export type Certified = Proof & { readonly standing: ProvenRegistration };
+export type Certified = Proof & { readonly activeRegistration: ProvenRegistration };
 
 const unlockKeys = new Map<Id, Sign>();
 
@@ -143,8 +148,8 @@ export async function record(
   voters: readonly TokenName[],
   options: RecordOptions = {},
 ): Promise<Certified> {
-  const { way = PASSCODE, user = 'ada', isDeletion, dealtTo = ['a0', 'b0', 'c0'] } = options;
-  const place = placeOf(way, user);
+  const { method = PASSCODE, user = 'ada', isDeletion, dealtTo = ['a0', 'b0', 'c0'] } = options;
+  const place = placeOf(method, user);
   const tools = {
     random: systemRandom,
     argon2id: (input: Uint8Array) => createHash('sha256').update(input).digest(),
@@ -168,16 +173,16 @@ export async function record(
     sign,
   );
   unlockKeys.set(digest, sign);
-  return { standing: { registration, votes, activation }, ...(copies && { copies }) };
+  return { activeRegistration: { registration, votes, activation }, ...(copies && { copies }) };
 }
 
-export const headOf = ({ standing }: Certified) =>
-  decodeMessage('unlock/activate', standing.activation.bytes);
+export const headOf = ({ activeRegistration }: Certified) =>
+  decodeMessage('unlock/activate', activeRegistration.activation.bytes);
 
-export function locked({ standing }: Certified): Certified {
-  const fields = { ...headOf({ standing }), cleared: 0, tried: 10 };
+export function locked({ activeRegistration }: Certified): Certified {
+  const fields = { ...headOf({ activeRegistration }), cleared: 0, tried: 10 };
   return {
-    standing,
+    activeRegistration,
     lock: (['a0', 'b0'] as const).map((name) => signedBy(name, 'node/lock-statement', fields)),
   };
 }

@@ -42,8 +42,8 @@ describe('the development account service', () => {
     const url = await start();
     const { publicKey } = await generateClientKey();
     const response = await post(url, JSON.stringify({ user: 'alice', clientKey: clientKeyJwk(publicKey) }));
-    const { pass } = (await response.json()) as { pass: string };
-    const { payload } = await jwtVerify(pass, createLocalJWKSet(await publicKeys(dataDir)), {
+    const { pass: accessToken } = (await response.json()) as { pass: string };
+    const { payload } = await jwtVerify(accessToken, createLocalJWKSet(await publicKeys(dataDir)), {
       issuer: 'https://accounts.example',
     });
     expect(payload.sub).toBe('alice');

@@ -64,8 +64,8 @@ describe('signing in', () => {
     const { key, login } = await signIn();
     expect(login.name).toBe('alice');
     const again = await refreshLogin(provider, key, login);
-    for (const pass of [login.pass, again?.pass ?? '']) {
-      const { payload } = await jwtVerify(pass, createLocalJWKSet(await publicKeys(dataDir)), {
+    for (const accessToken of [login.accessToken, again?.accessToken ?? '']) {
+      const { payload } = await jwtVerify(accessToken, createLocalJWKSet(await publicKeys(dataDir)), {
         ...provider,
         audience: 'vault',
       });

@@ -16,8 +16,8 @@ export async function inspect(database: Database): Promise<Inspection> {
   const [exists] = await database.run(TABLES_EXIST);
   const [found] = exists ? await database.run<OwnerRow>(owner.read) : [];
   if (found !== undefined && found.version !== VERSION && found.version !== RETIRED) {
-    const way = 'start that release again, or have this node heal from the others over an empty database';
-    fail('configuration', `the store was made by another release: ${way}`, {
+    const advice = 'start that release again, or have this node heal from the others over an empty database';
+    fail('configuration', `the store was made by another release: ${advice}`, {
       found: found.version,
       expected: VERSION,
     });

@@ -86,14 +86,14 @@ export async function postgresTables(
     members: async () => {
       const seen = await owner.read<MemberRow>('seen');
       const cursors = await owner.read<MemberRow>('cursors');
-      const known = new Map(cursors.map(({ node, cursor }) => [nameOf(node), { node, cursor }]));
+      const stored = new Map(cursors.map(({ node, cursor }) => [nameOf(node), { node, cursor }]));
       const rows = seen.map(({ node, sequence, signed }) => ({
         node,
         sequence,
         signed,
-        cursor: known.get(nameOf(node))?.cursor ?? 0,
+        cursor: stored.get(nameOf(node))?.cursor ?? 0,
       }));
-      const others = [...known.values()].filter(
+      const others = [...stored.values()].filter(
         ({ node }) => !seen.some((row) => nameOf(row.node) === nameOf(node)),
       );
       return [...rows, ...others.map((row) => ({ ...row, sequence: new Uint8Array(8), signed: null }))];

@@ -1,0 +1,12 @@
+/** A login as the command and the web client store it. */
+import * as v from '#protocol/schema';
+
+export const loginJson = v.renamed(
+  { pass: 'accessToken' },
+  v.strictObject({
+    pass: v.string(),
+    untilMs: v.number(),
+    refresh: v.exactOptional(v.string()),
+    name: v.string(),
+  }),
+);
