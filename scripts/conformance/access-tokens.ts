@@ -46,7 +46,7 @@ export async function accessTokens(): Promise<Vectors> {
     namespace: NAMESPACE,
     tenant: PLACE.tenant,
     clientKey: CLIENT_KEY.publicKey,
-    method: PLACE.method,
+    way: PLACE.method,
     nowSeconds: NOW_SECONDS,
   };
   return {
@@ -54,7 +54,7 @@ export async function accessTokens(): Promise<Vectors> {
     cases: await Promise.all(
       claims.map(([name, own]) => {
         const accessToken = sign(own);
-        return run(name, { accessToken, ...given }, async () => {
+        return run(name, { pass: accessToken, ...given }, async () => {
           const { place } = await nodes.check(accessToken, PLACE.method, CLIENT_KEY.publicKey);
           return { account: place.account, slot: slotId(place) };
         });

@@ -47,9 +47,13 @@ export async function ids(): Promise<Vectors> {
       )),
       ...(await Promise.all(
         methods.map((method) =>
-          run(`the slot of a ${method.kind}`, { tenant: PLACE.tenant, account: ACCOUNT, method }, () => ({
-            slot: slotId({ ...PLACE, method }),
-          })),
+          run(
+            `the slot of a ${method.kind}`,
+            { tenant: PLACE.tenant, account: ACCOUNT, way: method },
+            () => ({
+              slot: slotId({ ...PLACE, method }),
+            }),
+          ),
         ),
       )),
       ...(await Promise.all(

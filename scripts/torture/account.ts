@@ -23,7 +23,7 @@ import type { Cluster } from './cluster.ts';
 import { drain, forge, hidingLocks } from './greedy-thief.ts';
 import type { History, Line } from './history.ts';
 import { GREEDY, isThiefs, type Persona } from './personas.ts';
-import { recordingMemos } from './recording-store.ts';
+import { recordingStore } from './recording-store.ts';
 
 const QUORUM = 3;
 /** People give up after this time and start again, which interrupts many operations. */
@@ -90,7 +90,7 @@ export class Account {
       const isNoted = (slot: Id) => device !== NEWER && slot === this.#client(device).slot(PASSCODE);
       const pendingStore =
         this.#pendingStore.get(device) ??
-        recordingMemos(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
+        recordingStore(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
       const fetch = network.ofDevices(device === GREEDY ? hidingLocks(web.fetch) : web.fetch);
       const there = device === NEWER && { entry: both, fleet: idOf(newer) };
       this.#pendingStore.set(device, pendingStore);

@@ -9,7 +9,7 @@ import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Line } from './history.ts';
 
 /** @param isNoted tells the slot of the passcode from those of passkeys */
-export function recordingMemos(isNoted: (slot: Id) => boolean, note: (line: Line) => void): PendingStore {
+export function recordingStore(isNoted: (slot: Id) => boolean, note: (line: Line) => void): PendingStore {
   const pendingStore = memoryPendingStore();
   return {
     load: pendingStore.load,

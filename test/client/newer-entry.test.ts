@@ -19,7 +19,7 @@ async function learn(client: typeof current, entry: current.FleetEntry): Promise
     root: world.roots[0]!,
     urls: ['https://node.example.org'],
     policy: { thirdParties: 1, allowSimulated: false },
-    known: client.memoryTrustStore(),
+    known: client.memoryKnown(),
     purpose: { kind: 'register' },
     fetch: async () => new Response(line),
     clock: () => NOW_MS,

@@ -11,8 +11,7 @@ import {
 } from '../../src/backup/web/remembered.ts';
 import type { Vault } from '../../src/backup/web/session.ts';
 import { openBrowserStores } from '../../src/client/browser/index.ts';
-import { parseMemo } from '../../src/client/device-state/pending-store.ts';
-import { parseKnown } from '../../src/client/device-state/trust-store.ts';
+import { parseKnown, parseMemo } from '../../src/client/index.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';

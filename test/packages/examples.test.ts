@@ -16,16 +16,16 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type * as C from '${PROJECT}/src/client/index.ts';
 import type * as V from '${PROJECT}/src/transparency/index.ts';
-import type { Id, Known, PendingOperations } from '${PROJECT}/src/client/index.ts';
+import type { Id, TrustState, PendingOperations } from '${PROJECT}/src/client/index.ts';
 declare const line: string, text: string, old: string, mine: string, theirs: string, url: string, urls: string[];
 declare const key: Uint8Array, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
 `;
 
 const GIVEN_TO_CLIENT = `
-declare const client: C.PasskeyClient, oldClient: C.VaultClient, options: C.ClientOptions, clientKey: C.ClientKey;
-declare const tenant: string, name: string, typed: string, pass: C.Secret<string>, input: C.Secret<Uint8Array>;
+declare const client: C.PasskeyClient, oldClient: C.VaultClient, options: C.VaultClientOptions, clientKey: C.ClientKey;
+declare const tenant: string, name: string, typed: string, accessToken: C.Secret<string>, input: C.Secret<Uint8Array>;
 declare const root: string, policy: C.TrustPolicy, trusted: C.Trusted, learned: C.LearnedFleet, oldFleetId: Id;
-declare const known: C.TrustStore, memos: C.PendingStore, oldMemos: C.PendingStore, slot: Id, generation: number, digest: Id;
+declare const trustStore: C.TrustStore, pendingStore: C.PendingStore, oldStore: C.PendingStore, slot: Id, generation: number, digest: Id;
 declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
 declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
 declare const history: ReturnType<typeof openHistory>, snapshot: Awaited<ReturnType<typeof history.open>>;

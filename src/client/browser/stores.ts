@@ -1,5 +1,5 @@
 /**
- * The stores of a page: one IndexedDB database with the memos, what is known of the fleets, and the client
+ * The stores of a page: one IndexedDB database with the pending operations, the trust store, and the client
  * key. The browser never shows the private key to the page.
  */
 
@@ -22,7 +22,7 @@ export interface BrowserStores {
    * @returns the key, for the options of a client
    * @throws DOMException if IndexedDB cannot be read
    * @example
-   * const client = new VaultClient({ ...options, memos: stores.memos, clientKey: await stores.clientKey() });
+   * const client = new VaultClient({ ...options, pendingStore: stores.pendingStore, clientKey: await stores.clientKey() });
    */
   clientKey(): Promise<ClientKey>;
   /**
@@ -41,10 +41,10 @@ const TABLE = 'holdfast';
 /**
  * Opens the stores of one account, and creates them the first time.
  * @param name name of the database: use another one for each account of this origin
- * @returns the memos, what is known of the fleets, and the client key, all in IndexedDB
+ * @returns the pending operations, the trust store, and the client key, all in IndexedDB
  * @throws DOMException if the browser has no IndexedDB or no space
  * @example
- * const { memos, known, clientKey } = await openBrowserStores('holdfast-alice');
+ * const { pendingStore, trustStore, clientKey } = await openBrowserStores('holdfast-alice');
  */
 export async function openBrowserStores(name: string): Promise<BrowserStores> {
   const opening = indexedDB.open(name, 1);

@@ -1,7 +1,7 @@
 /**
  * Keeps the latest proven registration that a device has made or seen, to bring it back if all nodes lose
  * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md).
- * It has a memo of its own, which earlier releases never read.
+ * It has a record of its own, which earlier releases never read.
  */
 import { type Id, utf8 } from '#protocol/base';
 import type { PendingDeposit, SlotStatus } from '#protocol/client';

@@ -1,4 +1,4 @@
-/** The store for what a client must not lose in a crash. There is one memo for each slot. */
+/** The store for what a client must not lose in a crash. There is one record for each slot. */
 
 import type { Id } from '#protocol/base';
 import { type PendingOperations, pendingSchema, unversionedPendingSchema } from '#protocol/client';
@@ -7,33 +7,33 @@ import { memoryTexts, parseRecord, serialiseRecord, type TextStorage } from './v
 /** A store for what the client has begun and not finished. The application provides it. */
 export interface PendingStore {
   /**
-   * Reads the memo of a slot.
+   * Reads the pending operations of a slot.
    * @param slot the id of the slot
    * @returns what was saved last for this slot; `{}` if nothing was saved
    * @throws if the store cannot be read or is damaged; it must not return `{}` then
    * @example
-   * const memo = await memos.load(client.slot(PASSCODE));
+   * const pending = await pendingStore.load(client.slot(PASSCODE));
    */
   load(slot: Id): Promise<PendingOperations>;
   /**
-   * Saves durably. Resolves only when the memo is on disk, because the client acts on it after that.
+   * Saves durably. Resolves only when they are on disk, because the client acts on them after that.
    * @param slot the id of the slot
-   * @param pending what replaces the saved memo
+   * @param pending what replaces what was saved
    * @throws if the store cannot be written
    * @example
-   * await memos.save(slot, await oldMemos.load(slot)); // copies a memo to a new store
+   * await pendingStore.save(slot, await oldStore.load(slot)); // copies them to a new store
    */
   save(slot: Id, pending: PendingOperations): Promise<void>;
 }
 
 /**
- * Parses a memo that a store kept.
+ * Parses pending operations that a store kept.
  * @param text of `serialisePending`, from this release or an earlier one
- * @returns the memo
- * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as an empty memo.
+ * @returns the pending operations
+ * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as an empty record.
  * @example
  * const text = await database.get(slot);
- * const memo = text === undefined ? {} : parsePending(text);
+ * const pending = text === undefined ? {} : parsePending(text);
  */
 export function parsePending(text: string): PendingOperations {
   return parseRecord<PendingOperations>(
@@ -45,13 +45,13 @@ export function parsePending(text: string): PendingOperations {
 }
 
 /**
- * Serialises a memo for a store that keeps text.
+ * Serialises pending operations for a store that keeps text.
  * @param value what the client passed to `PendingStore.save`
  * @returns JSON. Keep it private: it holds the blind of an unfinished guess, with which passcodes can be
  *   tested offline.
- * @throws a plain `Error` if the value is not a valid memo
+ * @throws a plain `Error` if the value is not valid
  * @example
- * const save = (slot: Id, memo: PendingOperations) => database.put(slot, serialisePending(memo));
+ * const save = (slot: Id, pending: PendingOperations) => database.put(slot, serialisePending(pending));
  */
 export function serialisePending(value: PendingOperations): string {
   return serialiseRecord<PendingOperations>(pendingSchema, value);
@@ -73,7 +73,7 @@ export function pendingStoreIn(storage: TextStorage, prefix: string): PendingSto
  * ends.
  * @returns an empty store
  * @example
- * const client = new VaultClient({ ...options, memos: memoryPendingStore() });
+ * const client = new VaultClient({ ...options, pendingStore: memoryPendingStore() });
  */
 export function memoryPendingStore(): PendingStore {
   return pendingStoreIn(memoryTexts(), '');

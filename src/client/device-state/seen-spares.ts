@@ -1,7 +1,7 @@
 /**
  * Keeps the `node/spare` statements that a device has seen, so that it refuses a second chain of a retired
- * token also after a restart (statements/chain.ts). They have a memo of their own, under the fleet's id, which
- * earlier releases never read. Other sessions may share the memos, so each answer reads them again, and writes back
+ * token also after a restart (statements/chain.ts). They have a record of their own, under the fleet's id, which
+ * earlier releases never read. Other sessions may share the store, so each answer reads them again, and writes back
  * whatever they lack.
  */
 
@@ -25,7 +25,7 @@ const isAmong = (statements: readonly (Signed | undefined)[], wanted: Signed | u
 
 const signedOf = (spares: Spares = new Map()): Signed[] => [...spares.values()].map(({ signed }) => signed);
 
-/** In yet another memo, because release 0.4 refuses one with an unknown member. */
+/** In yet another record, because release 0.4 refuses one with an unknown member. */
 async function keepWithdrawals(
   session: Dependencies,
   verify: Verify,

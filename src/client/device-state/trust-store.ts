@@ -17,14 +17,14 @@ export interface TrustState {
   readonly bundle: string;
 }
 
-/** A store for what is known of the fleets. The application provides it. */
+/** A store for the fleet keys that a device has verified. The application provides it. */
 export interface TrustStore {
   /**
    * Reads what the device knows.
    * @returns what was saved last; undefined on the first visit
    * @throws if the store cannot be read or is damaged; it must not return undefined then
    * @example
-   * const isFirstVisit = (await known.load()) === undefined;
+   * const isFirstVisit = (await trustStore.load()) === undefined;
    */
   load(): Promise<TrustState | undefined>;
   /**
@@ -32,7 +32,7 @@ export interface TrustStore {
    * @param state what replaces the saved state
    * @throws if the store cannot be written
    * @example
-   * await known.save({ seen: trusted.seenAfter, bundle: trusted.bundle.line });
+   * await trustStore.save({ seen: trusted.seenAfter, bundle: trusted.bundle.line });
    */
   save(state: TrustState): Promise<void>;
 }
@@ -40,11 +40,11 @@ export interface TrustStore {
 const schema = v.strictObject({ seen: v.string(), bundle: v.string() });
 
 /**
- * Serialises what is known of the fleets, for a store that keeps text.
+ * Serialises the fleet keys that a device has verified, for a store that keeps text.
  * @param state what the client passed to `TrustStore.save`
  * @returns JSON
  * @example
- * const save = (known: Known) => database.put('known', serialiseTrustState(known));
+ * const save = (state: TrustState) => database.put('trust', serialiseTrustState(state));
  */
 export function serialiseTrustState({ seen, bundle }: TrustState): string {
   return serialiseRecord(schema, { seen: formatSeen(seen), bundle });
@@ -56,8 +56,8 @@ export function serialiseTrustState({ seen, bundle }: TrustState): string {
  * @returns what was saved
  * @throws `malformed`; `unrecognised` if a later release wrote it. Do not treat either as a first visit.
  * @example
- * const text = await database.get('known');
- * const known = text === undefined ? undefined : parseTrustState(text);
+ * const text = await database.get('trust');
+ * const trustStore = text === undefined ? undefined : parseTrustState(text);
  */
 export function parseTrustState(text: string): TrustState {
   const { seen, bundle } = parseRecord(schema, text, 'what is known of the fleets');
@@ -79,8 +79,8 @@ export function trustStoreIn(storage: TextStorage, name: string): TrustStore {
  * detect a log that was rolled back.
  * @returns an empty store
  * @example
- * const known = memoryTrustStore();
- * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
+ * const trustStore = memoryTrustStore();
+ * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
  */
 export function memoryTrustStore(): TrustStore {
   return trustStoreIn(memoryTexts(), 'known');

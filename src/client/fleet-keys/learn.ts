@@ -100,13 +100,13 @@ const RECEIVED_MAX = 8;
 
 /**
  * Learns the keys of a fleet from its nodes. It verifies their bundles and uses the newest good one.
- * @param options the pinned root, addresses of nodes, the policy, the store of what is known, and the purpose
+ * @param options the pinned root, addresses of nodes, the policy, the trust store, and the purpose
  * @returns the fleet, for `new VaultClient({ learned, ... })`
  * @throws `untrusted-bundle` naming the check that failed, or two nodes whose bundles show a split log;
  *   `no-quorum` if no node answers and this is the first visit
  * @example
  * const policy = { thirdParties: 1, allowSimulated: false };
- * const learned = await learnFleet({ root, urls, known, policy, purpose: { kind: 'register' } });
+ * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
  */
 export async function learnFleet(given: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
   const options = 'known' in given ? { ...given, trustStore: given.known } : given;
@@ -240,7 +240,7 @@ export class LearnedFleet {
    * @returns the keys of that fleet, verified for a recovery
    * @throws `untrusted-bundle` naming the first check that failed
    * @example
-   * const oldClient = new VaultClient({ learned: learned.in(oldFleetId), tenant, pass, clientKey, memos });
+   * const oldClient = new VaultClient({ learned: learned.in(oldFleetId), tenant, accessToken, clientKey, pendingStore });
    */
   in(fleet: Id = this.trusted.fleet.fleet.id): LearnedFleet {
     if (fleet === this.trusted.fleet.fleet.id) return this;
@@ -273,7 +273,7 @@ export class LearnedFleet {
    * reports it. This session keeps the keys that it began with.
    * @param text the bundle, not verified yet
    * @param from the address of the node, for the report
-   * @throws nothing for a bad bundle; errors of the `known` store and of `report` pass through
+   * @throws nothing for a bad bundle; errors of the trust store and of `report` pass through
    * @example
    * const response = await fetch(`${url}/v1/bundle`);
    * await learned.hear(await response.text(), url);

@@ -93,7 +93,7 @@ export interface FleetKeysOptions
  * @returns the entry, and what was checked
  * @throws `untrusted-bundle`, `no-quorum`; `configuration` for a wrong profile
  * @example
- * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { known: memoryTrustStore } });
+ * const { entry } = await loadFleetKeys({ profile: { tenant, root, urls }, stores: { trustStore: memoryTrustStore } });
  */
 export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
   const { profile, stores, fleet = 'active', ...replaced } = options;

@@ -1,4 +1,4 @@
-/** Reads what this device found after a restore. It has a memo of its own, which earlier releases never read. */
+/** Reads what this device found after a restore. It has a record of its own, which earlier releases never read. */
 import { type Id, utf8 } from '#protocol/base';
 import type { Conflict, Reconciled } from '#protocol/client';
 import { hash } from '#protocol/statements';

@@ -45,7 +45,7 @@ const PREPARED_MS = 300_000;
 
 /** All clients of one session share it. */
 export class Recoveries {
-  /** What `confirmLater` left. Other operations wait for it, because they share its memo. */
+  /** What `confirmLater` left. Other operations wait for it, because they share its record. */
   confirming = Promise.resolve(true);
   readonly #prepared = new Map<Id, { readonly status: Promise<SlotStatus>; readonly untilMs: number }>();
 

@@ -46,10 +46,10 @@ import type { Inputs, Session } from './session.ts';
  * one finishes it.
  *
  * The methods list their own errors. Where a method lists `no-quorum`, it throws the refusal of the nodes
- * instead if most of them give the same one, such as `pass-refused`. Errors of your memo store and client key
+ * instead if most of them give the same one, such as `pass-refused`. Errors of your store of pending operations and client key
  * pass through.
  * @example
- * const client = new VaultClient({ entry: parseEntry(line), tenant, pass, clientKey, memos });
+ * const client = new VaultClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
  * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828'));
  * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
@@ -65,7 +65,7 @@ export class VaultClient {
 
   /**
    * Makes a client. It does not contact the nodes yet.
-   * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
+   * @param options the fleet entry or learned fleet, the tenant, access token, client key and store of pending operations
    * @throws `pass-refused` if the access token names no account; `not-found` if the entry has no active fleet;
    *   `wrong-fleet` if it does not list `fleet`; `untrusted-answer` for simulated tokens without
    *   `allowSimulated`; `untrusted-bundle` if a check of the learned bundle fails for `fleet`
@@ -101,7 +101,7 @@ export class VaultClient {
 
   /**
    * Computes the id of a slot. It does not contact the nodes.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the id of this recovery method's slot, as `events` names it
    * @throws nothing for a valid tenant and recovery method
    * @example
@@ -114,7 +114,7 @@ export class VaultClient {
   /**
    * Asks the nodes for the status of a recovery method: the registration in force, and each node's counters.
    * If the nodes have lost its record and this device has it, the client brings it back.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the registration in force, if there is one, whether it is locked, and the report of each node
    * @throws `no-quorum` if fewer than a quorum of nodes answer; `record-lost` if none has any record of it
    * @example
@@ -126,7 +126,7 @@ export class VaultClient {
 
   /**
    * Asks the nodes whether a recovery method keeps a key.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns the registration in force, locked or not; undefined if there is none, or it was deleted
    * @throws `no-quorum` if fewer than a quorum of nodes answer
    * @example
@@ -229,7 +229,7 @@ export class VaultClient {
 
   /**
    * Asks how long the person must wait before the next guess.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey; only a passcode has a wait
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey; only a passcode has a wait
    * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
    * @throws nothing if the nodes are silent or refuse: the result is then 0
    * @example
@@ -243,7 +243,7 @@ export class VaultClient {
   /**
    * Deletes a recovery method from the fleet. With the account's owner key this happens at once, otherwise
    * after the waiting time.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @param options who approves the deletion, and the fleet to which the key moved
    * @returns as `deposit`
    * @throws `no-quorum`
@@ -289,7 +289,7 @@ export class VaultClient {
 
   /**
    * Tells whether there is anything to delete in this recovery method.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns `registration` if one is in force; `lost` if nodes count one and none shows its record; `votes`
    *   if somebody may hold votes for one that is not in force; otherwise `nothing`
    * @throws `no-quorum`
@@ -312,9 +312,9 @@ export class VaultClient {
 
   /**
    * Tells whether this device has a deposit that it began and did not finish.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns true if `finish` has work to do
-   * @throws only what the memo store throws
+   * @throws only what the store of pending operations throws
    * @example
    * if (await client.hasUnfinished(PASSCODE)) console.log('Your new passcode is not saved yet.');
    */
@@ -325,7 +325,7 @@ export class VaultClient {
 
   /**
    * Continues the deposit that this device began.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns as `deposit`; undefined if there is no such deposit
    * @throws `stale-generation` if another registration overtook it before it was activated: make a new
    *   deposit; `no-quorum`
@@ -339,7 +339,7 @@ export class VaultClient {
 
   /**
    * Sends again what nodes have not acknowledged yet.
-   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `way` of a passkey
+   * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
    * @returns whether nothing is left to send
    * @throws `no-quorum` if too few nodes answer. What is left stays saved for the next call.
    * @example

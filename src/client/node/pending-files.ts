@@ -1,17 +1,17 @@
-/** Memos as files. Each write is synced and renamed, so a crash leaves the old file or the new one. */
+/** Pending operations as files. Each write is synced and renamed, so a crash leaves the old file or the new one. */
 import { join } from 'node:path';
 import { fail, HoldfastError } from '#protocol/base';
 import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
 import { fileStorage } from './files.ts';
 
 /**
- * Keeps memos as files that survive a power cut.
+ * Keeps pending operations as files that survive a power cut.
  * @param directory a folder that only the user can read; created if it is missing
  * @returns a store; its `load` throws `configuration` for a damaged file, and `unrecognised` for a file of a
  *   later release
  * @throws nothing: it touches no file before the first `load` or `save`
  * @example
- * new VaultClient({ ...options, memos: filePendingStore(join(homedir(), '.example/memos')) });
+ * new VaultClient({ ...options, pendingStore: filePendingStore(join(homedir(), '.example/pending')) });
  */
 export function filePendingStore(directory: string): PendingStore {
   const files = fileStorage(directory);

@@ -1,5 +1,5 @@
 /**
- * Passkeys as ways into an account (docs/spec/protocol.md, "Passkeys"). They have their own class, so that pages
+ * Passkeys as recovery methods (docs/spec/protocol.md, "Passkeys"). They have their own class, so that pages
  * without passkeys do not load this code.
  */
 
@@ -107,7 +107,7 @@ export interface PasskeyOptions {
 /**
  * A `VaultClient` that also works with passkeys.
  * @example
- * const client = new PasskeyClient({ entry: parseEntry(line), tenant, pass, clientKey, memos });
+ * const client = new PasskeyClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
  * const recovered = await client.recoverByPasskey();
  */
 export class PasskeyClient extends VaultClient {
@@ -116,7 +116,7 @@ export class PasskeyClient extends VaultClient {
 
   /**
    * Makes a client. It does not contact the nodes yet.
-   * @param options the fleet entry or learned fleet, the tenant, access token, client key and memo store
+   * @param options the fleet entry or learned fleet, the tenant, access token, client key and store of pending operations
    * @throws as the constructor of `VaultClient`
    */
   constructor(options: AnyClientOptions) {
@@ -141,7 +141,7 @@ export class PasskeyClient extends VaultClient {
    * @returns the passcode first, then the recovery code, then the passkeys
    * @throws `no-quorum`
    * @example
-   * const kinds = (await client.activeMethods()).map(({ way }) => way.kind);
+   * const kinds = (await client.activeMethods()).map(({ method }) => method.kind);
    */
   activeMethods(): Promise<readonly ActiveMethod[]> {
     return this.#activeAmong(ALL_METHODS);

@@ -18,7 +18,7 @@ import { type Account, requireDeposited } from './account/account.ts';
 /** What became of a change whose call threw or never returned. `waiting`: it is announced. */
 export type Interrupted = 'took-effect' | 'no-effect' | 'waiting';
 
-/** The note has a memo of its own, which earlier releases never read. */
+/** The note has a record of its own, which earlier releases never read. */
 const noteOf = ({ client }: Account, method: RecoveryMethodId): Id =>
   hash(utf8(`begun ${client.slot(method)}`));
 

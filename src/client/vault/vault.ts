@@ -302,7 +302,7 @@ export class Vault extends RecoveryCalls {
    * @returns an empty list if nothing is announced in the fleets that answer. `onUnreached` names the others.
    * @throws only as every call
    * @example
-   * const isAsked = (await vault.announced()).some(({ way }) => way.kind === 'contacts');
+   * const isAsked = (await vault.announced()).some(({ method }) => method.kind === 'contacts');
    */
   announced(options: CallOptions = {}): Promise<readonly PendingChange[]> {
     return this.#connection.inTurn(options, async (account) => (await changes()).announced(account));

@@ -16,7 +16,7 @@ export interface Provider {
 export interface ProviderOptions {
   /** A ceremony's machine has no network, so silence is no error there. */
   readonly mayBeOffline?: boolean;
-  /** Devices get their passes from the provider itself, without an exchange. */
+  /** Devices get their access tokens from the provider itself, without an exchange. */
   readonly bindsTokens?: boolean;
 }
 

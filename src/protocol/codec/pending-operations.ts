@@ -1,4 +1,4 @@
-/** The JSON of a memo: what a client must not lose in a crash, for one slot. */
+/** The JSON of pending operations: what a client must not lose in a crash, for one slot. */
 import * as v from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import { POINT } from '../oprf/element.ts';
@@ -66,7 +66,7 @@ export const pendingSchema = v.strictObject({
 });
 
 /**
- * A memo of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
+ * A record of release 0.1. Its deposit cannot be continued. Without votes it was never activated, and is
  * dropped. With votes only the activation is left, which every operation sends.
  */
 export const unversionedPendingSchema: v.Schema<PendingOperations> = v.pipe(

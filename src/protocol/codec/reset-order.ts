@@ -68,10 +68,10 @@ export interface ResetOrder {
   /**
    * Selects the statements for one fleet.
    * @param fleet the id of the fleet
-   * @returns the option `freed` of `deposit` and `remove`
+   * @returns the option `resetOrder` of `deposit` and `remove`
    * @throws `not-allowed` unless two people signed for this fleet, because no node would accept it
    * @example
-   * await client.remove(PASSCODE, { freed: parseResetOrder(text).statementsFor(client.fleet) });
+   * await client.remove(PASSCODE, { resetOrder: parseResetOrder(text).statementsFor(client.fleet) });
    */
   statementsFor(fleet: Id): readonly Signed[];
 }

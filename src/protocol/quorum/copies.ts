@@ -85,7 +85,7 @@ function competesWithCopyInUse(
 
 /**
  * Adds received copies to those that are known of this registration.
- * @returns `known` itself if none is new
+ * @returns `stored` itself if none is new
  * @throws if a new one does not verify, or is of another registration
  */
 export function mergeCopies(

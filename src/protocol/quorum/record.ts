@@ -77,7 +77,7 @@ export interface Proof {
   /** node/lock-statement statements of a quorum. */
   readonly lock?: readonly Signed[];
   readonly cancels?: readonly Cancelled[];
-  /** Copies of the shares of `standing` for spare tokens (copies.ts). */
+  /** Copies of the shares of `activeRegistration` for spare tokens (copies.ts). */
   readonly copies?: readonly Signed[];
 }
 
@@ -147,7 +147,7 @@ export interface SlotRecord extends Proof {
   readonly erased?: boolean;
   readonly announcements?: readonly Announcement[];
   /**
-   * Only in the passcode's slot: the tenant frees the account (member/tenant-reset.ts). `digest` identifies
+   * Only in the passcode's slot: the tenant resets the account (member/tenant-reset.ts). `digest` identifies
    * the tenant's statements, `for` the registration for which this member voted because of them.
    */
   readonly pendingReset?: { readonly digest: Id; readonly waited: WaitProgress; readonly for?: Id };
@@ -200,7 +200,7 @@ export type EventKind =
   | 'announced'
   | 'cancelled'
   /**
-   * The tenant announced that it frees the account (`freeing`), and a new registration replaced the old one
+   * The tenant announced that it resets the account (`freeing`), and a new registration replaced the old one
    * because of that (`freed`).
    */
   | 'freeing'

@@ -44,7 +44,7 @@ export type MemberRequest =
   | ({ readonly op: 'owners' } & SignedRequest)
   /**
    * `owners`: what members of other fleets say about the owner of an account that begins here
-   * (member/admission.ts). `freed`: statements of the tenant that free the account (member/tenant-reset.ts).
+   * (member/admission.ts). `resetOrder`: statements of the tenant that reset the account (member/tenant-reset.ts).
    */
   | ({
       readonly op: 'register-vote';
@@ -120,7 +120,7 @@ export interface TenantRules {
   readonly coolingOff: { readonly minSeconds: number; readonly maxSeconds: number };
   /** Maximum number of accounts that members take on. By default there is no limit. */
   readonly accountsMax?: number | undefined;
-  /** Compressed points, 33 bytes each. Two of these keys together can free an account. */
+  /** Compressed points, 33 bytes each. Two of these keys together can reset an account. */
   readonly tenantKeys: readonly Uint8Array[];
   /**
    * Delay before the next guess is counted, after one wrong guess, after two, and so on. The last value holds

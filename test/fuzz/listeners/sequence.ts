@@ -3,6 +3,7 @@
  * documented, and none may be an alarm. A request that fails, or comes with a stranger's pass, must leave the
  * counters as they were (law 5). statements.ts checks what was signed.
  */
+
 import { deepStrictEqual, ok } from 'node:assert';
 import { randomUUID } from 'node:crypto';
 import { encodeCaller, toPeerRequest } from '../../../src/node/core/login/request-codec.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../../src/protocol/codec/client-api.ts';
 import { decodeText, encodeJson } from '../../../src/protocol/codec/json.ts';
 import { type PeerOperation, peerOperations } from '../../../src/protocol/codec/peer-api.ts';
+import { WIRE_NAMES } from '../../../src/protocol/codec/wire-names.ts';
 import type { StatementRequest } from '../../../src/protocol/quorum/member/handler.ts';
 import { PASSCODE } from '../../../src/protocol/registration/slot.ts';
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
@@ -123,7 +125,8 @@ function callOf(
 
 function asClient(operation: PublicOperation, body: object) {
   const request = requests[operation];
-  const value = Object.fromEntries(Object.entries(body).filter(([name]) => name in request.entries));
+  const names = Object.keys((request as never)['entries']).map((name) => WIRE_NAMES[name as 'way'] ?? name);
+  const value = Object.fromEntries(Object.entries(body).filter(([name]) => names.includes(name)));
   return { path: `/v1/${operation}`, request, reply: envelope, value };
 }
 

@@ -1,4 +1,4 @@
-/** A device's memos. A command saves only the parts that it changed, so what another one saved meanwhile stays. */
+/** A device's pending operations. A command saves only the parts that it changed, so what another one saved meanwhile stays. */
 import { join } from 'node:path';
 import type { PendingStore } from '#client';
 import { filePendingStore } from '#client/node';

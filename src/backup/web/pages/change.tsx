@@ -1,5 +1,5 @@
 /**
- * Changes an account. Each change first asks for a way into the vault, so that a stolen sign-in changes
+ * Changes an account. Each change first asks for a recovery method, so that a stolen sign-in changes
  * nothing.
  */
 

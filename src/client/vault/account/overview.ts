@@ -31,7 +31,7 @@ export interface Overview {
   readonly methods: readonly RecoveryMethod[];
   /** What waits for the owner's objection, also in retiring fleets. */
   readonly waiting: readonly PendingChange[];
-  /** Of this fleet, the newest first. `way` is undefined for a slot that this release does not know. */
+  /** Of this fleet, the newest first. `method` is undefined for a slot that this release does not know. */
   readonly events: readonly (SeenEvent & AboutMethod<RecoveryMethodId | undefined>)[];
   /** Other fleets that are retiring, and still have something of the passcode's key. */
   readonly unmoved: readonly Id[];

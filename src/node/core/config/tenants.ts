@@ -210,7 +210,7 @@ export type TenantConfig = v.Output<typeof tenant>;
 
 /**
  * @returns the rules of a tenant. Without a name, or for a tenant that left the configuration, these are the
- *   longest times of all: nothing ends early, and nobody can free an account.
+ *   longest times of all: nothing ends early, and nobody can reset an account.
  */
 export function rulesOf(tenants: readonly TenantConfig[]): (name?: string) => TenantRules {
   const rules = new Map<string | undefined, TenantRules>(

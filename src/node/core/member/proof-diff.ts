@@ -68,7 +68,7 @@ function lockOf([vote]: readonly Signed[] = []): Numbered | undefined {
   return stated && { generation: stated.generation, attempt: stated.cleared };
 }
 
-/** Whether `known` is at least as new as `received`. */
+/** Whether `stored` is at least as new as `received`. */
 function covers(stored: Numbered | undefined, received: Numbered | undefined): boolean {
   if (stored === undefined || received === undefined) return received === undefined;
   return (

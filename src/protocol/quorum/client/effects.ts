@@ -1,5 +1,5 @@
 /**
- * The effects of the client's machines: cryptography, a durable memo of unfinished work, and one call to the
+ * The effects of the client's machines: cryptography, a durable record of unfinished work, and one call to the
  * fleet at a time. The same machines run in browsers, in Node.js and in the simulator.
  */
 import type { Id } from '../../base/bytes.ts';
@@ -99,13 +99,13 @@ export interface PendingOperations {
   readonly deposit?: PendingDeposit;
   readonly attempt?: PendingAttempt;
   readonly confirmation?: Confirmed;
-  /** Only in a memo of its own for each fleet: the `node/spare` statements that this device has seen. */
+  /** Only in a record of its own for each fleet: the `node/spare` statements that this device has seen. */
   readonly spares?: readonly Signed[];
-  /** In another such memo: the certificates of the withdrawn spares that this device has seen. */
+  /** In another such record: the certificates of the withdrawn spares that this device has seen. */
   readonly withdrawals?: readonly (readonly Signed[])[];
-  /** Only in a memo of its own for each slot: what a `Vault` began there, and has not reported as done. */
+  /** Only in a record of its own for each slot: what a `Vault` began there, and has not reported as done. */
   readonly begun?: Begun;
-  /** Only in a memo of its own for each account: what this device found after tokens were replaced. */
+  /** Only in a record of its own for each account: what this device found after tokens were replaced. */
   readonly reconciled?: Reconciled;
 }
 
@@ -188,7 +188,7 @@ export interface CallResult extends Replies {
   /** For a status: the active registration at the coordinator, with its proof. */
   readonly activeRegistration?: ProvenRegistration;
   /**
-   * For a status, instead of `standing`: a registration of format version 1, which the driver has verified.
+   * For a status, instead of `activeRegistration`: a registration of format version 1, which the driver has verified.
    */
   readonly version1?: Registration;
   /** For a status: the lock's certificate of that registration, if the node has one. */
@@ -221,9 +221,9 @@ export interface OpenResult {
 }
 
 interface Effects {
-  /** Loads the memo. */
+  /** Loads the pending operations. */
   recall: { result: PendingOperations };
-  /** Saves the memo. Resumes once it is durable. */
+  /** Saves the pending operations. Resumes once it is durable. */
   keep: { pending: PendingOperations; result: undefined };
   /** Signs a client/request with the client key. The driver chooses the nonce (32 bytes) and the expiry. */
   request: {
@@ -266,7 +266,7 @@ export function* perform<K extends keyof Effects>(
 
 export const loadPending = (): ClientMachine<PendingOperations> => perform('recall', {});
 
-/** Replaces parts of the memo durably. A part that is given as undefined is removed. */
+/** Replaces parts of the record durably. A part that is given as undefined is removed. */
 export function* updatePending(
   changes: { readonly [Part in keyof PendingOperations]?: PendingOperations[Part] | undefined },
 ): ClientMachine<void> {

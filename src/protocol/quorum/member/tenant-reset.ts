@@ -1,6 +1,6 @@
 /**
- * Lets the tenant free an account that somebody else registered before its owner (docs/spec/protocol.md, "The tenant
- * frees an account"). Two people of the tenant sign the order. It is announced, nobody can object to it, and it
+ * Lets the tenant reset an account that somebody else registered before its owner (docs/spec/protocol.md, "The tenant
+ * resets an account"). Two people of the tenant sign the order. It is announced, nobody can object to it, and it
  * waits for the tenant's maximum waiting time. After that, the registrations in the account no longer count,
  * and the owner registers again. The order opens no backup.
  *
