@@ -10,7 +10,7 @@ import { KDF_MIN } from '../../src/protocol/registration/kdf.ts';
 import { coreOf, parseRegistration } from '../../src/protocol/registration/registration.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { run, type Vectors } from './cases.ts';
-import { BACKUP_KEY, CODE_PLACE, FLEET, FLEET_GIVEN, PLACE, recordedRandom } from './samples.ts';
+import { BACKUP_KEY, CODE_PLACE, FLEET, FLEET_GIVEN, PLACE, placeGiven, recordedRandom } from './samples.ts';
 
 export const INPUT = new Secret(new TextEncoder().encode('271828'));
 const POLICY = { guesses: 10, coolingOffSeconds: 604_800, graceSeconds: 2_592_000 };
@@ -47,7 +47,7 @@ export async function registrations(): Promise<Vectors> {
   const made = await sampleRegistration();
   const { registration, drawn, shares, publicShares, deposit } = made;
   const code = await sampleRegistration('recovery code', CODE_PLACE);
-  const given = { fleet: FLEET_GIVEN, place: PLACE, generation: 1, ...deposit, ...drawn };
+  const given = { fleet: FLEET_GIVEN, place: placeGiven(PLACE), generation: 1, ...deposit, ...drawn };
   const nodes = FLEET_GIVEN.nodes.map((node, i) => (i === 1 ? { ...node, sealing: 'x963' as const } : node));
   const mixed = await sampleRegistration(
     'x963',
@@ -89,12 +89,16 @@ export async function registrations(): Promise<Vectors> {
         core: hash(coreOf(parseRegistration(registration, FLEET))),
         registration,
       })),
-      await run('a recovery code', { ...given, place: CODE_PLACE, ...code.deposit, ...code.drawn }, () => ({
-        shares: code.shares,
-        publicShares: code.publicShares,
-        core: hash(coreOf(parseRegistration(code.registration, FLEET))),
-        registration: code.registration,
-      })),
+      await run(
+        'a recovery code',
+        { ...given, place: placeGiven(CODE_PLACE), ...code.deposit, ...code.drawn },
+        () => ({
+          shares: code.shares,
+          publicShares: code.publicShares,
+          core: hash(coreOf(parseRegistration(code.registration, FLEET))),
+          registration: code.registration,
+        }),
+      ),
       await run(
         'a node that seals by x963',
         { ...given, ...mixed.drawn, fleet: { ...FLEET_GIVEN, nodes } },

@@ -16,11 +16,15 @@ import { hash, keyId, signMessage } from '../../src/protocol/statements/signed.t
 import { type Case, run, type Vectors } from './cases.ts';
 import { SEQUENCE, sampleStanding, sayAs, spelled } from './proofs.ts';
 import { INPUT, sampleRegistration } from './registrations.ts';
-import { BACKUP_KEY, bytesOf, CLIENT_KEY, FLEET, PLACE } from './samples.ts';
+import { BACKUP_KEY, bytesOf, CLIENT_KEY, FLEET, PLACE, placeGiven } from './samples.ts';
 
-const CALLER = { method: PLACE.method, clientKey: CLIENT_KEY.publicKey };
+const CALLER = { way: PLACE.method, clientKey: CLIENT_KEY.publicKey };
 const bodyOf = (operation: PublicOperation, own: object) =>
-  encodeJson<unknown>(bodies[operation] as Schema<unknown>, { ...CALLER, ...own });
+  encodeJson<unknown>(bodies[operation] as Schema<unknown>, {
+    method: CALLER.way,
+    clientKey: CALLER.clientKey,
+    ...own,
+  });
 
 export async function requests(): Promise<Vectors> {
   const { registration, sign } = await sampleRegistration();
@@ -80,7 +84,7 @@ export async function requests(): Promise<Vectors> {
       await run('confirm', { ...CALLER, confirm: spelled(confirm), votes: votes.map(spelled) }, () => ({
         body: bodyOf('confirm', { confirmed: { confirm, votes } }),
       })),
-      await run('cancel', { ...CALLER, by: PLACE, cancel: spelled(cancel) }, () => ({
+      await run('cancel', { ...CALLER, by: placeGiven(PLACE), cancel: spelled(cancel) }, () => ({
         body: bodyOf('cancel', { cancelled: { by: PLACE, cancel } }),
       })),
     ],

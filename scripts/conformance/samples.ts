@@ -66,3 +66,6 @@ export const PLACE: SlotAddress = { tenant: 'example', account: ACCOUNT, method:
 export const CODE_PLACE: SlotAddress = { ...PLACE, method: RECOVERY_CODE };
 export const CLIENT_KEY = keyPair('client key');
 export const BACKUP_KEY = new Secret(bytesOf('backup key'));
+
+/** The vectors use the names of the specification. */
+export const placeGiven = ({ tenant, account, method }: SlotAddress) => ({ tenant, account, way: method });
