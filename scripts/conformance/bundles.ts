@@ -1,12 +1,12 @@
 /** Fleet bundles: one that verifies, and one for each check that refuses it. */
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
-import type { Verdict, VerifyOptions } from '../../src/protocol/trust/verdict.ts';
+import type { Verdict, VerifyBundleOptions } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { cosignatureKey } from '../../test/protocol/tlog/keys.ts';
 import { DAY_MS, goodFleet, NOW_MS, rootKey, World } from '../../test/protocol/trust/world.ts';
 import { type Case, run, type Vectors } from './cases.ts';
 
-type Options = Partial<Omit<VerifyOptions, 'verify'>>;
+type Options = Partial<Omit<VerifyBundleOptions, 'verify'>>;
 
 const summary = ({ trusted, checks, fleet, seenAfter }: Verdict) => ({
   trusted,
@@ -39,11 +39,11 @@ const ATTACKS: Readonly<Record<string, (world: World) => Promise<{ line: string;
   },
   'no cosignature of the witness': async (world) => {
     await world.publish();
-    return { line: (await world.bundle({ cosigners: [world.operator, ...world.thirdParties] })).line };
+    return { line: (await world.bundle({ cosigners: [world.operator, ...world.cosigners] })).line };
   },
   'no countersignature of the operator': async (world) => {
     await world.publish();
-    return { line: (await world.bundle({ cosigners: [world.witness, ...world.thirdParties] })).line };
+    return { line: (await world.bundle({ cosigners: [world.witness, ...world.cosigners] })).line };
   },
   'a third party that the roots do not name': async (world) => {
     await world.publish();
@@ -66,7 +66,7 @@ const ATTACKS: Readonly<Record<string, (world: World) => Promise<{ line: string;
   },
   'a cosignature from the future by a third party that is not needed': async (world) => {
     await world.publish();
-    return { line: (await world.bundle({ ahead: world.thirdParties[1] as World['witness'] })).line };
+    return { line: (await world.bundle({ ahead: world.cosigners[1] as World['witness'] })).line };
   },
   'a proof of an earlier place of the log': async (world) => {
     await world.publish();
@@ -104,7 +104,7 @@ const ATTACKS: Readonly<Record<string, (world: World) => Promise<{ line: string;
     const second = cosignatureKey('witness.example', 'second');
     world.rotate({ witness: second.vkey.text });
     return {
-      line: (await world.bundle({ cosigners: [second, world.operator, ...world.thirdParties.slice(0, 1)] }))
+      line: (await world.bundle({ cosigners: [second, world.operator, ...world.cosigners.slice(0, 1)] }))
         .line,
     };
   },
@@ -123,7 +123,9 @@ export async function bundles(): Promise<Vectors> {
   for (const [name, make] of Object.entries(ATTACKS)) {
     const world = new World();
     const { line, options } = await make(world);
-    const { verify: _, ...given } = world.options(options);
+    // The vectors name the count of cosigners as a profile does.
+    const policy = { thirdParties: 1, allowSimulated: false };
+    const { verify: _, ...given } = world.options({ policy, ...options });
     cases.push(
       await run(name, { bundle: line, ...given }, () => summary(verifyBundle(line, { ...given, verify }))),
     );

@@ -52,10 +52,10 @@ export {
 } from '#protocol/registration';
 export type { Fork } from '#protocol/statements';
 export {
+  type BundlePolicy,
   CHECK_SUMMARIES,
   type Check,
   type CheckResult,
-  type Policy as TrustPolicy,
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
@@ -81,6 +81,7 @@ export {
   type LearnOptions,
   learnFleet,
   type RefusedBundle,
+  type TrustPolicy,
 } from './fleet-keys/learn.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './fleet-keys/profile.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';

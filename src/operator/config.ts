@@ -6,7 +6,7 @@
  */
 
 import { configuredLocation, locationAt, ONE_SOURCE, oneSource } from '#hsm/config';
-import { documented, readConfiguration, word } from '#platform/system';
+import { documented, readConfiguration, renamedKey, translating, word } from '#platform/system';
 import { firmwareChange, proposedChange } from '#protocol/attestation';
 import { isId, toId } from '#protocol/base';
 import { custodyPolicy } from '#protocol/fleet';
@@ -118,7 +118,7 @@ const config = v.strictObject({
     "TLS authority of the nodes' addresses, if the system does not know it.",
     DENY,
   ),
-  thirdParties: documented(
+  minCosigners: documented(
     v.optional(v.int(0, 16), 1),
     'How many cosigners must sign before a bundle goes to the nodes. Take the number that clients want.',
     'hand out a bundle that clients refuse',
@@ -143,13 +143,15 @@ const config = v.strictObject({
 });
 
 export const operatorConfigSchema = config;
+/** Also accepts the keys of earlier releases. */
+export const readableOperatorConfig = translating(config, renamedKey('thirdParties', 'minCosigners'));
 export type OperatorConfig = v.Output<typeof config>;
 /** The configuration as the operator writes it. */
 export type OperatorConfigFile = v.Input<typeof config>;
 
 /** @throws `configuration` naming the file and the key */
 export function readOperatorConfig(file: string): OperatorConfig {
-  const { value, at } = readConfiguration(file, config);
+  const { value, at } = readConfiguration(file, readableOperatorConfig);
   const { token: hsm, release, tls, witness, nodesAuthorityFile, fleets, ...rest } = value;
   return {
     ...rest,

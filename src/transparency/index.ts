@@ -9,13 +9,13 @@ export { type FleetEntry, parseEntry } from '#protocol/fleet';
 export { verifyP256 } from '#protocol/statements';
 export {
   type Bundle,
+  type BundlePolicy,
   type Check,
   type CheckName,
   type CheckResult,
   checkNames,
   compareViews,
   formatSeen,
-  type Policy,
   parseBundle,
   parseRoot,
   parseSeen,
@@ -24,17 +24,17 @@ export {
   type Seen,
   type Trusted,
   type Verdict,
-  type VerifyOptions,
+  type VerifyBundleOptions,
   verifyBundle,
 } from '#protocol/trust';
 export { auditBundle, BUNDLE_PROVES_NOT, type BundleAudit } from './audit/bundle.ts';
 export { changesBetween } from './audit/changes.ts';
 export { type Meaning, meaningOf } from './audit/explanations.ts';
 export { auditLive, LIVE_PROVES_NOT, type LiveOptions } from './audit/live.ts';
-export { auditLog, type LogAudit, type LogAuditOptions } from './audit/log.ts';
+export { type AuditLogOptions, auditLog, type LogAudit } from './audit/log.ts';
 export type { LogSource } from './audit/log-source.ts';
 export { type Finding, OUTCOMES, type Outcome, type Report, reportOf } from './audit/report.ts';
 export { type Audited, compareBundles, newestAudited } from './audit/views.ts';
 export { auditPublication } from './evidence/audit.ts';
 export { type PublicationSource, readPublication } from './evidence/read.ts';
-export type { PublicationPlace } from './old-names.ts';
+export type { LogAuditOptions, Policy, PublicationPlace, VerifyOptions } from './old-names.ts';

@@ -1,4 +1,7 @@
 /** Names that `@holdfast/verify` had earlier. */
+
+import type { BundlePolicy, VerifyBundleOptions } from '#protocol/trust';
+import type { AuditLogOptions } from './audit/log.ts';
 import type { PublicationSource } from './evidence/read.ts';
 
 /**
@@ -6,3 +9,27 @@ import type { PublicationSource } from './evidence/read.ts';
  * @hidden
  */
 export type PublicationPlace = PublicationSource;
+
+/**
+ * @deprecated Use `BundlePolicy`.
+ * @hidden
+ */
+export interface Policy extends BundlePolicy {
+  readonly thirdParties: number;
+}
+
+/**
+ * @deprecated Use `VerifyBundleOptions`.
+ * @hidden
+ */
+export interface VerifyOptions extends VerifyBundleOptions {
+  readonly policy: Policy;
+}
+
+/**
+ * @deprecated Use `AuditLogOptions`.
+ * @hidden
+ */
+export interface LogAuditOptions extends AuditLogOptions {
+  readonly thirdParties: number;
+}

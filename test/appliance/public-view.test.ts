@@ -93,7 +93,7 @@ describe('the witness', () => {
     await beginSoftwareLog(at);
     const [log, files] = [await openSoftwareLog(world, at), new Files(at)];
     const [bare] = JSON.parse((await bareEntry(world)).entry.line).fleets;
-    const policy = { ...POLICY, origin: world.log.vkey.name, cosigners: [world.thirdParties[0]!.vkey.text] };
+    const policy = { ...POLICY, origin: world.log.vkey.name, cosigners: [world.cosigners[0]!.vkey.text] };
     const change = { kind: 'policy', policy: { ...policy, version: 2 } } as const;
     const id = changeId(bare.id, change);
     const admits = async (proposed?: object[]) => {

@@ -168,7 +168,10 @@ const CASES: Record<Refusal, Case[]> = {
     }),
   ],
   otherEntry: [(fleet) => withSettings({}, { 'entry.json': fleet.entry([]).line })(fleet)],
-  noCosigner: [withSettings({ transparency: { rootFile: 'root.json', thirdParties: 0 } })],
+  noCosigner: [
+    withSettings({ transparency: { rootFile: 'root.json', thirdParties: 0 } }),
+    withSettings({ transparency: { rootFile: 'root.json', minCosigners: 0 } }),
+  ],
   otherClass: [
     (fleet) => {
       const [, site] = fleet.sites;

@@ -43,7 +43,7 @@ const learn = (urls: readonly string[], changed: Partial<LearnFleetOptions> = {}
   learnFleet({
     root: world.roots[0]!,
     urls,
-    policy: { thirdParties: 1, allowSimulated: false },
+    policy: { minCosigners: 1, allowSimulated: false },
     trustStore,
     purpose: { kind: 'register' },
     report: (one) => reported.push(one),
@@ -116,7 +116,7 @@ describe('a client that contacts the fleet for the first time', () => {
 
   test('fails with the precise reason if none verifies', async () => {
     await expect(
-      learn(await serve('nonsense', await good({ cosigners: [world.operator, ...world.thirdParties] }))),
+      learn(await serve('nonsense', await good({ cosigners: [world.operator, ...world.cosigners] }))),
     ).rejects.toMatchObject(failsAt('witness'));
   });
 
@@ -241,7 +241,7 @@ describe('a bundle that comes with an answer', () => {
     const learned = await learn(await serve(await good()));
     const before = await trustStore.load();
     await world.publish();
-    const unsigned = await good({ cosigners: [world.witness, ...world.thirdParties] });
+    const unsigned = await good({ cosigners: [world.witness, ...world.cosigners] });
     await learned.hear(unsigned, 'node 1');
     await learned.hear(unsigned, 'node 1');
     expect(reported).toMatchObject([{ from: 'node 1', why: expect.stringContaining('countersign') }]);

@@ -20,7 +20,7 @@ const vkey = makeVkey('lattice.example', ML_DSA_COSIGNATURE_KEY, key);
 
 // The pinned root does not name this cosigner. The client learns of it from the bundle.
 const world = new World();
-world.rotate({ thirdParties: [vkey.text, world.thirdParties[0]!.vkey.text] });
+world.rotate({ cosigners: [vkey.text, world.cosigners[0]!.vkey.text] });
 await world.publish();
 const classical = (await world.bundle()).line;
 

@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { configSchema as node } from '../../src/node/core/config/config.ts';
 import { OLD_KEYS } from '../../src/node/core/config/old-config.ts';
 import { configSchema as exchange } from '../../src/node/exchange/config.ts';
-import { operatorConfigSchema as operator } from '../../src/operator/config.ts';
+import { readableOperatorConfig as operator } from '../../src/operator/config.ts';
 import { withOldKeys } from '../../src/platform/files/old-keys.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { configSchema as witness } from '../../src/transparency/witness/config.ts';

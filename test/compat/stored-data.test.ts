@@ -39,7 +39,7 @@ describe.each(RELEASES)('what $version stored', ({ version, format }) => {
     await stored.succeeds('verify evidence --root fleet/root.json --allow-simulated');
   });
 
-  test('witness and third party start, and the log passes its audit', async () => {
+  test('witness and cosigner start, and the log passes its audit', async () => {
     await stored.start(['witness', 'third-party']);
     const { witnessPort } = JSON.parse(`${stored.read('fleet/transcript.jsonl').split('\n')[0]}`).facts
       .parameters.overTheAir;

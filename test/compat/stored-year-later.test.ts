@@ -1,6 +1,6 @@
 /**
  * A logged fleet that nobody looked after for a year: its entry and its cosignatures have ended, witness and
- * third party are gone, and all nodes start again. test/operator/renewal.test.ts adds a root that has ended.
+ * cosigner are gone, and all nodes start again. test/operator/renewal.test.ts adds a root that has ended.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ownClock } from '../e2e/clock.ts';

@@ -29,7 +29,7 @@ const nowMs = seconds * 1000;
 const third = mlDsaKey('third.example/ml-dsa', new Uint8Array(32).fill(1));
 const root = world.rotate({
   expires: isoTime(nowMs + DAY_MS),
-  thirdParties: [third.vkey.text, world.thirdParties[0]!.vkey.text],
+  cosigners: [third.vkey.text, world.cosigners[0]!.vkey.text],
 });
 writeFileSync(join(folder, 'root.json'), root);
 beforeAll(() => world.publish({ validFrom: isoTime(nowMs - DAY_MS), validUntil: isoTime(nowMs + DAY_MS) }));
@@ -65,9 +65,9 @@ function theirs(python: string, bundle: string) {
   return { trusted: status === 0, checks: JSON.parse(stdout) };
 }
 
-test('a verifier that cannot check a line of ML-DSA-44 ignores it, and counts the other third parties', async () => {
+test('a verifier that cannot check a line of ML-DSA-44 ignores it, and counts the other cosigners', async () => {
   const honest = (tree: Tree) => third.cosign(tree, seconds);
-  const bundle = await bundleWith(honest, [...world.cosigners]);
+  const bundle = await bundleWith(honest, [...world.defaultSigners]);
   expect(theirs(DEBIAN, bundle)).toEqual({ ...ours(bundle), trusted: true });
 });
 

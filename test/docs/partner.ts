@@ -1,4 +1,4 @@
-/** A witness or a third party of the production guide, who types docs/operate/witness.md. */
+/** A witness or a cosigner of the production guide, who types docs/operate/witness.md. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';

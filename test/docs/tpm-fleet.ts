@@ -1,6 +1,6 @@
 /**
  * The machines and people of docs/operate/tpm-custody.md: three appliances under one organisation, a witness and a
- * third party. Images wait for seconds, and not for a week.
+ * cosigner. Images wait for seconds, and not for a week.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:https';

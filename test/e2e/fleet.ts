@@ -106,7 +106,7 @@ export class TestFleet {
   /**
    * @param configure changes the configuration of a program, `accounts` or `node-1` and so on. The fleet's
    *   entry is in the folder by then.
-   * @param mode over the air it also has a witness and a third party, and takes longer to start
+   * @param mode over the air it also has a witness and a cosigner, and takes longer to start
    */
   static async up(
     nodes: 3 | 5 | 7,

@@ -135,7 +135,7 @@ describe('a bundle', () => {
   });
 
   test('is replaced by the same bundle with more cosignatures, not with fewer', async () => {
-    const all = await world.bundle({ cosigners: [world.witness, world.operator, ...world.thirdParties] });
+    const all = await world.bundle({ cosigners: [world.witness, world.operator, ...world.cosigners] });
     const enough = await world.bundle();
     expect([await offer(enough.line), await offer(all.line), await offer(enough.line)]).toEqual([
       true,
@@ -148,10 +148,10 @@ describe('a bundle', () => {
     [
       'without the operator',
       'untrusted-bundle operator',
-      async () => (await world.bundle({ cosigners: [world.witness, world.thirdParties[0]!] })).line,
+      async () => (await world.bundle({ cosigners: [world.witness, world.cosigners[0]!] })).line,
     ],
     [
-      'without a third party',
+      'without a cosigner',
       'untrusted-bundle third-parties',
       async () => (await world.bundle({ cosigners: [world.witness, world.operator] })).line,
     ],
@@ -238,7 +238,7 @@ describe('a bundle', () => {
     });
     await world.publish({}, { release: [world.release[2]!] });
     expect(
-      await offer((await world.bundle({ cosigners: [second, world.operator, world.thirdParties[0]!] })).line),
+      await offer((await world.bundle({ cosigners: [second, world.operator, world.cosigners[0]!] })).line),
     ).toBe(true);
     await world.publish();
     const old = await world.bundle({ roots: [] });

@@ -58,7 +58,7 @@ export async function openPublication(
     store,
     clock,
     policy: transparent
-      ? { root: world.roots[0]!, thirdParties: 1, freshnessMs: FRESHNESS_MS, verify: verifyP256 }
+      ? { root: world.roots[0]!, minCosigners: 1, freshnessMs: FRESHNESS_MS, verify: verifyP256 }
       : undefined,
     onInvalid,
   });

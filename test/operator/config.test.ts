@@ -43,13 +43,13 @@ function read(value: unknown) {
 }
 
 test('paths in the configuration are relative to its folder, and keys that are left out have defaults', () => {
-  const { stateDir, release, fleets, thirdParties, validDays } = read(good);
+  const { stateDir, release, fleets, minCosigners, validDays } = read(good);
   expect([stateDir, release[0]?.pinFile, fleets[0]?.evidence[0]?.file]).toEqual([
     join(folder, 'state'),
     join(folder, 'release-1.pin'),
     join(folder, 'first-fleet/transcript.jsonl'),
   ]);
-  expect([release[0]?.key, thirdParties, validDays]).toEqual(['holdfast-release', 1, 180]);
+  expect([release[0]?.key, minCosigners, validDays]).toEqual(['holdfast-release', 1, 180]);
 });
 
 describe('the configuration is refused, naming the key:', () => {

@@ -178,7 +178,7 @@ it(
       log,
       witness: cosigning,
       operator: vkeys['countersigning']!,
-      thirdParties: read<{ log: { witnesses: { vkey: string }[] } }>(
+      cosigners: read<{ log: { witnesses: { vkey: string }[] } }>(
         'fleet/witness/witness.json',
       ).log.witnesses.map(({ vkey }) => vkey),
     });

@@ -1,5 +1,5 @@
 /**
- * Publishing as an operator does it: with commands, a witness and a third party as processes, and nodes with
+ * Publishing as an operator does it: with commands, a witness and a cosigner as processes, and nodes with
  * tokens. The test asks the nodes over HTTPS what clients receive, and verifies it under the pinned root.
  */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
@@ -85,7 +85,7 @@ const bundleAt = async (url: string) => (await fleet.fetch(`${url}/v1/bundle`, {
 async function trustedAt(url: string) {
   const verdict = verifyBundle(await bundleAt(url), {
     roots: readFileSync(join(fleet.folder, 'root.json'), 'utf8'),
-    policy: { thirdParties: 1, allowSimulated: true },
+    policy: { minCosigners: 1, allowSimulated: true },
     nowMs: Date.now(),
     purpose: { kind: 'register' },
     verify: verifyP256,
@@ -305,7 +305,7 @@ describe('the operator does not countersign', () => {
       cpSync(join(operator, 'state'), join(operator, 'thief'), { recursive: true });
       writeFileSync(
         join(operator, 'thief.json'),
-        JSON.stringify({ ...config, stateDir: 'thief', thirdParties: 0 }),
+        JSON.stringify({ ...config, stateDir: 'thief', minCosigners: 0 }),
       );
       await killedAt(/admitted/, 'thief.json');
       const { code, err } = await run(['refresh']);

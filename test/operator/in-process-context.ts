@@ -65,7 +65,7 @@ export class TestOperator {
   stepsLeft = Number.POSITIVE_INFINITY;
   steps = 0;
   /** Everybody who cosigns besides the operator. */
-  cosigners = [this.world.witness, this.world.thirdParties[0]!];
+  cosigners = [this.world.witness, this.world.cosigners[0]!];
   /** What the log shows instead of its checkpoint and leaves. */
   shown: { checkpoint?: string | undefined; leaf?: (index: number) => Uint8Array | undefined } = {};
   /** The text of the checkpoint that was countersigned last. */
@@ -91,7 +91,7 @@ export class TestOperator {
       nodes: this.#stepping(this.#nodes()),
       fleets: this.fleets,
       validDays: 180,
-      thirdParties: 1,
+      minCosigners: 1,
       cosignaturesLimitMs: 5_000,
       release: async (entry) => {
         const lines: NoteSignature[] = [];

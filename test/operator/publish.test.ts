@@ -186,14 +186,14 @@ describe('publish', () => {
     await expect(refresh(at.context)).rejects.toMatchObject({ code: 'unreachable' });
   });
 
-  test('waits for third parties, and distributes nothing that clients would refuse', async () => {
+  test('waits for cosigners, and distributes nothing that clients would refuse', async () => {
     at.cosigners = [at.world.witness];
     await expect(publish(at.context)).rejects.toMatchObject({
       code: 'unreachable',
       evidence: { thirdParties: 0, wanted: 1 },
     });
     expect(at.served.size).toBe(0);
-    at.cosigners.push(at.world.thirdParties[1]!);
+    at.cosigners.push(at.world.cosigners[1]!);
     expect(await publish(at.context)).toMatchObject({ sequence: 1, size: 1, admitted: true });
   });
 

@@ -1,4 +1,4 @@
-/** An entry, a root or a third party never lapses unnoticed, and hardware and one company can be published. */
+/** An entry, a root or a cosigner never lapses unnoticed, and hardware and one company can be published. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
@@ -20,7 +20,7 @@ import { planned, TestOperator } from './in-process-context.ts';
 let at: TestOperator;
 beforeEach(() => {
   at = new TestOperator();
-  at.cosigners = [at.world.witness, ...at.world.thirdParties];
+  at.cosigners = [at.world.witness, ...at.world.cosigners];
 });
 afterEach(() => at.remove());
 
@@ -58,7 +58,7 @@ test('a new device recovers, and does not register, after cosignatures, entry an
   const learned = await learnFleet({
     root: at.world.roots[0]!,
     urls: ['https://node.example'],
-    policy: { thirdParties: 1, allowSimulated: false },
+    policy: { minCosigners: 1, allowSimulated: false },
     trustStore: memoryTrustStore(),
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: async () => new Response(at.state.bundle),
@@ -91,7 +91,7 @@ test('the longest validity that the configuration allows is admitted', async () 
   expect(trusted().entry.validUntil - trusted().entry.validFrom).toBe(400 * DAY_MS);
 });
 
-test('a missing third party is named, whether or not enough others cosign', async () => {
+test('a missing cosigner is named, whether or not enough others cosign', async () => {
   at.cosigners.pop();
   expect((await publish(at.context)).warnings).toEqual([expect.stringContaining('fourth.example.com')]);
   at.cosigners.pop();

@@ -76,7 +76,7 @@ const deviceOf = (person: string, cwd = project) => ({
 
 const VERIFYING = `
 import { auditBundle, HoldfastError, meaningOf, reportOf, verifyP256 } from '@holdfast/verify';
-const policy = { thirdParties: 0, allowSimulated: false };
+const policy = { minCosigners: 0, allowSimulated: false };
 try {
   const { findings } = auditBundle('{}', { roots: '{}', policy, nowMs: Date.now(), seen: undefined, verify: verifyP256 });
   console.log(reportOf(findings, []).outcome, meaningOf('entry')?.means.length);

@@ -24,7 +24,7 @@ declare const key: Uint8Array, bytes: Uint8Array, signature: Uint8Array, backup:
 const GIVEN_TO_CLIENT = `
 declare const client: C.PasskeyClient, oldClient: C.VaultClient, options: C.VaultClientOptions, clientKey: C.ClientKey;
 declare const tenant: string, name: string, typed: string, accessToken: C.Secret<string>, input: C.Secret<Uint8Array>;
-declare const root: string, policy: C.TrustPolicy, trusted: C.Trusted, learned: C.LearnedFleet, oldFleetId: Id;
+declare const root: string, policy: C.BundlePolicy, trusted: C.Trusted, learned: C.LearnedFleet, oldFleetId: Id;
 declare const trustStore: C.TrustStore, pendingStore: C.PendingStore, oldStore: C.PendingStore, slot: Id, generation: number, digest: Id;
 declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
 declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
@@ -39,7 +39,7 @@ declare const showWait: (seconds: number) => void, showRetry: (message: string) 
 `;
 
 const GIVEN_TO_VERIFY = `
-declare const root: string, roots: V.VerifyOptions['roots'], policy: V.Policy, options: V.VerifyOptions;
+declare const root: string, roots: V.VerifyBundleOptions['roots'], policy: V.BundlePolicy, options: V.VerifyBundleOptions;
 declare const entry: V.FleetEntry, verdict: V.Verdict, findings: V.Finding[], served: { url: string; text: string }[];
 declare const log: V.LogSource, source: V.PublicationSource;
 declare const fetchText: V.LiveOptions['fetchText'], random: V.LiveOptions['random'];

@@ -17,7 +17,7 @@ export const REFUSALS = {
     'too few of the sealed cosigners have replaced the witness by the sealed standby, after a silence of the whole waiting time',
   otherLabel: 'the settings are for another token than this appliance holds',
   otherEntry: 'this token is bound to another fleet entry',
-  noCosigner: 'TPM custody needs a cosigner: transparency.thirdParties',
+  noCosigner: 'TPM custody needs a cosigner: transparency.minCosigners',
   otherClass: 'the succession file gives this token a class that its ceremony did not',
   stopped: 'this token was replaced or retired, and runs no node any more',
   notStopped: 'this token may still run a node, so its counters stay',

@@ -8,7 +8,7 @@ import { NOTE_KEY, parseVkey } from '#protocol/notes';
 import { hasWitness } from '#protocol/publishing';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
-import { openRoot, type Root, tufKeyId } from '#protocol/trust';
+import { cosignersOf, minCosignersOf, openRoot, type Root, tufKeyId } from '#protocol/trust';
 import { type Settings, withoutHosts } from '../settings/settings.ts';
 import { refuseUnless } from './refusals.ts';
 
@@ -55,11 +55,11 @@ export function openWitnessedRoot(text: string, terms: Terms, policy?: CustodyPo
  * The policy for a token that release 0.4 bound without one. That release demanded one cosigner, so the threshold
  * is 1.
  */
-export function adoptedPolicy({ makers, releaseKey }: Terms, { log, thirdParties }: Root): CustodyPolicy {
+export function adoptedPolicy({ makers, releaseKey }: Terms, root: Root): CustodyPolicy {
   return {
     version: 1,
-    origin: log.name,
-    cosigners: thirdParties.map(({ text }) => text),
+    origin: root.log.name,
+    cosigners: cosignersOf(root).map(({ text }) => text),
     threshold: 1,
     vendorRoots: makers.map(toId),
     releaseKey: releaseKey.trim(),
@@ -91,9 +91,9 @@ export function requireUsable({
  *   or need no cosigner
  */
 export function requireWithin({ files, config, entry }: Settings, terms: Terms): void {
-  const { rootFile, thirdParties = 1 } =
+  const transparency =
     config.transparency ?? fail('not-allowed', 'TPM custody needs a logged fleet: holdfast deploy root');
-  openWitnessedRoot(files[rootFile] ?? '', terms);
-  refuseUnless(thirdParties >= 1, 'noCosigner');
+  openWitnessedRoot(files[transparency.rootFile] ?? '', terms);
+  refuseUnless(minCosignersOf(transparency) >= 1, 'noCosigner');
   refuseUnless(withoutHosts(entry) === terms.entry, 'otherEntry');
 }

@@ -3,7 +3,8 @@
  * time, so none may load code, name a file outside of them, or change whom the PIN is entrusted to.
  */
 import { join } from 'node:path';
-import { type ConfigFile, configSchema } from '#node/config';
+import { type ConfigFile, configSchema, cosignerCount } from '#node/config';
+import { translating } from '#platform/system';
 import { host, type LoginSettings } from '#protocol/attestation';
 import { fail, type Id, parseJsonText, utf8 } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry } from '#protocol/fleet';
@@ -63,7 +64,7 @@ export function parseSettings(files: SettingsFiles): Settings {
   const json = (name: string): unknown => parseJsonText(text(name), name);
   const appliance = v.decodeJson(applianceSchema, json(APPLIANCE_FILE), APPLIANCE_FILE);
   const { self, entryFile, token, transparency, tenants } = v.decodeJson(
-    configSchema,
+    translating(configSchema, cosignerCount),
     json('node.json'),
     'node.json',
   );
@@ -84,7 +85,13 @@ export function parseSettings(files: SettingsFiles): Settings {
     return fail('configuration', `${entryFile} must name ${self} once`);
   const cards = { ceremony, token: named };
   const releaseKeys = text('release-keys');
-  const log = transparency && { ...transparency, rootFile: text(transparency.rootFile), intervalMs: 0 };
+  // Hosts have sealed the digest of these names, in this order.
+  const log = transparency && {
+    rootFile: text(transparency.rootFile),
+    thirdParties: transparency.minCosigners,
+    freshnessMs: transparency.freshnessMs,
+    intervalMs: 0,
+  };
   const terms = [
     self,
     withoutHosts(entry),

@@ -13,7 +13,7 @@ import {
   type Seen,
   type Trusted,
   type Verdict,
-  type VerifyOptions,
+  type VerifyBundleOptions,
   verifyBundleWith,
   viewOf,
 } from '#protocol/trust';
@@ -42,7 +42,7 @@ export interface VerifiedBundle extends CheckedBundle {
 
 export function verifyCandidate(
   candidate: Candidate,
-  options: Omit<VerifyOptions, 'purpose'>,
+  options: Omit<VerifyBundleOptions, 'purpose'>,
   purpose: LearnPurpose,
 ): CheckedBundle | VerifiedBundle {
   const verdict = verifyBundleWith(

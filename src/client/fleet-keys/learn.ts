@@ -12,17 +12,17 @@ import { type Clock, fail, type Id, systemClock } from '#protocol/base';
 import { mostCommonCause } from '#protocol/client';
 import { type Verify, verifyP256 } from '#protocol/statements';
 import {
+  type BundlePolicy,
   type Check,
   findSplit,
   isNewer,
-  type Policy,
   type Purpose,
   requireTrusted,
   type SourcedView,
   type Split,
   type Trusted,
   type Verdict,
-  type VerifyOptions,
+  type VerifyBundleOptions,
 } from '#protocol/trust';
 import type { TrustStore } from '../device-state/trust-store.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
@@ -47,7 +47,7 @@ export interface LearnFleetOptions {
   /** Addresses of nodes. A few are enough. */
   readonly urls: readonly string[];
   /** How many cosigners must have cosigned, and other requirements. */
-  readonly policy: Policy;
+  readonly policy: BundlePolicy;
   /** Where the device keeps what it has seen, so that it notices an older or forged log. */
   readonly trustStore: TrustStore;
   /** What the keys are for: to register, or to recover from a certain fleet. */
@@ -68,6 +68,15 @@ export interface LearnFleetOptions {
 export interface LearnOptions extends Omit<LearnFleetOptions, 'trustStore'> {
   /** @deprecated Use `trustStore`. */
   readonly known: TrustStore;
+  readonly policy: TrustPolicy;
+}
+
+/**
+ * @deprecated Use `BundlePolicy`.
+ * @hidden
+ */
+export interface TrustPolicy extends BundlePolicy {
+  readonly thirdParties: number;
 }
 
 /** A bundle that did not verify. */
@@ -105,7 +114,7 @@ const RECEIVED_MAX = 8;
  * @throws `untrusted-bundle` naming the check that failed, or two nodes whose bundles show a split log;
  *   `no-quorum` if no node answers and this is the first visit
  * @example
- * const policy = { thirdParties: 1, allowSimulated: false };
+ * const policy = { minCosigners: 1, allowSimulated: false };
  * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
  */
 export async function learnFleet(given: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
@@ -175,7 +184,7 @@ function distinct<T extends Pick<Candidate, 'text'>>(candidates: readonly T[]): 
 
 function verifyOptions(
   { root, policy, clock = systemClock, verify = verifyP256 }: LearnFleetOptions,
-  seen: VerifyOptions['seen'],
+  seen: VerifyBundleOptions['seen'],
 ) {
   return { roots: root, policy, nowMs: clock(), seen, verify };
 }

@@ -97,7 +97,15 @@ export interface FleetKeysOptions
  */
 export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKeys> {
   const { profile, stores, fleet = 'active', ...replaced } = options;
-  const { entry, root, urls, thirdParties = 1, allowSimulated = false, allowTpmOnly, custody } = profile;
+  const {
+    entry,
+    root,
+    urls,
+    thirdParties: minCosigners = 1,
+    allowSimulated = false,
+    allowTpmOnly,
+    custody,
+  } = profile;
   if (custody !== undefined && root === undefined)
     fail(
       'configuration',
@@ -110,7 +118,7 @@ export async function loadFleetKeys(options: FleetKeysOptions): Promise<FleetKey
       'profile: expected either "entry", or "root" with "urls". Only Node reads "entryFile" and "rootFile"',
     );
   const line = lineOf(root, 'root');
-  const policy = { thirdParties, allowSimulated, allowTpmOnly, custody };
+  const policy = { minCosigners, allowSimulated, allowTpmOnly, custody };
   const purpose = { kind: 'recover', fleet } as const;
   const learned = await learnFleet({
     ...replaced,

@@ -6,7 +6,7 @@
 import { alarm, equalBytes } from '#protocol/base';
 import { isWellFormed, type VerifyBytes } from '#protocol/notes';
 import type { Algorithms } from '#protocol/tlog';
-import { type VerifyOptions, verifyBundleWith } from '#protocol/trust';
+import { type VerifyBundleOptions, verifyBundleWith } from '#protocol/trust';
 import { mlDsaFor } from './load-ml-dsa.ts';
 
 type SignatureCheck = Parameters<VerifyBytes>;
@@ -28,7 +28,7 @@ const indexIn = (checks: readonly SignatureCheck[], [key, message, signature]: S
  */
 export async function algorithmsFor(
   bundle: string,
-  options: Omit<VerifyOptions, 'purpose'>,
+  options: Omit<VerifyBundleOptions, 'purpose'>,
 ): Promise<Algorithms> {
   const checks = dryRun(bundle, options);
   const results: boolean[] = [];
@@ -45,7 +45,7 @@ export async function algorithmsFor(
 }
 
 /** A signature that fails only ends checks early. So if all pass here, the real checks ask nothing else. */
-function dryRun(bundle: string, options: Omit<VerifyOptions, 'purpose'>): readonly SignatureCheck[] {
+function dryRun(bundle: string, options: Omit<VerifyBundleOptions, 'purpose'>): readonly SignatureCheck[] {
   const checks: SignatureCheck[] = [];
   const accept = () => true;
   const collects: VerifyBytes = (...check) => {

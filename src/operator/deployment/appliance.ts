@@ -44,12 +44,12 @@ export const signedImages = (history: CeremonyHistory, { measurement }: Release)
 
 /** The policy that the file asks for, as a first one. */
 export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocation['policy']> {
-  const { witness, standby, thirdParties } = readPartners(deployment);
+  const { witness, standby, cosigners } = readPartners(deployment);
   const { cosignerThreshold, releaseKey } = applianceOf(deployment);
   return {
     version: 1,
     origin: parseVkey(witness.log.vkey).name,
-    cosigners: thirdParties.map(({ vkey }) => vkey),
+    cosigners: cosigners.map(({ vkey }) => vkey),
     threshold: cosignerThreshold,
     vendorRoots: rootsOf(vendorsOf(deployment).pem).map(toId),
     releaseKey,

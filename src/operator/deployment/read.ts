@@ -1,7 +1,7 @@
 /** Reads the deployment file. An error lists all problems, each with its line. */
 import { resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument } from 'yaml';
-import { readText } from '#platform/system';
+import { readText, renamedKey, translating } from '#platform/system';
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { FILL_IN } from '../ceremony/plans/parameters.ts';
@@ -13,6 +13,8 @@ export const DEPLOYMENT_FILE = 'holdfast.yaml';
 const CHARACTERS_MAX = 100_000;
 /** What comes along with text from a web page, outside a comment. */
 const ODD_SPACE = /^[^#\n]*?(?! )[\p{Zs}\u200b\u2060\ufeff]/mu;
+
+const readable = translating(deploymentSchema, renamedKey('thirdParties', 'cosigners', 'logged'));
 
 /** @throws `configuration` naming the file, and the line and key of each problem */
 export function readDeployment(file: string): Deployment {
@@ -44,7 +46,7 @@ export function readDeployment(file: string): Deployment {
     const all = open.length > 1 ? `. Lines with ${FILL_IN}: ${[...lines].join(', ')}` : '';
     refuse([{ ...first, message: `${first.message}${all}` }]);
   }
-  const read = v.examine(deploymentSchema, value);
+  const read = v.examine(readable, value);
   if (!read.success) return refuse(read.issues.map((issue) => v.explain(issue)));
   const deployment = deploymentOf(read.output, resolve(file));
   const problems = problemsOf(read.output, deployment);

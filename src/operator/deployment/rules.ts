@@ -166,7 +166,7 @@ function loggedProblems(
       ['level'],
       `a logged fleet has no majority in one region, and this one has it in ${crowded?.evidence['region']}`,
     ),
-    ...(['witness', 'thirdParties'] as const).flatMap((key) =>
+    ...(['witness', 'cosigners'] as const).flatMap((key) =>
       when(logged !== undefined && !logged[key] && succeeds === undefined, ['logged', key], 'missing'),
     ),
     ...when(
@@ -235,9 +235,9 @@ function custodyProblems({ sites, runtime, level, logged, appliance, accounts }:
       'an appliance takes no "tokenFiles"',
     ),
     ...when(
-      (appliance?.cosignerThreshold ?? 1) > (logged?.thirdParties?.length ?? 1),
+      (appliance?.cosignerThreshold ?? 1) > (logged?.cosigners?.length ?? 1),
       ['appliance', 'cosignerThreshold'],
-      'expected at most the number of logged.thirdParties',
+      'expected at most the number of logged.cosigners',
     ),
     ...when(
       crowded !== undefined,

@@ -147,9 +147,14 @@ const logged = v.strictObject({
     v.optional(path),
     'The offer.json of the witness, which keeps the log. Required, unless the fleet succeeds a logged one.',
   ),
-  thirdParties: described(
+  cosigners: described(
     v.optional(v.list(path, 1, 16)),
     'The offer.json of each cosigner. Required with `witness`.',
+  ),
+  // Only for editors and the manual: read.ts has renamed this key before it applies the schema.
+  thirdParties: described(
+    v.optional(v.list(path, 1, 16)),
+    'The old name of `cosigners`. `holdfast init` writes it, because earlier releases know only this one. Give one of the two.',
   ),
   standby: v.optional(
     v.strictObject({

@@ -116,7 +116,7 @@ async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: 
   const { trusted } = await learnFleet({
     root,
     urls: pinned.urls,
-    policy: { thirdParties: pinned.thirdParties ?? 1, allowSimulated: true },
+    policy: { minCosigners: pinned.thirdParties ?? 1, allowSimulated: true },
     trustStore: memoryTrustStore(),
     purpose: { kind: 'recover', fleet: 'active' },
     fetch: web.fetch,

@@ -6,7 +6,7 @@ import { fail, fromUtf8 } from '#protocol/base';
 import { parseNote } from '#protocol/notes';
 import { tryVerify } from '#protocol/statements';
 import { parseCheckpoint, parseProof } from '#protocol/tlog';
-import { parseBundle } from '#protocol/trust';
+import { cosignersOf, parseBundle } from '#protocol/trust';
 import { newestOf, readRoots } from '#transparency/witness';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
 import { hostOf, isExample, Web } from '../clients/https.ts';
@@ -20,11 +20,11 @@ import { checkSpread } from './spread.ts';
 /** @throws `configuration` if the file or the roots are invalid */
 export async function checkOperator(report: Report, file: string, metrics: ReadonlyMap<string, Endpoint>) {
   const config = readOperatorConfig(file);
-  const { rootsDir, thirdParties, nodesAuthorityFile: caFile } = config;
+  const { rootsDir, minCosigners, nodesAuthorityFile: caFile } = config;
   const roots = readRoots(rootsDir, 'rootsDir');
   const root = newestOf(roots);
-  if (root.thirdParties.length < thirdParties)
-    report.add('error', 'root', `thirdParties is ${thirdParties}, and it names ${root.thirdParties.length}`);
+  if (cosignersOf(root).length < minCosigners)
+    report.add('error', 'root', `minCosigners is ${minCosigners}, and it names ${cosignersOf(root).length}`);
   const urls: string[] = [];
   for (const { transcript } of config.fleets) {
     const read = () =>
@@ -44,7 +44,8 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
   if (new OperatorState(config.stateDir).bundle === undefined)
     return report.add('warning', 'fleet keys', 'its state has no publication yet: holdfast operator publish');
   const rootFile = join(rootsDir, `${roots[0].version}.root.json`);
-  if (urls.length > 0) await checkFleet(report, { rootFile, urls, thirdParties, caFile }, metrics);
+  if (urls.length > 0)
+    await checkFleet(report, { rootFile, urls, thirdParties: minCosigners, caFile }, metrics);
 }
 
 /** @param level of its silence. A fleet goes on without it for a while, but nothing can be published. */

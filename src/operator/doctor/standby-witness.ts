@@ -32,7 +32,7 @@ export async function checkStandbyWitness(
       'Run "holdfast deploy root", and then "holdfast appliance policy".',
     );
 
-  const reports = await askCosigners(readPartners(deployment).thirdParties, root);
+  const reports = await askCosigners(readPartners(deployment).cosigners, root);
   const summary = summariseReports(reports);
   if (statementsIn(reports).length >= standby.threshold)
     report.add(

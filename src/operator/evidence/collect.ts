@@ -71,10 +71,10 @@ export async function collectEvidence({
 function requireValidBundle(
   bundle: string,
   roots: Roots,
-  { thirdParties }: OperatorConfig,
+  { minCosigners }: OperatorConfig,
   nowMs: number,
 ): FleetEntry {
-  const policy = { thirdParties, allowSimulated: true };
+  const policy = { minCosigners, allowSimulated: true };
   const { findings, trusted } = auditBundle(bundle, {
     roots: roots.first,
     policy,

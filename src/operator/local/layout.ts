@@ -67,7 +67,7 @@ export interface FleetLayout {
 export const TRANSPARENCY_FILES = {
   operator: 'operator',
   witness: 'witness',
-  thirdParty: 'third-party',
+  cosigner: 'third-party',
   /** Configuration of the witness and of the cosigner. */
   config: 'witness.json',
   operatorConfig: 'operator.json',
@@ -142,7 +142,7 @@ function layoutOf(
         ? []
         : [
             witnessMember(folder, TRANSPARENCY_FILES.witness, overTheAir.witnessPort),
-            witnessMember(folder, TRANSPARENCY_FILES.thirdParty, overTheAir.thirdPartyPort),
+            witnessMember(folder, TRANSPARENCY_FILES.cosigner, overTheAir.thirdPartyPort),
           ],
     // A replacement adds one.
     get authority() {

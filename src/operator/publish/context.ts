@@ -30,7 +30,7 @@ export interface OperatorContext {
   /** The fleets in the configuration, read from the ceremonies' transcripts. */
   readonly fleets: readonly PlannedFleet[];
   readonly validDays: number;
-  readonly thirdParties: number;
+  readonly minCosigners: number;
   /** How long to wait for cosignatures. */
   readonly cosignaturesLimitMs: number;
   /** Signs the entry with as many entry-signing keys as the roots require. Returns the signature lines. */

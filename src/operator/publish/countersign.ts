@@ -8,6 +8,7 @@ import type { Vkey } from '#protocol/notes';
 import { cosign, cosignatureTime, formatProof, openCheckpoint } from '#protocol/tlog';
 import {
   type Bundle,
+  cosignersOf,
   FRESHNESS_MS,
   makeBundle,
   parseSignedEntry,
@@ -55,14 +56,14 @@ export async function countersignAndBundle(
 
 /** Waits until enough parties have cosigned this checkpoint recently. */
 async function awaitCosignatures(
-  { roots, witness, thirdParties, cosignaturesLimitMs, clock, sleep, report }: OperatorContext,
+  { roots, witness, minCosigners, cosignaturesLimitMs, clock, sleep, report }: OperatorContext,
   text: string,
 ): Promise<{ readonly checkpoint: string; readonly missing: readonly string[] }> {
   const { log, ...root } = roots.latest;
-  if (root.thirdParties.length < thirdParties)
+  if (cosignersOf(root).length < minCosigners)
     fail(
       'configuration',
-      `thirdParties: ${thirdParties} must cosign, but the root names ${root.thirdParties.length}`,
+      `minCosigners: ${minCosigners} must cosign, but the root names ${cosignersOf(root).length}`,
     );
   const untilMs = clock() + cosignaturesLimitMs;
   for (let reported = false; ; reported = true) {
@@ -72,38 +73,40 @@ async function awaitCosignatures(
       return fail('checkpoint-moved', 'the log grew while its checkpoint was being countersigned');
     const isRecent = (vkey: Vkey): boolean =>
       (cosignatureTime(note, vkey) ?? 0) * 1000 >= clock() - COSIGNATURE_AGE_MAX_MS;
-    const others = root.thirdParties.filter(isRecent).length;
-    const missing = root.thirdParties.filter((vkey) => !isRecent(vkey)).map(({ name }) => name);
-    if (isRecent(root.witness) && isRecent(root.operator) && others >= thirdParties)
+    const others = cosignersOf(root).filter(isRecent).length;
+    const missing = cosignersOf(root)
+      .filter((vkey) => !isRecent(vkey))
+      .map(({ name }) => name);
+    if (isRecent(root.witness) && isRecent(root.operator) && others >= minCosigners)
       return { checkpoint: shown, missing };
     if (clock() >= untilMs) {
       const who =
-        isRecent(root.witness) && others < thirdParties
+        isRecent(root.witness) && others < minCosigners
           ? `the cosigner ${missing.join(' or ')}: it must run and list the log in "witnessed", and the witness must list it in "log.witnesses"`
           : `the witness ${root.witness.name}`;
       fail('unreachable', `the log has no recent cosignature from ${who}`, {
         witness: isRecent(root.witness),
         thirdParties: others,
-        wanted: thirdParties,
+        wanted: minCosigners,
       });
     }
     if (!reported)
       report({
         step: 'cosignatures',
-        message: `waiting for cosignatures: ${others} of ${thirdParties} cosigners`,
+        message: `waiting for cosignatures: ${others} of ${minCosigners} cosigners`,
       });
     await sleep(POLL_MS);
   }
 }
 
 /** Checks the bundle as a client that pins the first root. */
-function requireValidBundle({ roots, thirdParties, clock, verify }: OperatorContext, bundle: Bundle): void {
+function requireValidBundle({ roots, minCosigners, clock, verify }: OperatorContext, bundle: Bundle): void {
   const { fleets } = parseSignedEntry(bundle.entry).entry;
   const [fleet] = fleets;
   const registers = fleets.some(({ state }) => state === 'active');
   const verdict = verifyBundle(bundle.line, {
     roots: roots.first,
-    policy: { thirdParties, allowSimulated: true },
+    policy: { minCosigners, allowSimulated: true },
     nowMs: clock(),
     purpose:
       registers || fleet === undefined ? { kind: 'register' } : { kind: 'recover', fleet: fleet.fleet.id },

@@ -61,7 +61,7 @@ export async function withContext<T>(
       nodes,
       fleets,
       validDays: config.validDays,
-      thirdParties: config.thirdParties,
+      minCosigners: config.minCosigners,
       cosignaturesLimitMs: config.cosignaturesLimitMs,
       release: (entry) =>
         signWithReleaseKeys(

@@ -194,7 +194,7 @@ interface BundleExpiries {
  */
 function bundleExpiries(bundle: string, root: string, nowMs: number): BundleExpiries {
   // Accepts simulated tokens, because the operator knows whether this is a development fleet.
-  const policy = { thirdParties: 1, allowSimulated: true };
+  const policy = { minCosigners: 1, allowSimulated: true };
   const { checks, unverified } = verifyBundle(bundle, {
     roots: root,
     policy,

@@ -16,7 +16,7 @@ export {
   word,
 } from '../files/configuration.ts';
 export { readBytes, readJson, readJsonLine, readSecret, readText } from '../files/input.ts';
-export { isObject, type Translation, withOldKeys } from '../files/old-keys.ts';
+export { isObject, renamedKey, type Translation, translating, withOldKeys } from '../files/old-keys.ts';
 export { requireSafeNode } from '../files/runtime.ts';
 export {
   CHAIN_HEADER,

@@ -23,7 +23,26 @@ type Refuse = (path: Path, message: string) => void;
 /** Rewrites the keys of one earlier spelling. */
 export type Translation = (json: Json, refuse: Refuse) => Translated;
 
-function translating<T>(schema: v.Schema<T>, translate: Translation): v.Schema<T> {
+/** @param section the object that has the key, unless that is the file itself */
+export function renamedKey(oldKey: string, key: string, section?: string): Translation {
+  const parents = section === undefined ? [] : [section];
+  return (json, refuse) => {
+    const owner = section === undefined ? json : json[section];
+    if (!isObject(owner) || owner[oldKey] === undefined) return { json };
+    const { [oldKey]: value, ...rest } = owner;
+    if (rest[key] !== undefined)
+      refuse([...parents, oldKey], `expected either this key or ${key}, which replaces it`);
+    const renamed = { ...rest, [key]: value };
+    const isBelowKey = (path: Path) => [...parents, key].every((name, depth) => path[depth] === name);
+    return {
+      json: section === undefined ? renamed : { ...json, [section]: renamed },
+      pathOf: (path) => (isBelowKey(path) ? path.with(parents.length, oldKey) : path),
+    };
+  };
+}
+
+/** Makes a schema accept one earlier spelling. */
+export function translating<T>(schema: v.Schema<T>, translate: Translation): v.Schema<T> {
   return v.pipe(
     v.unknown(),
     v.rawTransform(({ dataset, addIssue, NEVER }) => {

@@ -8,6 +8,7 @@ export { ALLOWANCES, checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } 
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export { checkPresent, isoTime, type RuleResult, violation } from '../trust/entry-rules.ts';
 export { FRESHNESS_MS } from '../trust/log-checks.ts';
+export { cosignersOf, minCosignersOf } from '../trust/old-names.ts';
 export { parseRoot, ROOT_BYTES_MAX, type Root, tufKey, tufKeyId } from '../trust/root.ts';
 export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';
 export {
@@ -46,11 +47,11 @@ export {
   spreadViolation,
 } from '../trust/spread.ts';
 export {
-  type Policy,
+  type BundlePolicy,
   requireTrusted,
   type Trusted,
   type Verdict,
-  type VerifyOptions,
+  type VerifyBundleOptions,
   verifyBundleWith,
 } from '../trust/verdict.ts';
 export { verifyBundle } from '../trust/verify.ts';

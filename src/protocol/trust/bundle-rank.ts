@@ -11,6 +11,7 @@ import { openCheckpointWith } from '../tlog/checkpoint.ts';
 import { type Algorithms, cosignatureTimeWith } from '../tlog/cosignature-format.ts';
 import { parseProof } from '../tlog/proof.ts';
 import type { Vkey } from '../tlog/vkey.ts';
+import { cosignersOf } from './old-names.ts';
 import type { Trusted } from './verdict.ts';
 
 export interface Rank {
@@ -33,8 +34,8 @@ export function rankOf(
     algorithms.ed25519,
   );
   const at = (vkey: Vkey): number => cosignatureTimeWith(note, vkey, algorithms) ?? 0;
-  const thirdParties = roots.thirdParties.filter((vkey) => at(vkey) > 0).length;
-  const marks = [size, at(roots.operator), at(roots.witness), thirdParties, bundle.roots.length];
+  const cosigners = cosignersOf(roots).filter((vkey) => at(vkey) > 0).length;
+  const marks = [size, at(roots.operator), at(roots.witness), cosigners, bundle.roots.length];
   return { sequence: entry.sequence, entry: entry.digest, marks };
 }
 

@@ -11,6 +11,7 @@ import type { Vkey } from '../tlog/vkey.ts';
 import type { BundleParts } from './bundle.ts';
 import { failCheck, type Passed } from './check.ts';
 import { isoTime } from './entry-rules.ts';
+import { cosignersOf } from './old-names.ts';
 import type { Root } from './root.ts';
 import type { Seen } from './seen.ts';
 
@@ -65,17 +66,18 @@ export function checkCosignature(
  * @returns the times of different cosigners, the latest first, but those from the future last. Otherwise one
  *   cosigner could date its cosignature ahead, and nobody could register although enough others have cosigned.
  */
-export function checkThirdParties(
+export function checkCosigners(
   { checkpoint }: Included,
-  { thirdParties }: Root,
+  root: Root,
   wanted: number,
   nowMs: number,
   algorithms: Algorithms,
 ): Passed<readonly number[]> {
   const worth = (time: number) => (time * 1000 > nowMs + AHEAD_MS ? 0 : time);
-  const all = thirdParties.map((vkey) => cosignatureTimeWith(checkpoint.note, vkey, algorithms));
+  const cosigners = cosignersOf(root);
+  const all = cosigners.map((vkey) => cosignatureTimeWith(checkpoint.note, vkey, algorithms));
   const times = all.flatMap((time) => time ?? []).sort((a, b) => worth(b) - worth(a));
-  const missing = thirdParties.flatMap(({ name }, i) => (all[i] === undefined ? name : [])).join(', ');
+  const missing = cosigners.flatMap(({ name }, i) => (all[i] === undefined ? name : [])).join(', ');
   const evidence = { got: times.length, expected: wanted };
   if (times.length < wanted)
     failCheck('too few cosigners signed the log', { ...evidence, ...(missing && { missing }) });

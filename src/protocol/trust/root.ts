@@ -24,6 +24,7 @@ import {
   type Vkey,
   type VkeyType,
 } from '../tlog/vkey.ts';
+import { cosignersOf } from './old-names.ts';
 import type { Spread } from './spread.ts';
 
 /** Enough for 32 cosigners with ML-DSA-44. */
@@ -97,6 +98,9 @@ export interface Root {
   readonly log: Vkey;
   readonly witness: Vkey;
   readonly operator: Vkey;
+  /** Present in every parsed root. */
+  readonly cosigners?: readonly Vkey[];
+  /** @deprecated Use `cosigners`. */
   readonly thirdParties: readonly Vkey[];
   /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
   readonly spread: Spread;
@@ -133,6 +137,7 @@ export function parseRoot(text: string): Root {
   const value = readCanonical(line);
   const { signed, signatures } = v.decodeJson(metadata, value, 'root.json', 'the text');
   const { sides, release, log, witness, operator, thirdParties, namespace } = signed.holdfast;
+  const cosigners = thirdParties.map((text) => vkeyOf(text, COSIGNATURE_KEY, ML_DSA_COSIGNATURE_KEY));
   const root: Root = {
     version: signed.version,
     expires: signed.expires,
@@ -144,7 +149,8 @@ export function parseRoot(text: string): Root {
     log: vkeyOf(log, NOTE_KEY),
     witness: vkeyOf(witness, COSIGNATURE_KEY),
     operator: vkeyOf(operator, COSIGNATURE_KEY),
-    thirdParties: thirdParties.map((party) => vkeyOf(party, COSIGNATURE_KEY, ML_DSA_COSIGNATURE_KEY)),
+    cosigners,
+    thirdParties: cosigners,
     spread: signed.holdfast_spread === 'regions' ? 'regions' : 'regions-and-operators',
     ...(signed.holdfast_custody && { custody: signed.holdfast_custody }),
     text: line,
@@ -200,6 +206,7 @@ function vkeyOf(text: string, ...types: readonly VkeyType[]): Vkey {
 
 function checkRules(root: Root, signed: Signed): void {
   const { keys, threshold, sides, release } = root;
+  const cosigners = cosignersOf(root);
   const both = [...sides.operator, ...sides.witness];
   if (
     both.length !== keys.size ||
@@ -221,14 +228,14 @@ function checkRules(root: Root, signed: Signed): void {
   if (release.threshold > release.keys.length)
     fail('malformed', 'root.json: the release threshold cannot be reached');
   // A signature for one purpose must not count for another.
-  const vkeys = [...release.keys, root.log, root.witness, root.operator, ...root.thirdParties];
+  const vkeys = [...release.keys, root.log, root.witness, root.operator, ...cosigners];
   const all = [...keys.values(), ...vkeys.map((vkey) => vkey.key)].map(toHex);
   if (new Set(all).size !== all.length) fail('malformed', 'root.json: the same key is listed twice');
   // A signature line names its key by name and id, so two keys must not share both.
   if (new Set(vkeys.map((vkey) => `${vkey.name} ${vkey.keyId}`)).size !== vkeys.length)
     fail('malformed', 'root.json: two keys have one name and id');
   // Clients count keys. A witness may have one key of each type under its name, and must not count twice.
-  if (new Set(root.thirdParties.map(({ name }) => name)).size !== root.thirdParties.length)
+  if (new Set(cosigners.map(({ name }) => name)).size !== cosigners.length)
     fail('malformed', 'root.json: two cosigners have the same name: list one key of each');
   checkRoles(signed, release, keys);
 }

@@ -19,23 +19,26 @@ import {
 import { isoTime } from './entry-rules.ts';
 import {
   checkCosignature,
+  checkCosigners,
   checkFreshness,
   checkInclusion,
   checkLogConsistency,
-  checkThirdParties,
   FRESHNESS_MS,
 } from './log-checks.ts';
+import { minCosignersOf } from './old-names.ts';
 import type { Root } from './root.ts';
 import { openRootsWith } from './root-chain.ts';
 import { type Seen, viewOf } from './seen.ts';
 
 /** The requirements of a client that may vary. */
-export interface Policy {
+export interface BundlePolicy {
   /**
-   * How many different cosigners must have cosigned. Clients use one by default. With none, operator and
+   * How many different cosigners must have cosigned. The default is one. With none, operator and
    * witness together could publish keys that nobody else sees.
    */
-  readonly thirdParties: number;
+  readonly minCosigners?: number;
+  /** @deprecated Use `minCosigners`. If both are given, the higher one counts. */
+  readonly thirdParties?: number;
   /** Accept fleets whose tokens are simulated, which protect nothing. Only for development. */
   readonly allowSimulated: boolean;
   /** Accept nodes without an HSM, whose keys only a TPM protects. The root must name their fleet. */
@@ -47,10 +50,10 @@ export interface Policy {
 }
 
 /** Options of `verifyBundle`. */
-export interface VerifyOptions {
+export interface VerifyBundleOptions {
   /** The text of the pinned root.json, of any version. */
   readonly roots: string;
-  readonly policy: Policy;
+  readonly policy: BundlePolicy;
   /** The current time, in milliseconds since 1970. */
   readonly nowMs: number;
   /** What the keys are for. Some checks are only needed to register. */
@@ -87,8 +90,13 @@ export interface Verdict extends Partial<Trusted> {
 }
 
 /** As `verifyBundle` of verify.ts, with the caller's algorithms. */
-export function verifyBundleWith(text: string, options: VerifyOptions, algorithms: Algorithms): Verdict {
+export function verifyBundleWith(
+  text: string,
+  options: VerifyBundleOptions,
+  algorithms: Algorithms,
+): Verdict {
   const { policy, nowMs, purpose, seen, verify } = options;
+  const minCosigners = minCosignersOf(policy);
   const checklist = new Checklist((name) => purpose.kind === 'register' || NEEDED_TO_RECOVER.includes(name));
   const bundle = checklist.check('bundle-form', [], () => checkBundleForm(text));
   const roots = checklist.check('roots', [bundle], (b) => checkRoots(b, options, algorithms));
@@ -108,7 +116,7 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
     checkCosignature('operator', log, root.operator, algorithms),
   );
   const others = checklist.check('third-parties', [included, roots], (log, root) =>
-    checkThirdParties(log, root, policy.thirdParties, nowMs, algorithms),
+    checkCosigners(log, root, minCosigners, nowMs, algorithms),
   );
   checklist.check('sequence', [signed], ({ entry }) => checkNotOlder(entry, seen));
   checklist.check('log-forward', [included], (log) => checkLogConsistency(log, seen, options.consistency));
@@ -117,7 +125,7 @@ export function verifyBundleWith(text: string, options: VerifyOptions, algorithm
     'freshness',
     [included, witness, operator, others],
     (log, byWitness, byOperator, byOthers) =>
-      checkFreshness(log, [byWitness, byOperator, ...byOthers.slice(0, policy.thirdParties)], {
+      checkFreshness(log, [byWitness, byOperator, ...byOthers.slice(0, minCosigners)], {
         nowMs,
         freshnessMs: policy.freshnessMs ?? FRESHNESS_MS,
       }),
@@ -171,7 +179,7 @@ function checkBundleForm(text: string): Passed<Bundle> {
 
 function checkRoots(
   bundle: Bundle,
-  { roots, seen, nowMs, purpose }: VerifyOptions,
+  { roots, seen, nowMs, purpose }: VerifyBundleOptions,
   { ed25519 }: Algorithms,
 ): Passed<Root> {
   const root = openRootsWith({ pinned: roots, seen: seen?.roots, chain: bundle.roots }, ed25519);

@@ -4,7 +4,7 @@
  * on demand.
  */
 import { ALGORITHMS } from '../tlog/cosignature.ts';
-import { type Verdict, type VerifyOptions, verifyBundleWith } from './verdict.ts';
+import { type Verdict, type VerifyBundleOptions, verifyBundleWith } from './verdict.ts';
 
 /**
  * Verifies a fleet bundle: who signed the fleet's keys, which log contains them, and how recent this is.
@@ -17,6 +17,6 @@ import { type Verdict, type VerifyOptions, verifyBundleWith } from './verdict.ts
  * const verdict = verifyBundle(text, { roots, policy, nowMs: Date.now(), purpose, verify: verifyP256 });
  * const { fleet } = requireTrusted(verdict);
  */
-export function verifyBundle(text: string, options: VerifyOptions): Verdict {
+export function verifyBundle(text: string, options: VerifyBundleOptions): Verdict {
   return verifyBundleWith(text, options, ALGORITHMS);
 }

@@ -16,7 +16,7 @@ import {
   signingFleets,
   type Trusted,
   type Verdict,
-  type VerifyOptions,
+  type VerifyBundleOptions,
   verifyBundle,
 } from '#protocol/trust';
 import { auditNames } from './confusable-names.ts';
@@ -55,7 +55,7 @@ const TIME: readonly CheckName[] = ['roots', 'validity', 'freshness'];
  * const { findings } = auditBundle(text, { roots, policy, nowMs: Date.now(), verify: verifyP256 });
  * console.log(reportOf(findings, BUNDLE_PROVES_NOT).outcome);
  */
-export function auditBundle(text: string, given: Omit<VerifyOptions, 'purpose'>): BundleAudit {
+export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purpose'>): BundleAudit {
   // An audit names this level of protection. Only a profile decides whether it is enough.
   const options = { ...given, policy: { allowTpmOnly: true, ...given.policy } };
   const registering = verifyBundle(text, { ...options, purpose: { kind: 'register' } });
@@ -85,7 +85,7 @@ export function auditBundle(text: string, given: Omit<VerifyOptions, 'purpose'>)
 /** Makes the checks of one fleet for each fleet in use. A client makes them for the one that it chose. */
 function checkFleets(
   { entry, roots }: Verdict['unverified'],
-  { policy }: Pick<VerifyOptions, 'policy'>,
+  { policy }: Pick<VerifyBundleOptions, 'policy'>,
 ): readonly Check[] {
   const checklist = new Checklist(() => true);
   for (const fleet of entry === undefined ? [] : signingFleets(entry)) {

@@ -6,7 +6,13 @@
 import type { Id } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { consistencyProof } from '#protocol/tlog';
-import { compareViews, parseBundle, type Seen, signingFleets, type VerifyOptions } from '#protocol/trust';
+import {
+  compareViews,
+  parseBundle,
+  type Seen,
+  signingFleets,
+  type VerifyBundleOptions,
+} from '#protocol/trust';
 import type { Files } from '../evidence/derived.ts';
 import { ABOUT_FILE, parseAbout } from '../evidence/publication.ts';
 import { tilePath, tileReader } from '../tiles/tile.ts';
@@ -17,7 +23,7 @@ import { type Finding, finding } from './report.ts';
 import { type Audited, compareBundles, newestAudited, viewIn } from './views.ts';
 
 export interface CurrentOptions
-  extends Pick<VerifyOptions, 'policy' | 'nowMs'>,
+  extends Pick<VerifyBundleOptions, 'policy' | 'nowMs'>,
     Omit<LiveOptions, 'allowSimulated' | 'earlier'> {
   /** The log, if its address is known. */
   readonly log?: LogSource | undefined;

@@ -10,8 +10,10 @@ import type { Vkey } from '#protocol/notes';
 import type { Verify } from '#protocol/statements';
 import { cosignatureTime, leafHash, MemoryTree, type SignedCheckpoint, treeRoot } from '#protocol/tlog';
 import {
+  cosignersOf,
   FRESHNESS_MS,
   isoTime,
+  minCosignersOf,
   openRoot,
   type Root,
   type Seen,
@@ -31,14 +33,17 @@ import { Replay } from './replay.ts';
 import { type Finding, finding, type Report, reportOf } from './report.ts';
 
 /** Options of `auditLog`. */
-export interface LogAuditOptions {
+export interface AuditLogOptions {
   /** The text of the trusted root.json. */
   readonly root: string;
   readonly log: LogSource;
   readonly mirrors: readonly LogSource[];
   /** From an earlier audit, or from a client. */
   readonly seen?: Seen | undefined;
-  readonly thirdParties: number;
+  /** How many different cosigners must have cosigned. The default is one. */
+  readonly minCosigners?: number;
+  /** @deprecated Use `minCosigners`. If both are given, the higher one counts. */
+  readonly thirdParties?: number;
   readonly nowMs: number;
   readonly verify: Verify;
 }
@@ -63,10 +68,10 @@ const LOG_PROVES_NOT: readonly string[] = [
  * @returns a report, the changes of each entry in words, and `seenAfter` for the next audit
  * @throws nothing: an unreadable log gives an `unknown` finding, and an invalid one a `bad` finding
  * @example
- * const policy = { thirdParties: 1, nowMs: Date.now(), verify: verifyP256 };
+ * const policy = { minCosigners: 1, nowMs: Date.now(), verify: verifyP256 };
  * const { outcome, changes, seenAfter } = await auditLog({ root, log, mirrors: [], ...policy });
  */
-export async function auditLog(options: LogAuditOptions): Promise<LogAudit> {
+export async function auditLog(options: AuditLogOptions): Promise<LogAudit> {
   const findings: Finding[] = [];
   const changes: Replay['changes'] = [];
   try {
@@ -80,7 +85,7 @@ export async function auditLog(options: LogAuditOptions): Promise<LogAudit> {
 }
 
 async function audit(
-  options: LogAuditOptions,
+  options: AuditLogOptions,
   findings: Finding[],
   changes: Replay['changes'],
 ): Promise<Seen | undefined> {
@@ -107,7 +112,7 @@ async function audit(
 
 /** Reads the roots that follow the pinned one from the log's server. */
 async function readRoots(
-  { root: pinned, log }: LogAuditOptions,
+  { root: pinned, log }: AuditLogOptions,
   findings: Finding[],
 ): Promise<readonly Root[]> {
   const chain = [openRoot(pinned)];
@@ -126,11 +131,7 @@ async function readRoots(
   return chain;
 }
 
-function cosignatures(
-  { note }: SignedCheckpoint,
-  root: Root,
-  { thirdParties, nowMs }: LogAuditOptions,
-): readonly Finding[] {
+function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogOptions): readonly Finding[] {
   const one = (name: string, vkeys: readonly Vkey[], wanted: number): Finding => {
     const times = vkeys.flatMap((vkey) => cosignatureTime(note, vkey) ?? []).sort((a, b) => b - a);
     const evidence = { got: times.length, expected: wanted };
@@ -139,7 +140,7 @@ function cosignatures(
     const needed = times[wanted - 1];
     if (needed === undefined) return finding(name, 'noted', 'Not asked for.', evidence);
     const at = isoTime(needed * 1000);
-    if (nowMs - needed * 1000 > FRESHNESS_MS)
+    if (options.nowMs - needed * 1000 > FRESHNESS_MS)
       return finding(name, 'stale', `Last cosigned at ${at}: too long ago to vouch for the log today.`, {
         ...evidence,
         at,
@@ -149,7 +150,7 @@ function cosignatures(
   return [
     one('witness', [root.witness], 1),
     one('operator', [root.operator], 1),
-    one('third-parties', root.thirdParties, thirdParties),
+    one('third-parties', cosignersOf(root), minCosignersOf(options)),
   ];
 }
 

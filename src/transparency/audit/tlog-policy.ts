@@ -4,17 +4,19 @@
  * nothing about how fresh they must be.
  */
 import { fail } from '#protocol/base';
-import type { Root } from '#protocol/trust';
+import { cosignersOf, type Root } from '#protocol/trust';
 
 /**
  * @param wanted how many cosigners must have cosigned
  * @returns the text of a policy file
  * @throws `malformed` if the roots name fewer cosigners
  */
-export function policyOf({ log, witness, operator, thirdParties, version }: Root, wanted: number): string {
-  if (wanted > thirdParties.length)
-    fail('malformed', 'the roots name fewer cosigners', { got: thirdParties.length, expected: wanted });
-  const others = thirdParties.map(({ text }, i) => [`third-party-${i + 1}`, text] as const);
+export function policyOf(root: Root, wanted: number): string {
+  const { log, witness, operator, version } = root;
+  const cosigners = cosignersOf(root);
+  if (wanted > cosigners.length)
+    fail('malformed', 'the roots name fewer cosigners', { got: cosigners.length, expected: wanted });
+  const others = cosigners.map(({ text }, i) => [`third-party-${i + 1}`, text] as const);
   const lines = [
     `# From version ${version} of root.json`,
     `log ${log.text}`,

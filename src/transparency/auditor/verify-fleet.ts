@@ -2,7 +2,7 @@
 
 import { systemClock, systemRandom } from '#protocol/base';
 import { verifyP256 } from '#protocol/statements';
-import type { Policy, Seen } from '#protocol/trust';
+import type { BundlePolicy, Seen } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
@@ -18,7 +18,7 @@ export interface VerifyFleetOptions {
   /** The text of the trusted root.json. */
   readonly root: string;
   readonly seen?: Seen | undefined;
-  readonly policy: Policy;
+  readonly policy: BundlePolicy;
   /** Ask the nodes too. */
   readonly live: boolean;
   readonly web: Web;

@@ -7,12 +7,19 @@ import { print } from '#platform/output';
 import { readJsonLine } from '#platform/system';
 import { systemClock } from '#protocol/base';
 import { verifyP256 } from '#protocol/statements';
-import { openRoot } from '#protocol/trust';
+import { minCosignersOf, openRoot } from '#protocol/trust';
 import { auditLog, type LogAudit } from '../audit/log.ts';
 import { policyOf } from '../audit/tlog-policy.ts';
 import { readSeen, writeSeen } from '../auditor/seen-file.ts';
 import { logSource, openWeb } from '../auditor/sources.ts';
-import { caOption, explainOption, rootOption, seenOption, thirdPartiesOption } from './audit/options.ts';
+import {
+  caOption,
+  explainOption,
+  minCosignersOption,
+  rootOption,
+  seenOption,
+  thirdPartiesOption,
+} from './audit/options.ts';
 import { AUDIT_EXIT_CODES, showReport, wrapLine } from './audit/output.ts';
 
 interface Options {
@@ -20,7 +27,8 @@ interface Options {
   readonly log: string;
   readonly mirror?: readonly string[];
   readonly seen?: string;
-  readonly thirdParties: number;
+  readonly minCosigners?: number;
+  readonly thirdParties?: number;
   readonly ca?: string;
   readonly explain?: true;
   readonly json?: true;
@@ -39,10 +47,11 @@ function policy(): Command {
       'print which signatures a checkpoint of the log needs, for other tools (c2sp.org/tlog-policy)',
     )
     .addOption(rootOption())
+    .addOption(minCosignersOption())
     .addOption(thirdPartiesOption())
-    .action(async ({ root, thirdParties }: Pick<Options, 'root' | 'thirdParties'>) => {
-      const roots = openRoot(readJsonLine(root, '--root'));
-      process.stdout.write(policyOf(roots, thirdParties));
+    .action(async (options: Pick<Options, 'root' | 'minCosigners' | 'thirdParties'>) => {
+      const roots = openRoot(readJsonLine(options.root, '--root'));
+      process.stdout.write(policyOf(roots, minCosignersOf(options)));
     })
     .addHelpText('after', '\nExample:\n  holdfast log policy --root root.json > policy.txt');
 }
@@ -59,6 +68,7 @@ function audit(): Command {
       'other copies to compare with: a comparison reveals a log that shows different histories',
     )
     .addOption(seenOption())
+    .addOption(minCosignersOption())
     .addOption(thirdPartiesOption())
     .addOption(caOption())
     .addOption(explainOption())
@@ -75,16 +85,8 @@ ${AUDIT_EXIT_CODES}`,
     );
 }
 
-async function run({
-  root,
-  log,
-  mirror = [],
-  seen,
-  thirdParties,
-  ca,
-  explain,
-  json,
-}: Options): Promise<void> {
+async function run(options: Options): Promise<void> {
+  const { root, log, mirror = [], seen, ca, explain, json } = options;
   const web = await openWeb(ca);
   try {
     const report = await auditLog({
@@ -92,7 +94,7 @@ async function run({
       log: logSource(log, web),
       mirrors: mirror.map((place) => logSource(place, web)),
       seen: await readSeen(seen),
-      thirdParties,
+      minCosigners: minCosignersOf(options),
       nowMs: systemClock(),
       verify: verifyP256,
     });

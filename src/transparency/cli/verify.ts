@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import { print } from '#platform/output';
 import { readJsonLine } from '#platform/system';
 import { fingerprintWords, safetyNumber } from '#protocol/fingerprints';
+import { minCosignersOf } from '#protocol/trust';
 import { type Failure, failureOf } from '../audit/failures.ts';
 import type { Finding } from '../audit/report.ts';
 import type { Audited } from '../audit/views.ts';
@@ -15,6 +16,7 @@ import {
   allowSimulatedOption,
   caOption,
   explainOption,
+  minCosignersOption,
   rootOption,
   seenOption,
   thirdPartiesOption,
@@ -25,7 +27,8 @@ interface Options {
   readonly root: string;
   readonly url?: readonly string[];
   readonly live?: true;
-  readonly thirdParties: number;
+  readonly minCosigners?: number;
+  readonly thirdParties?: number;
   readonly allowSimulated?: true;
   readonly seen?: string;
   readonly ca?: string;
@@ -45,6 +48,7 @@ export function verifyCommand(verifyTranscript: VerifyTranscript): Command {
       '--live',
       'go on with the newest entry of the nodes, and ask each for a signed statement over a fresh nonce',
     )
+    .addOption(minCosignersOption())
     .addOption(thirdPartiesOption())
     .addOption(allowSimulatedOption())
     .addOption(seenOption())
@@ -79,7 +83,7 @@ async function run(
   const seen = await readSeen(options.seen);
   const web = await openWeb(options.ca);
   try {
-    const policy = { thirdParties: options.thirdParties, allowSimulated: options.allowSimulated ?? false };
+    const policy = { minCosigners: minCosignersOf(options), allowSimulated: options.allowSimulated ?? false };
     const { report, newest } = await verifyFleet({
       places,
       root,

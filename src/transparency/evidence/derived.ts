@@ -14,6 +14,7 @@ import { COSIGNATURE_KEY, type Note, signaturesOf, type Vkey } from '#protocol/n
 import { cosignatureMessage, cosignatureTime, openCheckpoint, parseProof } from '#protocol/tlog';
 import {
   type Bundle,
+  cosignersOf,
   entryText,
   lastSignedBy,
   linesOf,
@@ -95,7 +96,8 @@ function releases({ note }: SignedEntry, { release }: Root): readonly Line[] {
   return numbered('release', noteSigners('', note, release.keys, 'entry.json'));
 }
 
-function cosigners(note: Note, { witness, operator, thirdParties }: Root): readonly Line[] {
+function cosigners(note: Note, root: Root): readonly Line[] {
+  const { witness, operator } = root;
   const by = (file: string, vkey: Vkey): readonly Line[] => {
     const time = cosignatureTime(note, vkey);
     if (time === undefined) return [];
@@ -120,7 +122,9 @@ function cosigners(note: Note, { witness, operator, thirdParties }: Root): reado
   const others = numbered(
     'third-party',
     // OpenSSL verifies ML-DSA only since 3.5, so the commands leave out the other cosigners.
-    thirdParties.filter(({ type }) => type === COSIGNATURE_KEY).flatMap((vkey) => by('', vkey)),
+    cosignersOf(root)
+      .filter(({ type }) => type === COSIGNATURE_KEY)
+      .flatMap((vkey) => by('', vkey)),
   );
   return [
     ...by('witness', witness),

@@ -23,8 +23,7 @@ import {
   tokensOf,
 } from '#protocol/spares';
 import { tryVerify, WITHDRAWALS_MAX } from '#protocol/statements';
-import type { Root } from '#protocol/trust';
-import { type RuleResult, violation } from '#protocol/trust';
+import { cosignersOf, type Root, type RuleResult, violation } from '#protocol/trust';
 
 /** The ids of all that a person at the witness must have approved: the waiting changes, and a restore that begins. */
 export function approvalIdsIn(entry: FleetEntry): Id[] {
@@ -120,7 +119,7 @@ export function isPolicyOf(root: Root, { origin, cosigners, standby, successors 
   const successor = successors?.at(-1);
   return (
     origin === root.log.name &&
-    cosigners.every((cosigner) => root.thirdParties.some(({ text }) => text === cosigner)) &&
+    cosigners.every((cosigner) => cosignersOf(root).some(({ text }) => text === cosigner)) &&
     standby === (named && rootKeyId(named)) &&
     (successor === undefined || hasWitness(root, successor))
   );

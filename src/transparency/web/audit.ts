@@ -20,7 +20,7 @@ export interface AuditInput {
   /** root.json, and the digest of one. */
   readonly rootFile?: string | undefined;
   readonly root?: Id | undefined;
-  readonly thirdParties: number;
+  readonly minCosigners: number;
   readonly allowSimulated: boolean;
 }
 
@@ -41,7 +41,7 @@ export async function runAudit({
   bundle,
   rootFile,
   root,
-  thirdParties,
+  minCosigners,
   allowSimulated,
 }: AuditInput): Promise<AuditResult> {
   const found: Found =
@@ -54,7 +54,7 @@ export async function runAudit({
         : 'The address does not have the root that your link names. Ask who gave you the link.';
     return { findings: [...found.findings, finding('roots', 'unknown', words)], borrowed: false };
   }
-  const options = { policy: { thirdParties, allowSimulated }, nowMs: systemClock(), verify: verifyP256 };
+  const options = { policy: { minCosigners, allowSimulated }, nowMs: systemClock(), verify: verifyP256 };
   const given = { from: address, ...auditGiven(found.bundle, { ...options, roots: anchor.text }) };
   const logAddress = logAddressIn(found.files);
   const log = logAddress === undefined ? undefined : sourceAt(logAddress);

@@ -91,7 +91,7 @@ async function submit(): Promise<void> {
   );
   if (request === undefined && bundle === undefined) return byId('address').focus();
   const choices = {
-    thirdParties: Number(byId('third-parties').value),
+    minCosigners: Number(byId('min-cosigners').value),
     allowSimulated: byId('simulated').checked,
   };
   await check({ ...request, bundle, rootFile, ...choices });

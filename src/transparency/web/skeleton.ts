@@ -39,8 +39,8 @@ ${BRAND}
 <input id="file" type="file">
 </div>
 <div class="field">
-<label for="third-parties">How many cosigners must watch the vault's public log</label>
-<input id="third-parties" type="number" value="1" min="0" max="32">
+<label for="min-cosigners">How many cosigners must watch the vault's public log</label>
+<input id="min-cosigners" type="number" value="1" min="0" max="32">
 </div>
 <label class="choice"><input id="simulated" type="checkbox"> <span>This vault is for development, and I know that it protects nothing</span></label>
 </div>

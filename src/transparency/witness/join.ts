@@ -17,7 +17,15 @@ import {
   witnessIdOf,
 } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import { openRoot, parseRoot, ROOT_BYTES_MAX, type Root, tufKeyId, verifyNextRoot } from '#protocol/trust';
+import {
+  cosignersOf,
+  openRoot,
+  parseRoot,
+  ROOT_BYTES_MAX,
+  type Root,
+  tufKeyId,
+  verifyNextRoot,
+} from '#protocol/trust';
 import { type Config, type ConfigFile, configSchema, type LogConfig, readConfig } from './config.ts';
 import { Files } from './files.ts';
 import { lockDataFolder } from './folder-lock.ts';
@@ -114,7 +122,7 @@ async function takeOver(
 ): Promise<void> {
   const before = rootBeforeTakeover(takeover, parseRoot(request.root));
   requireStandbyFor(log, before);
-  const reports = await askCosigners(request.thirdParties, before);
+  const reports = await askCosigners(request.cosigners, before);
   requireReplaced(before, reports);
   const lock = await lockDataFolder(dataDir);
   try {
@@ -132,7 +140,7 @@ function admitPartners(file: string, request: Request): void {
   const written = readWritten(file);
   const log = written.log ?? fail('configuration', `${file} has no section "log" any more`);
   const { operator, witnesses = [] } = log;
-  const named = request.thirdParties.map(({ vkey, url, authority }) => {
+  const named = request.cosigners.map(({ vkey, url, authority }) => {
     const authorityFile = join('authorities', `${parseVkey(vkey).keyId}.pem`);
     if (authority !== undefined) writeAtomically(join(dirname(file), authorityFile), authority);
     return { vkey, url, ...(authority !== undefined && { authorityFile }) };
@@ -152,7 +160,7 @@ function save(file: string, config: ConfigFile): void {
 async function requireNamed({ dataDir, log }: Config, root: Root): Promise<void> {
   const own = await readMarkedKeys(new Files(dataDir));
   const isOwn = ({ text }: Vkey): boolean => own.includes(text);
-  if (!(log === undefined ? root.thirdParties.some(isOwn) : [root.log, root.witness].every(isOwn)))
+  if (!(log === undefined ? cosignersOf(root).some(isOwn) : [root.log, root.witness].every(isOwn)))
     fail(
       'configuration',
       `the request does not name this ${log ? 'witness' : 'cosigner'}: send the operator the offer of "holdfast witness init"`,

@@ -59,7 +59,7 @@ const takeoverSchema = v.strictObject({
 });
 export type Takeover = v.Output<typeof takeoverSchema>;
 
-const request = v.strictObject({
+const requestFile = v.strictObject({
   type: v.picklist([REQUEST, STANDBY_REQUEST]),
   /** The first or the next root.json, which only the operator has signed so far. */
   root: v.text(ROOT_BYTES_MAX),
@@ -69,22 +69,29 @@ const request = v.strictObject({
   /** If `root` puts the standby in the witness's place. */
   takeover: v.optional(takeoverSchema),
 });
+const request = v.renamed({ thirdParties: 'cosigners' }, requestFile);
 
 export type Offer = v.Output<typeof offer>;
 export type Request = v.Output<typeof request>;
 
 export const makeOffer = (fields: Omit<Offer, 'type'>): Offer => ({ type: OFFER, ...fields });
 
-export function makeRequest(root: Root, fields: Omit<Request, 'type' | 'root'>): Request {
+/** @returns the JSON of the file */
+export function makeRequest(
+  root: Root,
+  { client, cosigners, takeover }: Omit<Request, 'type' | 'root'>,
+): v.Input<typeof requestFile> {
   return {
-    type: fields.takeover || standbyWitnessOf(root) ? STANDBY_REQUEST : REQUEST,
+    type: takeover || standbyWitnessOf(root) ? STANDBY_REQUEST : REQUEST,
     root: root.text,
-    ...fields,
+    client,
+    thirdParties: cosigners,
+    ...(takeover && { takeover }),
   };
 }
 
 /** What people compare. It is the same after a mail program has changed the line ends. */
-export const requestDigest = (read: Request): string => hash(utf8(JSON.stringify(read)));
+export const requestDigest = (read: Request): string => hash(utf8(JSON.stringify(v.encode(request, read))));
 
 function read<T>(schema: v.Schema<T>, file: string, what: string): T {
   const json = readJson(file);

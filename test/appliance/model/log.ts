@@ -35,7 +35,7 @@ export function rootOf({ rootKey: key, log, witness, cosigners }: LogKeys, versi
   const partners = {
     log: log.vkey.text,
     witness: witness.vkey.text,
-    thirdParties: cosigners.map(({ vkey }) => vkey.text),
+    cosigners: cosigners.map(({ vkey }) => vkey.text),
   };
   return world.makeRoot({ ...partners, version, witnessRootKeys: [key.publicKey] }, [
     ...world.operatorRoots,

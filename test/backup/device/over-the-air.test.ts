@@ -93,7 +93,7 @@ it('a device learns the fleet from its nodes, and keeps what it saw where nobody
 
 it('a device reports a bundle that does not verify, and continues with the one that it kept', async () => {
   await learn();
-  served = (await world.bundle({ cosigners: [world.witness, ...world.thirdParties] })).line;
+  served = (await world.bundle({ cosigners: [world.witness, ...world.cosigners] })).line;
   expect((await learn()).entry.sequence).toBe(1);
   expect(logged).toEqual([
     expect.stringMatching(

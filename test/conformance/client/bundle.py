@@ -23,9 +23,9 @@ DAY = 86400
 class Bundle:
     """@param purpose 'register', or the id of the fleet to recover from, hex @param seen as `seen_after` gave it"""
 
-    def __init__(self, text, root, now, purpose='register', third_parties=1, allow_simulated=False, seen=None):
+    def __init__(self, text, root, now, purpose='register', min_cosigners=1, allow_simulated=False, seen=None):
         self.text, self.pinned, self.now, self.purpose = text.removesuffix('\n'), root, now, purpose
-        self.wanted, self.allow_simulated, self.seen = third_parties, allow_simulated, seen
+        self.wanted, self.allow_simulated, self.seen = min_cosigners, allow_simulated, seen
         self.results = {}
         for name in CHECKS:
             self.results[name] = self.run(name)
@@ -104,10 +104,10 @@ class Bundle:
         self.times[side] = cosigned_at(self.checkpoint, getattr(self.roots, side))
         check(self.times[side], f'not cosigned by the {side}')
 
-    def third_parties(self):
-        times = [cosigned_at(self.checkpoint, one) for one in self.roots.third_parties]
+    def cosigners(self):
+        times = [cosigned_at(self.checkpoint, one) for one in self.roots.cosigners]
         self.others = sorted(filter(None, times), key=lambda time: (time <= self.now + 3600, time), reverse=True)[: self.wanted]
-        check(len(self.others) == self.wanted, 'too few third parties cosigned')
+        check(len(self.others) == self.wanted, 'too few cosigners cosigned')
 
     def sequence(self):
         if self.seen:
@@ -163,7 +163,7 @@ CHECKS = {
     'inclusion': (('roots',), Bundle.inclusion),
     'witness': (('inclusion',), lambda self: self.cosigned('witness')),
     'operator': (('inclusion',), lambda self: self.cosigned('operator')),
-    'third-parties': (('inclusion',), Bundle.third_parties),
+    'third-parties': (('inclusion',), Bundle.cosigners),
     'sequence': (('entry-form',), Bundle.sequence),
     'log-forward': (('inclusion',), Bundle.log_forward),
     'validity': (('entry-form',), Bundle.validity),

@@ -33,7 +33,7 @@ const file = merged(
   example((name) => prompter.keyOf(name)),
   {
     level: 'logged',
-    logged: { witness: 'witness/offer.json', thirdParties: ['third/offer.json'] },
+    logged: { witness: 'witness/offer.json', cosigners: ['third/offer.json'] },
     runtime: 'appliance',
     network: 'the hosts',
     release: 'image-1',

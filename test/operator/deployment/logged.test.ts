@@ -46,7 +46,7 @@ const at = (path: string) => join(folder, path);
 const read = (path: string) => readFileSync(at(path), 'utf8');
 const prompter = new ScriptedPrompter();
 const file = example((name) => prompter.keyOf(name));
-const logged = { witness: 'witness/offer.json', thirdParties: ['third/offer.json'] };
+const logged = { witness: 'witness/offer.json', cosigners: ['third/offer.json'] };
 const LONG = { timeout: 900_000 };
 
 /** In a process of its own, because each has its own SoftHSM. */
@@ -116,7 +116,7 @@ test('a shape that no log admits is named before the first ceremony', async () =
 test.each([
   [{ level: 'pinned' }, /set "level: logged"/],
   [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a cosigner/],
-  [{ logged: { ...logged, thirdParties: ['witness/offer.json'] } }, /two offers are from witness.example/],
+  [{ logged: { ...logged, cosigners: ['witness/offer.json'] } }, /two offers are from witness.example/],
   [{ logged: { ...logged, witness: 'witness/witness.json' } }, /witness.json is not the offer/],
 ])('%j begins no ceremony', async (changes, message) => {
   await expect(signRoot(changes)).rejects.toThrow(message);
@@ -150,7 +150,7 @@ test('the witness signs only what the operator signed, and one root of each vers
   expect(root.spread).toBe('regions-and-operators');
   expect(readConfig(at('third/witness.json')).witnessed).toEqual([{ vkey: root.log.text }]);
   expect(readConfig(at('witness/witness.json')).log?.witnesses).toEqual([
-    { vkey: root.thirdParties[0]?.text, url: 'https://third.example' },
+    { vkey: root.cosigners?.[0]?.text, url: 'https://third.example' },
   ]);
   expect((await joined('witness', 'changed.json')).err).toContain('this witness signs only root 2');
 });

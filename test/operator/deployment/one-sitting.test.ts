@@ -41,7 +41,7 @@ const content = {
   level: 'logged',
   logged: {
     witness: 'witness/offer.json',
-    thirdParties: ['third/offer.json'],
+    cosigners: ['third/offer.json'],
     standby: { offer: 'standby/offer.json' },
   },
 };

@@ -48,7 +48,7 @@ test.for<[string, (socket: Socket) => void]>([
 test('an upgrade continues with its own serial number, never goes back, and leaves out only spares', () => {
   const imagesUrl = 'https://example.org/images';
   const context = {
-    deployment: { level: 'logged', logged: { imagesUrl, witness: 'a.json', thirdParties: ['b.json'] } },
+    deployment: { level: 'logged', logged: { imagesUrl, witness: 'a.json', cosigners: ['b.json'] } },
     history: { policy: {} },
     release: { platform: 'appliance.3' },
   } as Context;

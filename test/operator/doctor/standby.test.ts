@@ -23,7 +23,7 @@ writeAtomically(at('offer.json'), JSON.stringify({ type: OFFER, vkey: root.witne
 const deployment: Partial<Deployment> = {
   at,
   level: 'logged',
-  logged: { witness: 'offer.json', thirdParties: [], measurements: [] },
+  logged: { witness: 'offer.json', cosigners: [], measurements: [] },
 };
 
 test.for([

@@ -5,7 +5,7 @@ import type { PublishedCustody } from '../../../src/protocol/fleet/entry.ts';
 import { WAIT_SECONDS } from '../../../src/protocol/trust/custody.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { providerViolation } from '../../../src/protocol/trust/spread.ts';
-import type { Policy } from '../../../src/protocol/trust/verdict.ts';
+import type { BundlePolicy } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { auditCustody } from '../../../src/transparency/audit/custody.ts';
 import { goodFleet, World } from './world.ts';
@@ -19,7 +19,7 @@ interface Case {
   readonly held?: readonly (Partial<PublishedCustody> | null)[];
   readonly isNamed?: boolean;
   readonly isSoftware?: boolean;
-  readonly policy?: Partial<Policy>;
+  readonly policy?: Partial<BundlePolicy>;
 }
 
 async function judge({ held = [], isNamed = true, isSoftware = false, policy }: Case) {
@@ -35,7 +35,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
   });
   const nodes = fleet.nodes.map((node) => ({ ...node, token: { ...node.token, simulated: isSoftware } }));
   const root = isNamed ? world.rotate({ custody: [fleet.id] }) : world.roots[0]!;
-  const keys = { cosigners: [world.thirdParties[0]!.vkey.text], releaseKey: world.release[0]!.vkey.text };
+  const keys = { cosigners: [world.cosigners[0]!.vkey.text], releaseKey: world.release[0]!.vkey.text };
   const sealed = {
     ...keys,
     version: 1,
@@ -49,7 +49,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
   const failed = (purpose: Parameters<typeof verifyBundle>[1]['purpose']) =>
     verifyBundle(
       line,
-      world.options({ purpose, policy: { thirdParties: 1, allowSimulated: false, ...policy } }),
+      world.options({ purpose, policy: { minCosigners: 1, allowSimulated: false, ...policy } }),
     )
       .checks.filter(({ result }) => result === 'failed')
       .map(({ name }) => name);

@@ -8,9 +8,9 @@ import { isNewer, rankOf } from '../../../src/protocol/trust/bundle-rank.ts';
 import { checkNodeSignatures } from '../../../src/protocol/trust/entry-checks.ts';
 import {
   checkCosignature,
+  checkCosigners,
   checkInclusion,
   checkLogConsistency,
-  checkThirdParties,
   type Included,
 } from '../../../src/protocol/trust/log-checks.ts';
 import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
@@ -76,10 +76,10 @@ test('two views are compared in either order', () => {
 });
 
 describe('cosigners', async () => {
-  const [first, second] = world.thirdParties;
+  const [first, second] = world.cosigners;
   const cosigned = await included({ cosigners: [second!], ahead: first! });
   const [past, future] = [(NOW_MS - DAY_MS) / 1000, (NOW_MS + DAY_MS) / 1000];
-  const times = (nowMs: number) => checkThirdParties(cosigned, roots, 2, nowMs, ALGORITHMS).value;
+  const times = (nowMs: number) => checkCosigners(cosigned, roots, 2, nowMs, ALGORITHMS).value;
 
   test('count with the freshest first, and one that is more than an hour ahead last', () => {
     expect(times(NOW_MS + DAY_MS - 3_600_000)).toEqual([future, past]);
@@ -87,8 +87,8 @@ describe('cosigners', async () => {
   });
 
   test('that are missing are named', () => {
-    expect(checkThirdParties(log, roots, 1, NOW_MS, ALGORITHMS).value).toEqual([past]);
-    expect(() => checkThirdParties(log, roots, 2, NOW_MS, ALGORITHMS)).toThrow(
+    expect(checkCosigners(log, roots, 1, NOW_MS, ALGORITHMS).value).toEqual([past]);
+    expect(() => checkCosigners(log, roots, 2, NOW_MS, ALGORITHMS)).toThrow(
       expect.objectContaining({ evidence: { got: 1, expected: 2, missing: second!.vkey.name } }),
     );
   });
@@ -100,7 +100,7 @@ test('a bundle of one entry is newer with a later cosignature, or with one more 
   const usual = await rank({});
   for (const faults of [
     { cosignedAtMs: NOW_MS },
-    { cosigners: [...world.cosigners, world.thirdParties[1]!] },
+    { cosigners: [...world.defaultSigners, world.cosigners[1]!] },
   ]) {
     const better = await rank(faults);
     expect([isNewer(better, usual), isNewer(usual, better)]).toEqual([true, false]);

@@ -38,7 +38,7 @@ const follows = (...chain: string[]): string => refusalText(() => openRoots({ pi
 test('a cosigner may have a key with ML-DSA-44, and no other party may', () => {
   const { text } = makeVkey('third.example', ML_DSA_COSIGNATURE_KEY, new Uint8Array(1312).fill(7));
   const signers = [...operatorRoots, ...witnessRoots];
-  expect(openRoot(world.makeRoot({ thirdParties: [text] }, signers)).thirdParties).toMatchObject([{ text }]);
+  expect(openRoot(world.makeRoot({ cosigners: [text] }, signers)).cosigners).toMatchObject([{ text }]);
   expect(refusalText(() => openRoot(signedBy({ witness: text }, signers)))).toContain('malformed');
 });
 

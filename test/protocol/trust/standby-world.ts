@@ -18,7 +18,7 @@ export const STANDBY_KEYS = {
   log: noteKey(world.log.vkey.name, 'standby'),
   witness: cosignatureKey('standby.example'),
 };
-export const COSIGNERS = [...world.thirdParties, cosignatureKey('fifth.example.org')];
+export const COSIGNERS = [...world.cosigners, cosignatureKey('fifth.example.org')];
 export const STANDBY: StandbyWitness = {
   rootKey: toBase64url(ROOT_KEYS.standby.publicKey),
   log: STANDBY_KEYS.log.vkey.text,
@@ -46,7 +46,7 @@ export async function standbyRoot(
     operatorRootKeys: [ROOT_KEYS.operator.publicKey],
     witnessRootKeys: [witness.publicKey],
     threshold: 2,
-    thirdParties: COSIGNERS.map(({ vkey }) => vkey.text),
+    cosigners: COSIGNERS.map(({ vkey }) => vkey.text),
     standby: STANDBY,
     ...changes,
   });

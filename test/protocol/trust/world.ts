@@ -40,7 +40,7 @@ import {
   type SignedEntry,
   signingFleets,
 } from '../../../src/protocol/trust/signed-entry.ts';
-import type { VerifyOptions } from '../../../src/protocol/trust/verdict.ts';
+import type { VerifyBundleOptions } from '../../../src/protocol/trust/verdict.ts';
 import { entryFleet, publicKey } from '../fleet/entries.ts';
 import { cosignatureKey, type LogKey, noteKey } from '../tlog/keys.ts';
 
@@ -131,7 +131,7 @@ export class World {
   readonly log = noteKey('log.witness.example/holdfast');
   readonly witness = cosignatureKey('witness.example');
   readonly operator = cosignatureKey('operator.example.org');
-  readonly thirdParties = [cosignatureKey('third.example.net'), cosignatureKey('fourth.example.com')];
+  readonly cosigners = [cosignatureKey('third.example.net'), cosignatureKey('fourth.example.com')];
   readonly tree = new MemoryTree();
   readonly leaves: SignedEntry[] = [];
   /** All versions of the root. Clients pin the first one. */
@@ -149,7 +149,7 @@ export class World {
       log: this.log.vkey.text,
       witness: this.witness.vkey.text,
       operator: this.operator.vkey.text,
-      thirdParties: this.thirdParties.map((one) => one.vkey.text),
+      cosigners: this.cosigners.map((one) => one.vkey.text),
       ...overrides,
     };
   }
@@ -216,8 +216,8 @@ export class World {
   }
 
   /** Everybody who cosigns an honest log, with the one cosigner that the default policy requires. */
-  get cosigners(): readonly LogKey[] {
-    return [this.witness, this.operator, ...this.thirdParties.slice(0, 1)];
+  get defaultSigners(): readonly LogKey[] {
+    return [this.witness, this.operator, ...this.cosigners.slice(0, 1)];
   }
 
   async checkpoint(faults: BundleFaults = {}): Promise<string> {
@@ -225,7 +225,7 @@ export class World {
       size = this.tree.size,
       log = this.log,
       origin = this.log.vkey.name,
-      cosigners = this.cosigners,
+      cosigners = this.defaultSigners,
     } = faults;
     const text = checkpointText({ origin, size, root: await treeRoot(size, this.tree.read) });
     const signatures = [await signNote(text, log.vkey, log.sign)];
@@ -243,10 +243,10 @@ export class World {
     return makeBundle({ entry: faults.entry ?? this.leaves[index]!.text, proof, roots });
   }
 
-  options(overrides: Partial<VerifyOptions> = {}): VerifyOptions {
+  options(overrides: Partial<VerifyBundleOptions> = {}): VerifyBundleOptions {
     return {
       roots: this.roots[0]!,
-      policy: { thirdParties: 1, allowSimulated: false },
+      policy: { minCosigners: 1, allowSimulated: false },
       nowMs: NOW_MS,
       purpose: { kind: 'register' },
       verify: verifyP256,

@@ -22,7 +22,7 @@ const [RELEASE, NEXT_RELEASE] = [toId('aa'.repeat(32)), toId('bb'.repeat(32))];
 const running = (digest: Id, rebuild = 'npm run release') => ({
   fleets: [{ ...goodFleet(), measurements: [{ digest, rebuild }] }],
 });
-const options = { policy: { thirdParties: 1, allowSimulated: false }, nowMs: NOW_MS, verify: verifyP256 };
+const options = { policy: { minCosigners: 1, allowSimulated: false }, nowMs: NOW_MS, verify: verifyP256 };
 
 /** A world with one entry, and its bundle as evidence of three weeks ago has it. */
 async function published() {

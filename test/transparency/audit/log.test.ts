@@ -104,7 +104,7 @@ describe(
       const second = cosignatureKey('witness.example', 'second');
       world.rotate({ witness: second.vkey.text });
       await world.publish({ fleets: [goodFleet(3, 101), { ...goodFleet(), state: 'retired' }] });
-      await world.writeLog(folder, { cosigners: [second, world.operator, world.thirdParties[0]!] });
+      await world.writeLog(folder, { cosigners: [second, world.operator, world.cosigners[0]!] });
       expect(await audit(folder)).toMatchObject({ outcome: 'good' });
     });
 

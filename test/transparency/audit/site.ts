@@ -71,7 +71,7 @@ export class EvidenceSite {
    */
   async verify(place: string): Promise<Verified> {
     const web = await openWeb(undefined);
-    const policy = { thirdParties: 1, allowSimulated: false };
+    const policy = { minCosigners: 1, allowSimulated: false };
     const { report } = await verifyFleet({
       verifyTranscript,
       places: [place],

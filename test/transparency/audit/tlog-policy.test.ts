@@ -35,19 +35,19 @@ const proven = async (faults: Parameters<World['bundle']>[0]): Promise<Proven> =
 
 /** @param accepts whether another program finds that the proof holds to the policy */
 async function expectOurVerdicts(accepts: (policy: string, proven: Proven) => boolean): Promise<void> {
-  const { witness, operator, thirdParties } = world;
-  const one = thirdParties.slice(0, 1);
+  const { witness, operator, cosigners } = world;
+  const one = cosigners.slice(0, 1);
   const judge = async (policy: string, ...cosigners: World['witness'][]) =>
     accepts(policy, await proven({ cosigners }));
   const usual = (await printPolicy()).out;
-  expect(await judge(usual, witness, operator, ...thirdParties)).toBe(true);
+  expect(await judge(usual, witness, operator, ...cosigners)).toBe(true);
   expect(await judge(usual, witness, operator, ...one)).toBe(true);
   expect(await judge(usual, witness, operator)).toBe(false);
-  expect(await judge(usual, witness, ...thirdParties)).toBe(false);
-  expect(await judge(usual, operator, ...thirdParties)).toBe(false);
-  expect(await judge((await printPolicy('--third-parties', '0')).out, witness, operator)).toBe(true);
-  const two = (await printPolicy('--third-parties', '2')).out;
-  expect(await judge(two, witness, operator, ...thirdParties)).toBe(true);
+  expect(await judge(usual, witness, ...cosigners)).toBe(false);
+  expect(await judge(usual, operator, ...cosigners)).toBe(false);
+  expect(await judge((await printPolicy('--min-cosigners', '0')).out, witness, operator)).toBe(true);
+  const two = (await printPolicy('--min-cosigners', '2')).out;
+  expect(await judge(two, witness, operator, ...cosigners)).toBe(true);
   expect(await judge(two, witness, operator, ...one)).toBe(false);
 }
 
@@ -68,7 +68,7 @@ test('a program in Python finds the same signatures missing as we do', () =>
 
 test('a policy cannot ask for more cosigners than the roots name', async () => {
   const err = expect.stringContaining('the roots name fewer cosigners (got: 2, expected: 9)');
-  expect(await printPolicy('--third-parties', '9')).toMatchObject({ code: 1, err });
+  expect(await printPolicy('--min-cosigners', '9')).toMatchObject({ code: 1, err });
 });
 
 describe.runIf(hasOthers)('torchwood', () => {

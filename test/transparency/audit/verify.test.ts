@@ -165,12 +165,12 @@ const attacks: readonly [what: string, check: string, bundle: () => Promise<stri
   [
     'a log without its witness',
     'witness',
-    async () => (await world.bundle({ cosigners: [world.operator, ...world.thirdParties] })).line,
+    async () => (await world.bundle({ cosigners: [world.operator, ...world.cosigners] })).line,
   ],
   [
     'a log without the countersignature of the operator',
     'operator',
-    async () => (await world.bundle({ cosigners: [world.witness, ...world.thirdParties] })).line,
+    async () => (await world.bundle({ cosigners: [world.witness, ...world.cosigners] })).line,
   ],
   [
     'a log that no cosigner saw',

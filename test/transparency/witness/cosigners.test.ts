@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cosign, cosignatureTime } from '../../../src/protocol/tlog/cosignature.ts';
 import { formatSignatureLine, type NoteSignature, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { parseAddCheckpoint } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
-import { ThirdParties } from '../../../src/transparency/witness/log/cosigners.ts';
+import { RemoteCosigners } from '../../../src/transparency/witness/log/cosigners.ts';
 import { cosignatureKey } from '../../protocol/tlog/keys.ts';
 import { World } from '../../protocol/trust/world.ts';
 
@@ -62,7 +62,11 @@ async function collect(how: typeof answering, limitMs = 30_000, mirror = false, 
   answering = how;
   traced.length = 0;
   asked.length = 0;
-  const parties = new ThirdParties([{ vkey: key.vkey, url, mirror, authority: undefined }], limitMs, trace);
+  const parties = new RemoteCosigners(
+    [{ vkey: key.vkey, url, mirror, authority: undefined }],
+    limitMs,
+    trace,
+  );
   const checkpoint = await world.checkpoint();
   const { text } = parseNote(checkpoint);
   const tree = {

@@ -18,7 +18,7 @@ import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { parseVkey, type Vkey } from '../../../src/protocol/tlog/vkey.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
-import { ThirdParties } from '../../../src/transparency/witness/log/cosigners.ts';
+import { RemoteCosigners } from '../../../src/transparency/witness/log/cosigners.ts';
 import { end } from '../../end.ts';
 import { World } from '../../protocol/trust/world.ts';
 import { bareEntry, beginSoftwareLog, openSoftwareLog } from './software-log.ts';
@@ -74,10 +74,10 @@ async function ask(parties = fresh(), log = world, leaves: readonly Uint8Array[]
     expect(cosignatureTime({ text, signatures: [line] }, vkey)).toBeGreaterThan(Date.now() / 1000 - 600);
   return lines.length;
 }
-const all: ThirdParties[] = [];
-function fresh(mirror = false): ThirdParties {
+const all: RemoteCosigners[] = [];
+function fresh(mirror = false): RemoteCosigners {
   all.push(
-    new ThirdParties(
+    new RemoteCosigners(
       [{ vkey, url: mirror ? `${url}/mirror` : url, mirror, authority: undefined }],
       60_000,
       logger,
@@ -140,7 +140,7 @@ it('a log feeds a mirror, whose cosignature counts if the roots name it', async 
   };
   const expires = '2999-01-01T00:00:00Z';
   expect(counted([mirrored.rotate({ expires })])).toBe('failed');
-  mirrored.rotate({ expires, thirdParties: [vkey.text] });
+  mirrored.rotate({ expires, cosigners: [vkey.text] });
   expect(counted(mirrored.roots.slice(1))).toBe('passed');
 });
 

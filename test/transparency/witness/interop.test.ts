@@ -111,7 +111,7 @@ it('Go still reads the log after log and witness replaced their keys, as do clie
   const asClient = (line: string, seen?: Seen, consistency?: readonly Uint8Array[]) =>
     verifyBundle(line, {
       roots: at.roots,
-      policy: { thirdParties: 1, allowSimulated: true },
+      policy: { minCosigners: 1, allowSimulated: true },
       nowMs: Date.now(),
       purpose: { kind: 'register' },
       verify: verifyP256,

@@ -63,7 +63,7 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
     );
     const [, vkey = ''] = /vkey="?([^"\s]+)/.exec(words) ?? [];
     at.askOnly({ vkey, url: `http://${host}` });
-    root = at.rotate({ thirdParties: [vkey] });
+    root = at.rotate({ cosigners: [vkey] });
     await at.startKeeper();
   }, STARTS_MS);
   afterAll(async () => {
@@ -83,7 +83,7 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
     });
     const { checks } = verifyBundle(makeBundle({ entry: text, proof, roots: [root] }).line, {
       roots: at.roots,
-      policy: { thirdParties: 1, allowSimulated: true },
+      policy: { minCosigners: 1, allowSimulated: true },
       nowMs: Date.now(),
       purpose: { kind: 'register' },
       verify: verifyP256,

@@ -80,7 +80,7 @@ it('a log serves what clients need to trust the fleet, once the operator has cou
   const purpose = { kind: 'register' } as const;
   const options = {
     roots: at.roots,
-    policy: { thirdParties: 1, allowSimulated: true },
+    policy: { minCosigners: 1, allowSimulated: true },
     nowMs: Date.now(),
     purpose,
     verify: at.world.options().verify,

@@ -103,7 +103,7 @@ export class TestLog {
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const evidenceUrl = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const world = new World();
-    const plan = { log: keeper.log!, witness: keeper.witness, thirdParties: [third.witness] };
+    const plan = { log: keeper.log!, witness: keeper.witness, cosigners: [third.witness] };
     const roots = world.makeRoot(plan, [...world.operatorRoots, ...world.witnessRoots]);
     site.write('keeper/roots/1.root.json', roots);
     const agents = {
@@ -140,7 +140,7 @@ export class TestLog {
   /** Makes the next root, signed by both sides, where the log's witness reads it. */
   rotate(plan: Parameters<World['rotate']>[0]): string {
     const { log, witness, third } = this.vkeys;
-    const whole = { log: log.text, witness: witness.text, thirdParties: [third.text], ...plan };
+    const whole = { log: log.text, witness: witness.text, cosigners: [third.text], ...plan };
     const { world } = this;
     const root = world.makeRoot({ ...whole, version: this.#versions + 1 }, [
       ...world.operatorRoots,

@@ -6,7 +6,7 @@ import { openRoot } from '../../../src/protocol/trust/root-chain.ts';
 import { EMPTY_TREE } from '../../../src/transparency/witness/cosigner/add-checkpoint.ts';
 import { Cosigner } from '../../../src/transparency/witness/cosigner/cosigner.ts';
 import { Files } from '../../../src/transparency/witness/files.ts';
-import { ThirdParties } from '../../../src/transparency/witness/log/cosigners.ts';
+import { RemoteCosigners } from '../../../src/transparency/witness/log/cosigners.ts';
 import { writeHead } from '../../../src/transparency/witness/log/head.ts';
 import { TransparencyLog } from '../../../src/transparency/witness/log/log.ts';
 import { goodFleet, NOW_MS, type World } from '../../protocol/trust/world.ts';
@@ -30,7 +30,7 @@ export function openSoftwareLog(
   world: World,
   folder: string,
   step: (what: string) => void = () => undefined,
-  thirdParties = new ThirdParties([], 1000, silent),
+  cosigners = new RemoteCosigners([], 1000, silent),
 ): Promise<TransparencyLog> {
   const files = new Files(folder, step);
   const signing = (key: World['log']) => async (bytes: Uint8Array) => {
@@ -60,7 +60,7 @@ export function openSoftwareLog(
       clock,
       onInconsistent: () => undefined,
     }),
-    thirdParties,
+    cosigners,
     files,
     clock,
     verify: verifyP256,

@@ -45,7 +45,7 @@ function send(file: string, root: string, earlier?: readonly Root[]): Promise<st
   const takeover = roots && { roots, statements: [], checkpoint: '', entries: [] };
   return joinDeployment(
     file,
-    { type: STANDBY_REQUEST, root, client: NO_ID, thirdParties: [], takeover },
+    { type: STANDBY_REQUEST, root, client: NO_ID, cosigners: [], takeover },
     { confirm: async () => undefined, logger: console, stop: new AbortController().signal },
   );
 }

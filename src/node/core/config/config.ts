@@ -196,7 +196,7 @@ const transparency = v.strictObject({
     'The root.json that this node pins, of any version: it names the entry-signing keys, and those of the log, the witness, the operator and the cosigners.',
     'make this node serve a bundle that no client accepts, and sign accurate entries that other entry-signing keys signed',
   ),
-  thirdParties: documented(
+  minCosigners: documented(
     v.optional(v.int(0, 16), 1),
     'How many different cosigners must have signed a bundle before this node takes it.',
     'make this node serve a bundle that clients refuse',

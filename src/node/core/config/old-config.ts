@@ -1,6 +1,6 @@
 /** The keys that a node's configuration had in earlier releases. */
 import type { Translation } from '#platform/system';
-import { isObject } from '#platform/system';
+import { isObject, renamedKey } from '#platform/system';
 
 /** The longest that today's schema allows. Release 0.1 took access tokens of any lifetime. */
 const ACCESS_TOKEN_LIFE_MAX_MS = 30 * 86_400_000;
@@ -68,4 +68,11 @@ const longCatchUpInterval: Translation = (json) => {
   };
 };
 
-export const OLD_KEYS: readonly Translation[] = [singleTenant, tenantKeys, longCatchUpInterval];
+export const cosignerCount: Translation = renamedKey('thirdParties', 'minCosigners', 'transparency');
+
+export const OLD_KEYS: readonly Translation[] = [
+  singleTenant,
+  tenantKeys,
+  longCatchUpInterval,
+  cosignerCount,
+];

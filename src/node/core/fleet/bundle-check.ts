@@ -17,7 +17,7 @@ import {
   type Rank,
   rankOf,
   requireTrusted,
-  type VerifyOptions,
+  type VerifyBundleOptions,
   verifyBundleWith,
 } from '#protocol/trust';
 import type { Config } from '../config/config.ts';
@@ -27,7 +27,7 @@ const ALGORITHMS: Algorithms = { ed25519: verifyEd25519, mlDsa44: verifyMlDsa44 
 export interface PublicationPolicy {
   /** The text of the pinned root.json, or of the newest root that followed it. */
   readonly root: string;
-  readonly thirdParties: number;
+  readonly minCosigners: number;
   readonly freshnessMs: number;
   readonly verify: Verify;
 }
@@ -59,10 +59,10 @@ export function checkBundle(
   fleet: Id,
   nowMs: number,
 ): CheckedBundle {
-  const options: VerifyOptions = {
+  const options: VerifyBundleOptions = {
     roots: policy.root,
     // Clients decide themselves whether they accept simulated tokens. Serving such a bundle hides nothing.
-    policy: { thirdParties: policy.thirdParties, freshnessMs: policy.freshnessMs, allowSimulated: true },
+    policy: { minCosigners: policy.minCosigners, freshnessMs: policy.freshnessMs, allowSimulated: true },
     nowMs,
     // This node's fleet may be retiring. Its clients then need a bundle with the next fleet.
     purpose: { kind: 'recover', fleet },
@@ -95,7 +95,7 @@ function requirePassed(checks: readonly Check[]): void {
 /** @throws `configuration` if the pinned root is none */
 export function publicationPolicy({ transparency }: Config): PublicationPolicy | undefined {
   if (transparency === undefined) return undefined;
-  const { rootFile, thirdParties, freshnessMs } = transparency;
+  const { rootFile, minCosigners, freshnessMs } = transparency;
   const root = readJsonLine(rootFile, 'transparency.rootFile');
   try {
     openRoot(root);
@@ -107,7 +107,7 @@ export function publicationPolicy({ transparency }: Config): PublicationPolicy |
       error,
     );
   }
-  return { root, thirdParties, freshnessMs, verify: fastVerify() };
+  return { root, minCosigners, freshnessMs, verify: fastVerify() };
 }
 
 /** The bundle that a node serves. */

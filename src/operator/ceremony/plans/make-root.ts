@@ -26,7 +26,7 @@ export interface RootPlan {
   readonly log: string;
   readonly witness: string;
   readonly operator: string;
-  readonly thirdParties: readonly string[];
+  readonly cosigners: readonly string[];
   /** By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
   /** See `Root.custody`. */
@@ -67,7 +67,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
       log: plan.log,
       witness: plan.witness,
       operator: plan.operator,
-      thirdParties: plan.thirdParties,
+      thirdParties: plan.cosigners,
     },
     ...(plan.spread === 'regions' && { holdfast_spread: plan.spread }),
     ...(plan.custody && { holdfast_custody: plan.custody }),

@@ -9,7 +9,7 @@ import { location } from '#hsm/config';
 import { fromBase64url, HoldfastError, toBase64url } from '#protocol/base';
 import type { Vkey } from '#protocol/notes';
 import * as v from '#protocol/schema';
-import { parseRoot, type Root, SPREADS, tufKeyId, verifyNextRoot } from '#protocol/trust';
+import { cosignersOf, parseRoot, type Root, SPREADS, tufKeyId, verifyNextRoot } from '#protocol/trust';
 import {
   attendedParameters,
   DISTINCT_PARTICIPANTS,
@@ -110,7 +110,7 @@ function draftNextRoot({ before: text, changes: changed, signed }: NextRoot): Ro
     log: changed?.log ?? before.log.text,
     witness: changed?.witness ?? before.witness.text,
     operator: changed?.operator ?? before.operator.text,
-    thirdParties: changed?.thirdParties ?? before.thirdParties.map(textOf),
+    cosigners: changed?.thirdParties ?? cosignersOf(before).map(textOf),
     spread: changed?.spread ?? before.spread,
   });
   return parseRoot(serialiseRoot(bytes, []));
@@ -207,9 +207,8 @@ export const nextRootKind: CeremonyKind = {
     template: nextRootTemplate,
     prepare: async (folder, value, prompter, prerequisite) => {
       const params = parse(value);
-      const { namespace, threshold, sides, release, log, witness, operator, thirdParties } = parseRoot(
-        params.before,
-      );
+      const before = parseRoot(params.before);
+      const { namespace, threshold, sides, release, log, witness, operator } = before;
       const tokens = params.tokens.map(({ name }) => ({ name, token: { softhsm: `../${name}` } }));
       const { files } = await prerequisite('root-keys', join(folder, 'before'), {
         ...prerequisiteParameters(params, prompter, namesIn(tokens)),
@@ -224,7 +223,7 @@ export const nextRootKind: CeremonyKind = {
         log: log.text,
         witness: witness.text,
         operator: operator.text,
-        thirdParties: thirdParties.map(({ text }) => text),
+        thirdParties: cosignersOf(before).map(({ text }) => text),
       });
       return { ...params, before: files[ROOT_FILE] };
     },

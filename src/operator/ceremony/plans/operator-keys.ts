@@ -75,13 +75,13 @@ export const partnerKeyLines = ({
   witness,
   log,
   witnessRootKey,
-  thirdParties,
+  thirdParties: cosigners,
   standby,
 }: FirstRoot): string[] => [
   `witness, vkey: ${witness}`,
   `witness, log.vkey: ${log}`,
   `witness, log.rootKey: ${witnessRootKey}`,
-  ...thirdParties.map((vkey) => `cosigner, vkey: ${vkey}`),
+  ...cosigners.map((vkey) => `cosigner, vkey: ${vkey}`),
   ...(standby
     ? [
         `standby, vkey: ${standby.witness}`,
@@ -108,6 +108,7 @@ const parse = parametersParser(
 function bytesOf(params: FirstRoot, custodyOf: CustodyOf, recorded: RecordedFacts): Uint8Array {
   return makeRoot({
     ...params,
+    cosigners: params.thirdParties,
     custody: custodyOf(recorded),
     version: 1,
     operatorRootKeys: [signingKeyOf(recorded, params.tokens.root.name)],

@@ -116,7 +116,7 @@ function bytesOf(
     log,
     witness,
     operator,
-    thirdParties,
+    cosigners: thirdParties,
     spread,
   });
 }

@@ -39,7 +39,7 @@ export async function partnersObstacle(context: Context): Promise<string | undef
   const { deployment, history, release } = context;
   for (const { change } of proposalsOf(deployment, history, release))
     if (!(await isApproved(context, change))) return APPROVE;
-  const answers = readPartners(deployment).thirdParties.map(({ url, authority }) => {
+  const answers = readPartners(deployment).cosigners.map(({ url, authority }) => {
     const web = new Web({ authority, who: 'the cosigner' });
     return web.get(`${url}/ready`).finally(() => web.close());
   });

@@ -8,7 +8,7 @@ import type { AgentAccess } from '#appliance/operator-client';
 import { type CustodyPolicy, policyDigest, withSuccessor } from '#protocol/attestation';
 import { fail, HoldfastError, type Id, systemClock } from '#protocol/base';
 import { rootKeyId, standbyWitnessOf, witnessIdOf } from '#protocol/publishing';
-import type { Root } from '#protocol/trust';
+import { cosignersOf, type Root } from '#protocol/trust';
 import { askHost, reachHost, waitProofFor } from '../../appliance/custody-calls.ts';
 import { type TpmCustody, termsOf } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
@@ -128,7 +128,7 @@ function wantedPolicy(
       'configuration',
       'the newest root has another standby or threshold than the file: run "holdfast deploy root" first',
     );
-  const named = root.thirdParties.map(({ text }) => text);
+  const named = cosignersOf(root).map(({ text }) => text);
   // The hosts could never accept a change again if these did not cosign.
   if (!cosigners.every((cosigner) => named.includes(cosigner)))
     fail(

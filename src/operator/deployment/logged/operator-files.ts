@@ -40,11 +40,11 @@ type FleetConfig = OperatorConfig['fleets'][number];
 export function loggedFiles(deployment: Deployment, history: CeremonyHistory, release: Release): Files {
   const [root] = deployment.level === 'logged' ? proposedRoots(history) : [];
   if (root === undefined) return {};
-  const { witness, thirdParties } = readPartners(deployment);
+  const { witness, cosigners } = readPartners(deployment);
   const takeover = takeoverFor(deployment, root);
   const request = makeRequest(root, {
     client: spkiDigest(new X509Certificate(readText(deployment.at(`${OPERATOR}/tls.pem`)))),
-    thirdParties: thirdParties.map(({ type: _, log: __, ...cosigner }) => cosigner),
+    cosigners: cosigners.map(({ type: _, log: __, ...cosigner }) => cosigner),
     ...(takeover && { takeover }),
   });
   const place = history.locationOf(LOGGED_ROLES.publishing[1]);

@@ -10,13 +10,13 @@ type LogOffer = Offer & { readonly log: NonNullable<Offer['log']> };
 export interface Partners {
   readonly witness: LogOffer;
   readonly standby: LogOffer | undefined;
-  readonly thirdParties: readonly Offer[];
+  readonly cosigners: readonly Offer[];
 }
 
 /** @throws `configuration` unless the file describes a logged deployment */
 export function loggedOf({ file, level, logged }: Deployment) {
-  return level === 'logged' && logged?.witness !== undefined && logged.thirdParties !== undefined
-    ? { ...logged, witness: logged.witness, thirdParties: logged.thirdParties }
+  return level === 'logged' && logged?.witness !== undefined && logged.cosigners !== undefined
+    ? { ...logged, witness: logged.witness, cosigners: logged.cosigners }
     : fail('configuration', `${file}: set "level: logged", and name the witness's offer in "logged"`);
 }
 
@@ -30,9 +30,9 @@ export function readPartners(deployment: Deployment): Partners {
       'configuration',
       `${file}: logged.witness: ${logged.witness} is the offer of a cosigner. A witness makes its own with --log`,
     );
-  const thirdParties = logged.thirdParties.map((path) => readOffer(at(path)));
+  const cosigners = logged.cosigners.map((path) => readOffer(at(path)));
   const standby = logged.standby && readStandbyWitness(deployment, logged.standby.offer, log);
-  const names = [witness, ...thirdParties, ...(standby ? [standby] : [])].map(
+  const names = [witness, ...cosigners, ...(standby ? [standby] : [])].map(
     ({ vkey }) => parseVkey(vkey).name,
   );
   const twice = names.find((name, i) => names.indexOf(name) !== i);
@@ -41,7 +41,7 @@ export function readPartners(deployment: Deployment): Partners {
       'configuration',
       `${file}: logged: two offers are from ${twice}, and each must be of another organisation`,
     );
-  return { witness: { ...witness, log }, standby, thirdParties };
+  return { witness: { ...witness, log }, standby, cosigners };
 }
 
 function readStandbyWitness({ at, file }: Deployment, path: string, witness: LogOffer['log']): LogOffer {

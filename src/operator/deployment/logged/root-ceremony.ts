@@ -99,7 +99,7 @@ function spreadOf(folder: Folder): Spread {
 }
 
 function partnerKeys(deployment: Deployment, history: CeremonyHistory) {
-  const { witness, thirdParties } = readPartners(deployment);
+  const { witness, cosigners } = readPartners(deployment);
   const fleets = history.tpmCustody.length > 0 ? draftedFleets(deployment, history) : [];
   const closed = fleets.filter((fleet) => checkTpmCustody(fleet) === undefined).map(({ fleet }) => fleet.id);
   const standby = standbyWitnessInFile(deployment, history);
@@ -111,7 +111,7 @@ function partnerKeys(deployment: Deployment, history: CeremonyHistory) {
     log: witness.log.vkey,
     witness: witness.vkey,
     witnessRootKey: witness.log.rootKey,
-    thirdParties: thirdParties.map(({ vkey }) => vkey),
+    thirdParties: cosigners.map(({ vkey }) => vkey),
   };
 }
 
@@ -175,6 +175,7 @@ function bytesAfter({ deployment, history }: Context, last: Root, version: numbe
   const { witnessRootKey, ...partners } = partnerKeys(deployment, history);
   return makeRoot({
     ...partners,
+    cosigners: partners.thirdParties,
     custody: partners.tpmCustody,
     version,
     expires: isoSeconds(expiresMs),

@@ -12,7 +12,7 @@ export function standbyWitnessInFile(
   deployment: Deployment,
   { tpmCustody, nextNumber }: CeremonyHistory,
 ): StandbyWitness | undefined {
-  const { standby, thirdParties } = readPartners(deployment);
+  const { standby, cosigners } = readPartners(deployment);
   if (standby === undefined) return undefined;
   const refuse = (why: string): never => fail('configuration', `${deployment.file}: logged.standby: ${why}`);
   if (signedRoots(deployment).some((root) => hasWitness(root, rootKeyId(standby.log))))
@@ -26,9 +26,9 @@ export function standbyWitnessInFile(
   // With a rule of its own, the log could move to a standby that the hosts never accept.
   if (terms && (given?.threshold ?? given?.silenceSeconds) !== undefined)
     refuse('under TPM custody the sealed threshold and waiting time apply, so give only "offer"');
-  const majority = Math.floor(thirdParties.length / 2) + 1;
+  const majority = Math.floor(cosigners.length / 2) + 1;
   const threshold = (terms ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
-  if (threshold > thirdParties.length) refuse('the threshold exceeds the number of cosigners');
+  if (threshold > cosigners.length) refuse('the threshold exceeds the number of cosigners');
   return {
     rootKey: standby.log.rootKey,
     log: standby.log.vkey,

@@ -16,7 +16,7 @@ import {
   silenceFor,
   standbyWitnessOf,
 } from '#protocol/publishing';
-import type { Root } from '#protocol/trust';
+import { cosignersOf, type Root } from '#protocol/trust';
 import type { Takeover } from '#transparency/witness';
 import {
   askCosigners,
@@ -63,11 +63,11 @@ export async function collectTakeover(
   before: Root,
   nowMs: number,
 ): Promise<Takeover> {
-  const reports = await askCosigners(readPartners(deployment).thirdParties, before);
+  const reports = await askCosigners(readPartners(deployment).cosigners, before);
   const saved = savedAfter(deployment, before);
   const silence = silenceFor(before);
   const known = [...(saved?.statements ?? []), ...statementsIn(reports)];
-  const statements = before.thirdParties.flatMap(
+  const statements = cosignersOf(before).flatMap(
     (cosigner) =>
       known.find((text) => hasReplaced(cosigner, silence, [text])) ??
       known.findLast((text) => hasAttested(cosigner, silence, [text], nowMs)) ??

@@ -60,16 +60,16 @@ async function setUpTransparency(
   )
     return;
   const [operator, witness] = await Promise.all(
-    [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.thirdParty].map((name) =>
+    [TRANSPARENCY_FILES.operator, TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.cosigner].map((name) =>
       ensureToken(workspace, name),
     ),
   );
   if (operator === undefined || witness === undefined) return fail('alarm', 'a side has no token');
   const operatorTls = makeKeyFile(workspace.path(TRANSPARENCY_FILES.operator, TLS_KEY));
-  const write = (others: Partial<Pick<WitnessVkeys, 'log' | 'thirdParty'>>) => {
+  const write = (others: Partial<Pick<WitnessVkeys, 'log' | 'cosigner'>>) => {
     const configs = witnessConfigs(ports, operatorTls, others);
     workspace.write([TRANSPARENCY_FILES.witness, TRANSPARENCY_FILES.config], jsonText(configs.witness));
-    workspace.write([TRANSPARENCY_FILES.thirdParty, TRANSPARENCY_FILES.config], jsonText(configs.thirdParty));
+    workspace.write([TRANSPARENCY_FILES.cosigner, TRANSPARENCY_FILES.config], jsonText(configs.cosigner));
   };
   // The witness and the cosigner each name the other's key in their configuration, and each setup makes
   // its own key. So write the configurations without these keys, run both setups, and write them again with
@@ -77,18 +77,18 @@ async function setUpTransparency(
   write({});
   const [kept, other] = await Promise.all([
     runWitnessSetup(workspace, TRANSPARENCY_FILES.witness),
-    runWitnessSetup(workspace, TRANSPARENCY_FILES.thirdParty),
+    runWitnessSetup(workspace, TRANSPARENCY_FILES.cosigner),
   ]);
   const vkeys = {
     log: kept.log ?? fail('alarm', 'the witness was set up without its log'),
     witness: kept.witness,
-    thirdParty: other.witness,
+    cosigner: other.witness,
   };
   write(vkeys);
   const servers = [
     { name: TRANSPARENCY_FILES.operator, tlsKey: operatorTls },
     { name: TRANSPARENCY_FILES.witness, tlsKey: kept.tlsKey },
-    { name: TRANSPARENCY_FILES.thirdParty, tlsKey: other.tlsKey },
+    { name: TRANSPARENCY_FILES.cosigner, tlsKey: other.tlsKey },
   ];
   if (workspace.read(TRANSPARENCY_FILES.authority) === undefined)
     await workspace.certify(params, servers, TRANSPARENCY_FILES.authority);

@@ -15,7 +15,7 @@ const ROOT_THRESHOLD = 3;
 export interface WitnessVkeys {
   readonly log: Vkey;
   readonly witness: Vkey;
-  readonly thirdParty: Vkey;
+  readonly cosigner: Vkey;
 }
 
 export async function signRoot(
@@ -52,7 +52,7 @@ export async function signRoot(
     log: vkeys.log.text,
     witness: vkeys.witness.text,
     operator: cosigning.text,
-    thirdParties: [vkeys.thirdParty.text],
+    cosigners: [vkeys.cosigner.text],
   });
   const signatures: { publicKey: Uint8Array; signature: Uint8Array }[] = [];
   for (const { publicKey, sign } of [...ours, ...theirs].slice(0, ROOT_THRESHOLD))

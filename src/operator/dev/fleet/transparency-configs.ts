@@ -16,7 +16,7 @@ export const TLS_KEY = 'tls-key.pem';
 const NAMES = {
   log: 'holdfast.localhost/log',
   witness: 'witness.localhost/holdfast',
-  thirdParty: 'third-party.localhost/holdfast',
+  cosigner: 'third-party.localhost/holdfast',
 };
 
 export type OverTheAir = NonNullable<DevelopmentParameters['overTheAir']>;
@@ -28,17 +28,17 @@ export type OverTheAir = NonNullable<DevelopmentParameters['overTheAir']>;
 export function witnessConfigs(
   ports: OverTheAir,
   operatorTls: Uint8Array,
-  { log, thirdParty }: { readonly log?: Vkey; readonly thirdParty?: Vkey },
-): { readonly witness: ConfigFile; readonly thirdParty: ConfigFile } {
-  const witnesses = thirdParty === undefined ? [] : [thirdPartyOf(thirdParty, ports)];
+  { log, cosigner }: { readonly log?: Vkey; readonly cosigner?: Vkey },
+): { readonly witness: ConfigFile; readonly cosigner: ConfigFile } {
+  const witnesses = cosigner === undefined ? [] : [cosignerConfig(cosigner, ports)];
   const witnessed = log === undefined ? [] : [{ vkey: log.text }];
   return {
     witness: {
       ...witnessConfig(NAMES.witness, TRANSPARENCY_FILES.witness, ports.witnessPort),
       log: { ...logConfig(ports, operatorTls), witnesses },
     },
-    thirdParty: {
-      ...witnessConfig(NAMES.thirdParty, TRANSPARENCY_FILES.thirdParty, ports.thirdPartyPort),
+    cosigner: {
+      ...witnessConfig(NAMES.cosigner, TRANSPARENCY_FILES.cosigner, ports.thirdPartyPort),
       witnessed,
     },
   };
@@ -69,7 +69,7 @@ function logConfig({ operatorPort }: OverTheAir, operatorTls: Uint8Array): NonNu
   };
 }
 
-function thirdPartyOf({ text }: Vkey, { thirdPartyPort }: OverTheAir) {
+function cosignerConfig({ text }: Vkey, { thirdPartyPort }: OverTheAir) {
   return {
     vkey: text,
     url: `https://${LOOPBACK}:${thirdPartyPort}`,

@@ -8,13 +8,21 @@ export function rootOption(): Option {
   ).makeOptionMandatory();
 }
 
+export function minCosignersOption(): Option {
+  return new Option(
+    '--min-cosigners <n>',
+    'how many cosigners must have signed the log (default: 1)',
+  ).argParser(parseCount);
+}
+
+/** The old name of `--min-cosigners`. */
 export function thirdPartiesOption(): Option {
-  return new Option('--third-parties <n>', 'how many cosigners must have signed the log')
-    .default(1)
-    .argParser((text) => {
-      if (!/^[0-9]{1,2}$/.test(text)) throw new InvalidArgumentError('expected a number');
-      return Number(text);
-    });
+  return new Option('--third-parties <n>').argParser(parseCount).conflicts('minCosigners').hideHelp();
+}
+
+function parseCount(text: string): number {
+  if (!/^[0-9]{1,2}$/.test(text)) throw new InvalidArgumentError('expected a number');
+  return Number(text);
 }
 
 export function allowSimulatedOption(): Option {

@@ -11,7 +11,7 @@ import { confirmed, Stopped } from '#platform/prompts';
 import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { fail, jsonText, toBase64url } from '#protocol/base';
 import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
-import { isoTime, type Root } from '#protocol/trust';
+import { cosignersOf, isoTime, type Root } from '#protocol/trust';
 import { type Config, readConfig } from '../../witness/config.ts';
 import {
   firstConfig,
@@ -157,8 +157,8 @@ async function certificateRequest({ public: { tlsKeyFile } }: Config, publicKey:
 }
 
 function showRoot(root: Root, digest: string): void {
-  const { version, namespace, expires, spread, custody, log, release, thirdParties } = root;
-  const names = (keys: Root['thirdParties']): string => keys.map(({ name }) => name).join(', ') || 'none';
+  const { version, namespace, expires, spread, custody, log, release } = root;
+  const names = (keys: Root['release']['keys']): string => keys.map(({ name }) => name).join(', ') || 'none';
   const nodes = spread === 'regions' ? 'ONE organisation may run all' : 'no organisation may run a majority';
   say(`Root ${version} of ${namespace}, until ${isoTime(expires)}`);
   say(`  log:            ${log.name}`);
@@ -167,7 +167,7 @@ function showRoot(root: Root, digest: string): void {
     `  PINs:           ${custody ? `you vouch that real TPMs keep those of ${custody.join(', ')} (experimental)` : 'people may have them'}`,
   );
   say(`  entry signing:  ${release.threshold} of ${names(release.keys)}`);
-  say(`  cosigners:      ${names(thirdParties)}`);
+  say(`  cosigners:      ${names(cosignersOf(root))}`);
   const standby = standbyWitnessOf(root);
   if (standby !== undefined) {
     const days = +(standby.silenceSeconds / 86_400).toFixed(2);

@@ -1,7 +1,7 @@
 /**
  * `POST /add-checkpoint` of c2sp.org/tlog-witness: parses the body, and decides whether to cosign. Pure:
  * cosigner.ts knows what was cosigned before, and acts on the decision. Other logs and this witness's own log
- * use it, and log/third-parties.ts sends such requests to cosigners.
+ * use it, and log/cosigners.ts sends such requests to cosigners.
  *
  *   old <size of the tree that this witness cosigned last, decimal>
  *   <base64 of one hash>            a consistency proof (RFC 6962, section 2.1.2), at most 63 lines

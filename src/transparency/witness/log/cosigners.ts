@@ -27,7 +27,7 @@ import {
 import { formatAddEntries, type MirrorInfo, nextPackage, parseMirrorInfo } from '../../tiles/mirror.ts';
 import { formatAddCheckpoint } from '../cosigner/add-checkpoint.ts';
 
-export interface ThirdParty {
+export interface RemoteCosigner {
   /** A key of type 0x04 or 0x06. */
   readonly vkey: Vkey;
   /** The submission prefix. */
@@ -48,7 +48,7 @@ export interface Tree {
 
 /** A cosigner, and the size of the tree that it accepted last, as far as this process knows. */
 interface Connection {
-  readonly party: ThirdParty;
+  readonly cosigner: RemoteCosigner;
   readonly client: HttpClient;
   size: number;
 }
@@ -66,17 +66,17 @@ const HEADERS = {
   'add-entries': { 'content-type': 'application/octet-stream', 'content-encoding': 'gzip' },
 } as const;
 
-export class ThirdParties {
+export class RemoteCosigners {
   readonly #connections: readonly Connection[];
   readonly #limitMs: number;
   readonly #logger: Diagnostics;
 
-  constructor(parties: readonly ThirdParty[], limitMs: number, logger: Diagnostics) {
+  constructor(cosigners: readonly RemoteCosigner[], limitMs: number, logger: Diagnostics) {
     this.#limitMs = limitMs;
     this.#logger = logger;
-    this.#connections = parties.map((party) => {
-      const client = new HttpClient({ tls: { ca: party.authority }, bytesMax: ANSWER_BYTES_MAX });
-      return { party, client, size: 0 };
+    this.#connections = cosigners.map((cosigner) => {
+      const client = new HttpClient({ tls: { ca: cosigner.authority }, bytesMax: ANSWER_BYTES_MAX });
+      return { cosigner, client, size: 0 };
     });
   }
 
@@ -93,14 +93,14 @@ export class ThirdParties {
   }
 
   async #requestCosignature(connection: Connection, tree: Tree): Promise<NoteSignature | undefined> {
-    const { name } = connection.party.vkey;
+    const { name } = connection.cosigner.vkey;
     // One limit for all requests, because the log admits nothing meanwhile.
     const limit = new AbortController();
     const late = new Error(`no cosignature within ${this.#limitMs} ms`);
     const timer = setTimeout(() => limit.abort(late), this.#limitMs);
     try {
       const { status, text, size = 0 } = await submit(connection, tree, limit.signal);
-      if (status === 200) return cosignatureOf(text, tree.text, connection.party.vkey);
+      if (status === 200) return cosignatureOf(text, tree.text, connection.cosigner.vkey);
       if (size > tree.size) {
         // Either the cosigner lies, or this log was rolled back.
         this.#logger.error(
@@ -130,7 +130,7 @@ async function submit(connection: Connection, tree: Tree, signal: AbortSignal): 
   }
   if (answer.status !== 200) return answer;
   connection.size = tree.size;
-  return connection.party.mirror ? await addEntries(connection, tree, signal) : answer;
+  return connection.cosigner.mirror ? await addEntries(connection, tree, signal) : answer;
 }
 
 /**
@@ -178,12 +178,12 @@ async function addEntries(
 }
 
 async function post(
-  { party, client }: Connection,
+  { cosigner, client }: Connection,
   call: keyof typeof HEADERS,
   body: string | Uint8Array,
   signal: AbortSignal,
 ): Promise<WitnessResponse> {
-  const url = `${party.url.replace(/\/$/, '')}/${call}`;
+  const url = `${cosigner.url.replace(/\/$/, '')}/${call}`;
   const answer = await client.read(url, { method: 'POST', headers: HEADERS[call], body, signal });
   return { status: answer.status, text: fromUtf8(answer.body) };
 }

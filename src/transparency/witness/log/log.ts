@@ -32,7 +32,7 @@ import {
   parseCheckpoint,
   treeRoot,
 } from '#protocol/tlog';
-import { parseSignedEntry, type SignedEntry } from '#protocol/trust';
+import { cosignersOf, parseSignedEntry, type SignedEntry } from '#protocol/trust';
 import { approvalIdsIn } from '../../rules/changes.ts';
 import { heartbeatText } from '../../rules/heartbeat.ts';
 import type { Tile } from '../../tiles/tile.ts';
@@ -53,7 +53,7 @@ import type { Cosigner } from '../cosigner/cosigner.ts';
 import type { Files } from '../files.ts';
 import type { LogMetrics, LogPort, SubmitPort, Submitted } from '../http/ports.ts';
 import { countersignatureOf, withSignatures } from './checkpoint-file.ts';
-import type { ThirdParties } from './cosigners.ts';
+import type { RemoteCosigners } from './cosigners.ts';
 import { writeHead } from './head.ts';
 import { recoverLog } from './recover.ts';
 import type { LogRoots } from './roots.ts';
@@ -66,7 +66,7 @@ export interface LogOptions {
   readonly roots: Pick<LogRoots, 'newest' | 'logKeys' | 'replaced' | 'text' | 'follow'>;
   /** This witness, which cosigns this log. */
   readonly cosigner: Cosigner;
-  readonly thirdParties: ThirdParties;
+  readonly cosigners: RemoteCosigners;
   readonly files: Files;
   readonly clock: Clock;
   readonly verify: Verify;
@@ -130,7 +130,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
     return {
       entries: this.#tree.size,
       published: note === undefined ? 0 : parseCheckpoint(note.text).size,
-      cosigned: [newest.witness, newest.operator, ...newest.thirdParties].map(at),
+      cosigned: [newest.witness, newest.operator, ...cosignersOf(newest)].map(at),
       waiting: this.#entries.at(-1)?.fleets.flatMap(({ waiting = [] }) => waiting) ?? [],
       refused: this.#refusals,
     };
@@ -307,7 +307,7 @@ export class TransparencyLog implements LogPort, SubmitPort {
   async #collectCosignatures(): Promise<void> {
     const note = this.#checkpointNote();
     const { size, read } = this.#tree;
-    const lines = await this.#options.thirdParties.cosign({
+    const lines = await this.#options.cosigners.cosign({
       text: note.text,
       checkpoint: formatNote(note),
       size,

@@ -4,12 +4,13 @@ import { type Closers, readConfiguredFile } from '#platform/system';
 import { type Clock, fail, HoldfastError, utf8 } from '#protocol/base';
 import { NOTE_KEY, parseVkey } from '#protocol/notes';
 import { verifyP256 } from '#protocol/statements';
+import { cosignersOf } from '#protocol/trust';
 import { readCertificates } from '../admission/attestation.ts';
 import type { LogConfig } from '../config.ts';
 import type { Cosigner } from '../cosigner/cosigner.ts';
 import type { Files } from '../files.ts';
 import type { WitnessToken } from '../keys/token.ts';
-import { ThirdParties, type ThirdParty } from './cosigners.ts';
+import { type RemoteCosigner, RemoteCosigners } from './cosigners.ts';
 import { TransparencyLog } from './log.ts';
 import { LogRoots } from './roots.ts';
 
@@ -36,11 +37,11 @@ export async function openLog(
   );
   if (roots.newest.expires <= clock())
     logger.warn({ version: roots.newest.version }, 'the roots have expired: clients register nothing');
-  for (const { name, text } of roots.newest.thirdParties)
+  for (const { name, text } of cosignersOf(roots.newest))
     if (!config.witnesses.some((witness) => witness.vkey === text))
       logger.warn({ name }, 'the root names a cosigner that log.witnesses lacks: it is not asked to cosign');
-  const thirdParties = closers.add(
-    new ThirdParties(config.witnesses.map(thirdParty), config.cosigningLimitMs, logger),
+  const cosigners = closers.add(
+    new RemoteCosigners(config.witnesses.map(remoteCosigner), config.cosigningLimitMs, logger),
     (connections) => connections.close(),
   );
   const authority =
@@ -62,7 +63,7 @@ export async function openLog(
       sign: token.signAsLog,
       roots,
       cosigner,
-      thirdParties,
+      cosigners,
       files,
       clock,
       verify: verifyP256,
@@ -99,7 +100,12 @@ function rootsIn(file: string): ReturnType<typeof readCertificates> {
   }
 }
 
-function thirdParty({ vkey: text, url, mirror, authorityFile }: LogConfig['witnesses'][number]): ThirdParty {
+function remoteCosigner({
+  vkey: text,
+  url,
+  mirror,
+  authorityFile,
+}: LogConfig['witnesses'][number]): RemoteCosigner {
   const vkey = parseVkey(text);
   if (vkey.type === NOTE_KEY)
     fail('configuration', 'log.witnesses: expected vkeys of type 0x04 or 0x06', { got: vkey.name });

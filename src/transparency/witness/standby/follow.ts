@@ -10,7 +10,7 @@ import {
   silenceFor,
   standbyWitnessOf,
 } from '#protocol/publishing';
-import type { Root } from '#protocol/trust';
+import { cosignersOf, type Root } from '#protocol/trust';
 import { type Observation, witnessUrlOf } from '../../rules/heartbeat.ts';
 import type { Config, Watched } from '../config.ts';
 import type { Takeover } from '../partner-files.ts';
@@ -103,7 +103,9 @@ function requireSilence(state: CosignerState, before: Root, statements: readonly
   const silence = silenceFor(root);
   if (!hasWitness(before, silence.witness)) fail('not-allowed', 'the request replaces another witness');
 
-  const attesters = root.thirdParties.filter((party) => hasAttested(party, silence, statements, state.nowMs));
+  const attesters = cosignersOf(root).filter((cosigner) =>
+    hasAttested(cosigner, silence, statements, state.nowMs),
+  );
   const again =
     'When the witness has been silent for long enough, the operator runs "holdfast deploy root" again';
   if (!attesters.some(({ text }) => state.keys.includes(text)))

@@ -28,7 +28,7 @@ export interface CosignerReport extends SilenceReport {
   readonly summary: string;
 }
 
-type Cosigners = Readonly<Request['thirdParties']>;
+type Cosigners = Readonly<Request['cosigners']>;
 
 const TIMEOUT_MS = 20_000;
 

@@ -94,7 +94,7 @@ describe('the roots in a bundle', () => {
     const stolen = (await world.bundle()).line;
     const second = cosignatureKey('witness.example', 'second');
     world.rotate({ witness: second.vkey.text });
-    const cosigners = [second, world.operator, world.thirdParties[0]!];
+    const cosigners = [second, world.operator, world.cosigners[0]!];
     const seen = requireTrusted(check(world, (await world.bundle({ cosigners })).line)).seenAfter;
     expect(check(world, stolen).trusted).toBe(true);
     expectRefused(check(world, stolen, { seen }), 'witness');

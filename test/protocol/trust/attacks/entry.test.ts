@@ -165,7 +165,7 @@ describe('a fleet', () => {
     const { line } = await world.bundle();
     expectRefused(check(world, line), 'simulated');
     expectRefused(check(world, line, recover(world)), 'simulated');
-    const verdict = check(world, line, { policy: { thirdParties: 1, allowSimulated: true } });
+    const verdict = check(world, line, { policy: { minCosigners: 1, allowSimulated: true } });
     expect(verdict.trusted).toBe(true);
     expect(namesOf(verdict, 'warning')).toEqual(['simulated']);
   });

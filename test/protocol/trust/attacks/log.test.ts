@@ -17,13 +17,13 @@ import { check, expectRefused, namesOf, published, recover } from './verdicts.ts
 
 describe('a log', () => {
   test.each([
-    ['the witness', 'witness', (world: World) => [world.operator, world.thirdParties[0]!]],
-    ['the operator', 'operator', (world: World) => [world.witness, world.thirdParties[0]!]],
+    ['the witness', 'witness', (world: World) => [world.operator, world.cosigners[0]!]],
+    ['the operator', 'operator', (world: World) => [world.witness, world.cosigners[0]!]],
     ['a cosigner', 'third-parties', (world: World) => [world.witness, world.operator]],
     [
       'a second one of its name with a key of its own',
       'witness',
-      (world: World) => [cosignatureKey('witness.example', 'second'), world.operator, world.thirdParties[0]!],
+      (world: World) => [cosignatureKey('witness.example', 'second'), world.operator, world.cosigners[0]!],
     ],
     [
       'a cosigner that the roots do not name',
@@ -40,20 +40,20 @@ describe('a log', () => {
 
   test('that one cosigner cosigned twice is refused where two cosigners are required', async () => {
     const world = await published();
-    const [third, fourth] = world.thirdParties;
-    const policy = { thirdParties: 2, allowSimulated: false };
-    const line = async (...others: (typeof world.thirdParties)[number][]) =>
+    const [third, fourth] = world.cosigners;
+    const policy = { minCosigners: 2, allowSimulated: false };
+    const line = async (...others: (typeof world.cosigners)[number][]) =>
       (await world.bundle({ cosigners: [world.witness, world.operator, ...others] })).line;
     expectRefused(check(world, await line(third!, third!), { policy }), 'third-parties');
     expect(check(world, await line(third!, fourth!), { policy }).trusted).toBe(true);
-    const none = { thirdParties: 0, allowSimulated: false };
+    const none = { minCosigners: 0, allowSimulated: false };
     expect(check(world, await line(), { policy: none }).trusted).toBe(true);
   });
 
   test('with a new witness key is refused without a rotation of the roots, and accepted with one', async () => {
     const world = await published();
     const second = cosignatureKey('witness.example', 'second');
-    const cosigners = [second, world.operator, world.thirdParties[0]!];
+    const cosigners = [second, world.operator, world.cosigners[0]!];
     expectRefused(check(world, (await world.bundle({ cosigners })).line), 'witness');
     world.rotate({ witness: second.vkey.text });
     expect(check(world, (await world.bundle({ cosigners })).line).trusted).toBe(true);
@@ -101,10 +101,10 @@ describe('a log', () => {
 
   test('that one cosigner cosigned in the future is accepted only if enough others are fresh', async () => {
     const world = await published();
-    const ahead = world.thirdParties[1]!;
+    const ahead = world.cosigners[1]!;
     const { line } = await world.bundle({ ahead });
     expect(check(world, line).trusted).toBe(true);
-    expectRefused(check(world, line, { policy: { thirdParties: 2, allowSimulated: false } }), 'freshness');
+    expectRefused(check(world, line, { policy: { minCosigners: 2, allowSimulated: false } }), 'freshness');
     expectRefused(
       check(world, (await world.bundle({ ahead, cosigners: [world.witness, world.operator] })).line),
       'freshness',

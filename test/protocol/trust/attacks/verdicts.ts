@@ -5,13 +5,17 @@
 import { expect } from 'vitest';
 import { fastVerify } from '../../../../src/platform/openssl/verify.ts';
 import type { CheckName } from '../../../../src/protocol/trust/check.ts';
-import { requireTrusted, type Verdict, type VerifyOptions } from '../../../../src/protocol/trust/verdict.ts';
+import {
+  requireTrusted,
+  type Verdict,
+  type VerifyBundleOptions,
+} from '../../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../../src/protocol/trust/verify.ts';
 import { World } from '../world.ts';
 
 const fast = fastVerify();
 
-export const check = (world: World, line: string, overrides: Partial<VerifyOptions> = {}): Verdict =>
+export const check = (world: World, line: string, overrides: Partial<VerifyBundleOptions> = {}): Verdict =>
   verifyBundle(line, world.options({ verify: fast, ...overrides }));
 
 export const namesOf = (verdict: Verdict, result: string): CheckName[] =>

@@ -1,0 +1,16 @@
+/**
+ * Reads the public members that have two names. Our results have both. A value that a program for an earlier
+ * release built has only the old one, so the types cannot require the new one.
+ */
+import type { Vkey } from '../tlog/vkey.ts';
+
+/** The higher count wins, so a copy of a policy cannot hide a stricter count under the other name. */
+export function minCosignersOf(policy: {
+  readonly minCosigners?: number | undefined;
+  readonly thirdParties?: number | undefined;
+}): number {
+  return Math.max(policy.minCosigners ?? policy.thirdParties ?? 1, policy.thirdParties ?? 0);
+}
+
+export const cosignersOf = (root: { readonly thirdParties: readonly Vkey[] }): readonly Vkey[] =>
+  root.thirdParties;
