@@ -29,8 +29,8 @@ export function failure(run: () => unknown): HoldfastError {
 }
 
 /** Matches a thrown refusal by its code, and by a part of its message. */
-export function refused(code: Code, words: RegExp | string = '') {
-  const message = typeof words === 'string' ? expect.stringContaining(words) : expect.stringMatching(words);
+export function refused(code: Code, part: RegExp | string = '') {
+  const message = typeof part === 'string' ? expect.stringContaining(part) : expect.stringMatching(part);
   return expect.objectContaining({ name: 'HoldfastError', code, message });
 }
 

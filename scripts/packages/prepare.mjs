@@ -36,7 +36,7 @@ function undoGlobalLink() {
   return installed;
 }
 
-function npm(...words) {
+function npm(...args) {
   // --force: on an old Node, npm would skip the optional packages that need a newer one.
   const here = [
     '--global=false',
@@ -47,7 +47,7 @@ function npm(...words) {
     '--ignore-scripts',
     '--no-audit',
   ];
-  execFileSync('npm', [...words, ...here], { stdio: 'inherit' });
+  execFileSync('npm', [...args, ...here], { stdio: 'inherit' });
 }
 
 /** @returns a folder with the built package */

@@ -5,7 +5,7 @@ import { fail } from '#protocol/base';
 
 /**
  * Listens at a Unix socket, in place of one that a killed program left.
- * @throws `configuration` with the words `inUse` if another program listens there
+ * @throws `configuration` with the message `inUse` if another program listens there
  */
 export async function listenAtPath(server: Server, path: string, mode: number, inUse: string): Promise<void> {
   const found = lstatSync(path, { throwIfNoEntry: false });

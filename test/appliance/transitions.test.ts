@@ -216,7 +216,7 @@ test('a spare that has waited for one site never waits for another', async () =>
   other.published = { ...other.published!, takenOver: {} };
   await fleet.list();
   const checked = [fleet.host, other.hosts[1]!].map(
-    (site) => checkChanges(fleet.entry([spareChange(site, spare)]).fleets[0]!, fleet.log.entries)?.words,
+    (site) => checkChanges(fleet.entry([spareChange(site, spare)]).fleets[0]!, fleet.log.entries)?.message,
   );
   expect(checked).toEqual([undefined, expect.stringContaining("another site's TPM")]);
 });
@@ -260,9 +260,9 @@ test('an entry gives a host only a firmware that has waited for that host', asyn
     (change) => !!checkFirmwares(fleet.entry([], { custody }), fleet.entry([change])),
   );
   expect(isRefused).toEqual([false, true, true]);
-  expect(checkChanges(fleet.entry([firmwareChange(await fleet.newSpare(), 2)]).fleets[0]!)?.words).toContain(
-    'no TPM',
-  );
+  expect(
+    checkChanges(fleet.entry([firmwareChange(await fleet.newSpare(), 2)]).fleets[0]!)?.message,
+  ).toContain('no TPM');
 });
 
 test('an extra start serves one start of one host, within the hour, and once in 30 days', async () => {

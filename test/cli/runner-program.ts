@@ -33,9 +33,9 @@ function saveListeners(emitter: EventEmitter): () => void {
 }
 
 async function run({ args, marker }: Request): Promise<void> {
-  const words = args.map((arg) => (typeof arg === 'string' ? arg : descriptorOf(arg.secret)));
+  const argv = args.map((arg) => (typeof arg === 'string' ? arg : descriptorOf(arg.secret)));
   const restoreListeners = [process, process.stdout, process.stderr].map(saveListeners);
-  process.argv = [process.execPath, fileURLToPath(MAIN), ...words.map(String)];
+  process.argv = [process.execPath, fileURLToPath(MAIN), ...argv.map(String)];
   let isSettled = false;
   // A rejection ends the process, as it should.
   void runProgram().then(() => {
@@ -48,7 +48,7 @@ async function run({ args, marker }: Request): Promise<void> {
   const code = process.exitCode ?? (isSettled ? 0 : UNSETTLED);
   process.exitCode = undefined;
   for (const restore of restoreListeners) restore();
-  for (const word of words) if (typeof word === 'number') closeSync(word);
+  for (const word of argv) if (typeof word === 'number') closeSync(word);
   for (const stream of [process.stdout, process.stderr]) stream.write(`${marker}${code}\n`);
 }
 

@@ -72,7 +72,7 @@ describe('a client that contacts the fleet for the first time', () => {
     expect(learned.trusted.entry.ignored).toEqual(['motto']);
     expect(learned.verdict.checks.find(({ name }) => name === 'entry-form')).toMatchObject({
       result: 'warning',
-      words: expect.stringContaining('motto'),
+      message: expect.stringContaining('motto'),
     });
     expect(learned.requireRegistering().fleet.state).toBe('active');
   });

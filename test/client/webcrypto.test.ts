@@ -60,7 +60,7 @@ test('a forged root costs few verifications, however many signatures it has', as
   const forged = JSON.stringify({ ...JSON.parse(line), roots: [canonicalize({ ...root, signatures })] });
   const verify = vi.spyOn(crypto.subtle, 'verify');
   expect(verifyBundleWith(forged, options, await algorithmsFor(forged, options)).checks[1]).toMatchObject({
-    words: expect.stringContaining('does not verify'),
+    message: expect.stringContaining('does not verify'),
   });
   expect(verify.mock.calls.length).toBeLessThan(100);
 });
@@ -68,7 +68,10 @@ test('a forged root costs few verifications, however many signatures it has', as
 test('a signature that was not verified ahead does not pass', async () => {
   const { trusted, checks } = verifyBundleWith(line, options, await algorithmsFor('another bundle', options));
   expect(trusted).toBe(false);
-  expect(checks[1]).toMatchObject({ result: 'failed', words: expect.stringContaining('not verified ahead') });
+  expect(checks[1]).toMatchObject({
+    result: 'failed',
+    message: expect.stringContaining('not verified ahead'),
+  });
 });
 
 test('a runtime without Ed25519 verifies in JavaScript', async () => {

@@ -20,7 +20,7 @@ export function deadSpareSteps(operator: Machine) {
     onOldestDevice: onRelease(operator, '0.3'),
     snapshot: () => operator.type(`rm -f monday.snapshot; ${typed('holdfast deploy snapshot')}`),
     /** By default on the device that made the backup, which knows the first spare. */
-    async restore(run = (words: string) => operator.type(`holdfast ${words}`, user())): Promise<string> {
+    async restore(run = (args: string) => operator.type(`holdfast ${args}`, user())): Promise<string> {
       const target = `~/restored-${++restores}`;
       const screen = await run(`restore ~/backups --to ${target}`);
       expect(screen).toContain('Passcode');

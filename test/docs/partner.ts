@@ -51,8 +51,8 @@ export class Partner extends Machine {
     const screen = await this.type(typed('join'), (shown) => (shown.includes('[y/N]') ? 'y' : undefined));
     await this.stop();
     const { SOFTHSM2_CONF: _, ...env } = process.env;
-    const [, ...words] = typed('start').split(' ');
-    this.#running = spawn(join(this.home, 'bin/holdfast'), words, { cwd: this.home, env });
+    const [, ...args] = typed('start').split(' ');
+    this.#running = spawn(join(this.home, 'bin/holdfast'), args, { cwd: this.home, env });
     let log = '';
     this.#running.stderr?.on('data', (text) => {
       log += text;

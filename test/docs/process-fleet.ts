@@ -107,8 +107,8 @@ export class ProcessFleet extends Machine {
       SOFTHSM2_CONF: this.onHost(name, 'softhsm2.conf'),
       HOLDFAST_MEASUREMENT: JSON.parse(this.read('fleet-state.json')).measurements[0],
     };
-    const words = ['node', part, '--config', this.onHost(name, 'node.json')];
-    const child = spawn(process.execPath, [...QUICK_START, MAIN, ...words], { env });
+    const args = ['node', part, '--config', this.onHost(name, 'node.json')];
+    const child = spawn(process.execPath, [...QUICK_START, MAIN, ...args], { env });
     this.#processes.set(`${name} ${part}`, child);
     child.stderr.on('data', (text) => {
       this.log += text;

@@ -39,7 +39,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
   const doctor = async (): Promise<string> => (await operator.try('holdfast doctor')).screen;
   const doctorAt = async (site: number): Promise<string> =>
     (await fleet.host(site).try('holdfast doctor /etc/holdfast/node.json')).screen;
-  const waiting = (words: string) => ({ code: 6, screen: expect.stringContaining(words) });
+  const waiting = (message: string) => ({ code: 6, screen: expect.stringContaining(message) });
 
   function saveFile(spare: object | undefined): void {
     const sites = file.sites.map((site: object) => ({ ...site, spare }));

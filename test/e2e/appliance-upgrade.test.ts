@@ -151,14 +151,14 @@ describe('three appliances', { timeout: 2 * HOUR_MS }, () => {
         return manufactureTpm(vm('tpm'), at('fleet/appliance/maker'));
       },
     ],
-  ])('give no PIN to %s, and verify names it', async (_, words, tamper) => {
+  ])('give no PIN to %s, and verify names it', async (_, message, tamper) => {
     await dev('stop', 'node-1');
     copyDisk(at('good.raw'), vm('disk.raw'));
     await tamper();
     start(memberOf(requireLayout(at('fleet')), 'node-1'));
     await expect.poll(() => statusOf('node-1'), PATIENT).toHaveProperty('state');
     expect(await statusOf('node-1')).toMatchObject({ state: 'custodians' });
-    expect((await command('custodian', 'give', '--node', 'node-1', ...HOSTS)).err).toContain(words);
-    expect(await verified('node-1')).toMatch(new RegExp(`^bad: .*${words}`));
+    expect((await command('custodian', 'give', '--node', 'node-1', ...HOSTS)).err).toContain(message);
+    expect(await verified('node-1')).toMatch(new RegExp(`^bad: .*${message}`));
   });
 });

@@ -67,7 +67,7 @@ async function restore(on: Device, user: string, secrets: Secrets, ...more: stri
 
 const makeCode = async (on: Device): Promise<string> =>
   (await on.json<{ recoveryCode: string }>(['recovery-code', 'generate'], { passcode: PIN })).recoveryCode;
-const refusal = (words: string) => ({ code: 1, err: expect.stringContaining(words) });
+const refusal = (message: string) => ({ code: 1, err: expect.stringContaining(message) });
 
 /** Runs lost-device-program.ts with the SDK in a checkout. @returns what it prints */
 async function app(checkout: string, profile: string, ...args: string[]): Promise<string> {
@@ -312,39 +312,39 @@ it('on a phone, "I lost a device" does the same, also if the connection breaks',
   await type(tablet, PIN);
   await tablet.getByLabel(texts.backUp.files).setInputFiles(fleets.path('documents', 'letter'));
 
-  const words = texts.lost;
-  await press(phone, words.title);
-  await sees(phone, words.title);
-  await press(phone, words.ready);
+  const message = texts.lost;
+  await press(phone, message.title);
+  await sees(phone, message.title);
+  await press(phone, message.ready);
   await type(phone, PIN);
   await choosePasscode(phone, PIN);
   await phone.getByText('This is the old passcode').waitFor();
   await choosePasscode(phone, NEW_PIN);
-  await sees(phone, words.consent.title);
+  await sees(phone, message.consent.title);
   let hasActivated = false;
   await phone.route('**/v1/*', (route) => {
     const isActivation = route.request().url().endsWith('/activate');
     hasActivated ||= isActivation;
     return hasActivated && !isActivation ? route.abort() : route.continue();
   });
-  await type(phone, oldCode, words.consent.keep);
+  await type(phone, oldCode, message.consent.keep);
   await phone.getByText(texts.failed.unfinished).waitFor();
   await phone.unrouteAll();
   await phone.goto(url);
   await sees(phone, texts.overview.title);
   await useUpGuesses(laptop);
   await phone.goto(url);
-  await press(phone, words.finish);
-  await press(phone, words.ready);
-  await sees(phone, words.saved.title);
+  await press(phone, message.finish);
+  await press(phone, message.ready);
+  await sees(phone, message.saved.title);
   await type(phone, PIN);
-  await phone.getByText(words.saved.wrong).waitFor();
+  await phone.getByText(message.saved.wrong).waitFor();
   await type(phone, NEW_PIN);
-  await sees(phone, words.resumed);
+  await sees(phone, message.resumed);
   expect(await phone.getByRole('listitem').allTextContents()).toEqual(['recovery code']);
-  await press(phone, words.again);
+  await press(phone, message.again);
   await choosePasscode(phone, THIRD_PIN);
-  await sees(phone, words.done);
+  await sees(phone, message.done);
   await press(phone, texts.overview.makeCode);
   const code = await writeDown(phone);
 

@@ -63,8 +63,8 @@ async function restore(page: Page): Promise<void> {
   await heading(page, texts.restore.unlock);
 }
 
-const expectAlert = (page: Page, words: RegExp | string) =>
-  page.getByRole('alert').filter({ hasText: words }).waitFor();
+const expectAlert = (page: Page, message: RegExp | string) =>
+  page.getByRole('alert').filter({ hasText: message }).waitFor();
 
 const change = (page: Page, method: string, action: string) => press(page, `${method}: ${action}`);
 

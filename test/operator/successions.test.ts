@@ -136,7 +136,7 @@ test('no entry drops a token, or gives an absent node a new one', async () => {
   const first = trusted().entry;
   await publishWith([ceremony(0, 3)]);
   await expect(publishWith([ceremony(0, 2)])).rejects.toThrow(/drops tokens/);
-  expect(checkSuccessions(first, trusted().entry)?.words).toMatch(/drops tokens/);
+  expect(checkSuccessions(first, trusted().entry)?.message).toMatch(/drops tokens/);
 });
 
 test('a successor is readmitted where earlier releases do not look, and its peers wait for it', async () => {
@@ -172,10 +172,10 @@ test('a restore needs an approval when it begins, stays listed, and cannot begin
   expect(begun.ignorable).toContain('fleets.restored');
   for (const next of [after(begun), after(begun, 1)])
     expect([checkRestored(next, begun), approvalIdsIn(next)]).toEqual([undefined, []]);
-  expect(checkRestored(after(first, 2), first)?.words).toContain('not in force');
+  expect(checkRestored(after(first, 2), first)?.message).toContain('not in force');
   const notReadmitted = { ...begun, fleets: begun.fleets.map(({ readmitted: _, ...rest }) => rest) };
-  expect(checkRestored(notReadmitted, first)?.words).toContain('not readmitted');
+  expect(checkRestored(notReadmitted, first)?.message).toContain('not readmitted');
   const withoutIt = after(first);
   for (const next of [after(withoutIt), after(withoutIt, 1)])
-    expect(checkRestored(next, begun)?.words).toContain('drops, changes or repeats');
+    expect(checkRestored(next, begun)?.message).toContain('drops, changes or repeats');
 });

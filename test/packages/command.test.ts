@@ -27,8 +27,8 @@ import { INSTALL_MS, install, tarball } from './installed.ts';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-command-'));
 const project = join(folder, 'project');
 const installed = join(project, 'node_modules/holdfast');
-const run = (...words: readonly string[]) =>
-  execFileSync(join(project, 'node_modules/.bin/holdfast'), words, {
+const run = (...args: readonly string[]) =>
+  execFileSync(join(project, 'node_modules/.bin/holdfast'), args, {
     cwd: project,
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -38,13 +38,13 @@ const NAME_LOADED = `import { registerHooks } from 'node:module';
   registerHooks({ load: (url, context, next) => (console.error(url), next(url, context)) });`;
 
 /** Runs a person's command on one device, and notes which files Node loads. @param typed the passcode */
-function onDevice(words: readonly string[], typed = '') {
+function onDevice(args: readonly string[], typed = '') {
   writeFileSync(join(project, 'typed'), typed);
   const command = [
     process.execPath,
     `--import=data:text/javascript,${NAME_LOADED}`,
     join(installed, 'src/cli/main.js'),
-    ...words,
+    ...args,
   ];
   const { status, stdout, stderr } = spawnSync('sh', ['-c', '"$@" --home device 3<typed', 'sh', ...command], {
     cwd: project,

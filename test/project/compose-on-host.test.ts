@@ -250,9 +250,9 @@ it.each([
 
 it.each(['node core', 'node server', 'accounts start'])(
   'the file uses the command holdfast %s, which exists',
-  async (words) => {
-    expect(Object.values(services).some(({ command }) => command.join(' ').startsWith(words))).toBe(true);
-    expect((await holdfast(...words.split(' '), '--help')).out).toContain(`Usage: holdfast ${words} `);
+  async (args) => {
+    expect(Object.values(services).some(({ command }) => command.join(' ').startsWith(args))).toBe(true);
+    expect((await holdfast(...args.split(' '), '--help')).out).toContain(`Usage: holdfast ${args} `);
   },
 );
 

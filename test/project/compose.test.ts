@@ -20,8 +20,8 @@ interface Service {
 }
 
 function servicesOf(file: string, env: NodeJS.ProcessEnv = {}): Record<string, Service> {
-  const words = ['--file', file, '--profile', 'person', 'config', '--format', 'json'];
-  return JSON.parse(execFileSync(COMPOSE, words, { cwd: ROOT, env, encoding: 'utf8' })).services;
+  const args = ['--file', file, '--profile', 'person', 'config', '--format', 'json'];
+  return JSON.parse(execFileSync(COMPOSE, args, { cwd: ROOT, env, encoding: 'utf8' })).services;
 }
 
 describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
@@ -66,7 +66,7 @@ describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
 });
 
 describe('a checkout on Windows or macOS', () => {
-  const git = (...words: string[]) => execFileSync('git', words, { cwd: ROOT, encoding: 'utf8' });
+  const git = (...args: string[]) => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' });
 
   it('needs no symbolic link, and no name that these systems refuse or confuse', () => {
     expect(git('ls-files', '--stage').match(/^120000 .*/gm)).toBeNull();

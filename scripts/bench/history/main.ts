@@ -75,8 +75,8 @@ class Site {
     return { ...JSON.parse(stdout), ...times };
   }
 
-  restic(...words: string[]): Promise<Timed & { stdout: string }> {
-    return this.#time(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'cache', ...words]);
+  restic(...args: string[]): Promise<Timed & { stdout: string }> {
+    return this.#time(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'cache', ...args]);
   }
 
   /** @throws unless the result equals the data */
@@ -87,12 +87,12 @@ class Site {
     return used;
   }
 
-  async #time(program: string, words: string[]): Promise<Timed & { stdout: string }> {
+  async #time(program: string, args: string[]): Promise<Timed & { stdout: string }> {
     // Neither program should wait for what the other has left to write.
     await run('sync', ['-f', this.path('.')]);
     const cpuBefore = childCpuSeconds();
     const beganMs = performance.now();
-    const { stdout } = await run(program, words, { cwd: this.path('.'), env: { RESTIC_PASSWORD: 'bench' } });
+    const { stdout } = await run(program, args, { cwd: this.path('.'), env: { RESTIC_PASSWORD: 'bench' } });
     // Holdfast syncs what it restores, and restic does not.
     await run('sync', ['-f', this.path('.')]);
     return {

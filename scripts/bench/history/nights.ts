@@ -59,8 +59,8 @@ async function measure(bench: string, count: number, measuredNights: number, has
   const stop = closing(async () => store[Symbol.asyncDispose]());
   const handler = await handlerFor(store, 'histories', 50e9);
   const device = { key: '42'.repeat(32), state: fileStorage(folder), cache: folderStorage(folder) };
-  const restic = (...words: string[]) =>
-    run(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'restic-cache', ...words], {
+  const restic = (...args: string[]) =>
+    run(RESTIC, ['--quiet', '--repo', 'restic', '--cache-dir', 'restic-cache', ...args], {
       cwd: folder,
       env: { RESTIC_PASSWORD: 'bench' },
     });

@@ -25,11 +25,11 @@ export function screenLines(
   );
   if (addresses.length === 0) addresses.push('none yet: check the cable and DHCP');
   const isIdle = state === 'unconfigured' && custody !== undefined;
-  const words = isIdle ? 'in TPM custody, without a running node' : STATES[state];
+  const description = isIdle ? 'in TPM custody, without a running node' : STATES[state];
   return [
     `Holdfast appliance, image ${serial}`,
     image,
-    `State: ${words}${problem ? ` (${problem.cause})` : ''}`,
+    `State: ${description}${problem ? ` (${problem.cause})` : ''}`,
     ...addresses.map((address) => `Address: ${address}`),
   ];
 }

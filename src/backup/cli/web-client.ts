@@ -77,7 +77,7 @@ async function sealedIn(request: IncomingMessage): Promise<string> {
 const STYLE =
   'body { max-width: 40rem; margin: 15vh auto; padding: 0 1rem; font: 1.1rem/1.5 system-ui, sans-serif }';
 
-function respond(response: ServerResponse, status: number, title: string, words: string): void {
+function respond(response: ServerResponse, status: number, title: string, message: string): void {
   response.writeHead(status, {
     'content-type': 'text/html; charset=utf-8',
     'content-security-policy': "default-src 'none'; style-src 'unsafe-inline'",
@@ -90,7 +90,7 @@ function respond(response: ServerResponse, status: number, title: string, words:
 <title>${title} · Holdfast</title>
 <style>${STYLE}</style>
 <h1>${title}</h1>
-<p>${words}</p>
+<p>${message}</p>
 </html>`);
 }
 

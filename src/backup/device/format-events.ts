@@ -4,7 +4,7 @@ import type { AccountEvent } from './account/events.ts';
 import { methodName } from './format.ts';
 
 /** For the slots about which the general sentences would be wrong. */
-const OWN_WORDS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
+const OWN_TEXTS: Readonly<Record<string, Partial<Record<AccountEvent['kind'], string>>>> = {
   [methodName(CONTACTS)]: {
     registered: 'A recovery contact was added.',
     replaced: 'The recovery contacts were changed or renewed.',
@@ -28,7 +28,7 @@ export function describeEvent({
   count,
 }: Pick<AccountEvent, 'kind' | 'method' | 'passkey' | 'count'>): string {
   const method = passkey === undefined ? methodKind : `${methodKind} “${passkey}”`;
-  const own = OWN_WORDS[methodKind]?.[kind];
+  const own = OWN_TEXTS[methodKind]?.[kind];
   if (own !== undefined) return own;
   switch (kind) {
     case 'registered':

@@ -291,7 +291,7 @@ export const texts = {
       `They are ${list.format(operators)}. Of their ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
     pinned: 'Whoever runs this page chose them.',
     checked: 'What was checked',
-    check: ({ name, result, words }: Check) => (result === 'passed' ? CHECK_SUMMARIES[name] : words),
+    check: ({ name, result, message }: Check) => (result === 'passed' ? CHECK_SUMMARIES[name] : message),
     number: 'Safety number',
     compare: 'It is public, and the same for everybody here.',
   },

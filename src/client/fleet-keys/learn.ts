@@ -93,7 +93,7 @@ function refusalOf({ from, verdict }: CheckedBundle | VerifiedBundle): RefusedBu
   const failed = verdict.checks.find(({ result }) => result === 'failed');
   return {
     from,
-    why: failed?.words ?? 'Its history of the log conflicts with that of another valid bundle: keep both.',
+    why: failed?.message ?? 'Its history of the log conflicts with that of another valid bundle: keep both.',
     verdict,
   };
 }

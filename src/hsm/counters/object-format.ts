@@ -96,8 +96,8 @@ export function probeObjectFormat(session: Session): ObjectFormat {
   if (asData === undefined) return DATA_OBJECTS;
   const asKey = refusalOf(session, KEY_OBJECTS);
   if (asKey === undefined) return KEY_OBJECTS;
-  const words = (refusal: HsmError | string) => (refusal instanceof HsmError ? refusal.message : refusal);
-  const tried = `no private data object (${words(asData)}), and no AES key with a CKA_ID of ${MERKLE_ROOT_BYTES} bytes (${words(asKey)})`;
+  const reasonOf = (refusal: HsmError | string) => (refusal instanceof HsmError ? refusal.message : refusal);
+  const tried = `no private data object (${reasonOf(asData)}), and no AES key with a CKA_ID of ${MERKLE_ROOT_BYTES} bytes (${reasonOf(asKey)})`;
   return fail(
     'token-unsuitable',
     `the token has no place for counters: ${tried}`,

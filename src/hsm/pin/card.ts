@@ -54,10 +54,10 @@ export function codeOn(card: string): string {
 
 /** @throws `malformed` if it is not a card, or if its words and its code do not match */
 export function readCard(card: string): Share {
-  const words = Object.fromEntries(
+  const fields = Object.fromEntries(
     [...card.replaceAll('\r', '').matchAll(LINE)].map(([, name, value]) => [name, value?.trim()]),
   );
-  const { Ceremony: ceremony, Token: token, PIN: pin, Custodian: custodian } = words;
+  const { Ceremony: ceremony, Token: token, PIN: pin, Custodian: custodian } = fields;
   if (!ceremony || !token || !custodian) return fail('malformed', "this is not a custodian's card");
   if (pin !== 'user' && pin !== 'security officer')
     return fail('malformed', 'the card is for an unknown kind of PIN');

@@ -11,7 +11,7 @@ export function checkSpread(report: Report, sites: readonly Site[], spread: Spre
     const { region, operator } = violation.evidence ?? {};
     const advice = operator === undefined ? '' : ', unless the root demands only a spread over regions';
     const refusal = `A transparency log refuses this fleet${advice}. The ceremony makes these names permanent`;
-    report.add(level, 'spread', `${violation.words}: ${region ?? operator}. ${refusal}`);
+    report.add(level, 'spread', `${violation.message}: ${region ?? operator}. ${refusal}`);
   } else if (new Set(sharedOrganisation(sites, threshold)).size > 1)
     report.add('warning', 'spread', `${described} If so, give all its sites the same name`);
   else report.add('ok', 'spread', described);

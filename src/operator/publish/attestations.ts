@@ -44,7 +44,7 @@ export function checkAttested({ nodes, successions = [] }: EntryFleet | PlannedF
   );
   if (bare.length === 0) return undefined;
   return {
-    words: 'a sealing key in hardware has no attestation (docs/operate/hsm.md, "Attestation")',
+    message: 'a sealing key in hardware has no attestation (docs/operate/hsm.md, "Attestation")',
     evidence: { tokensOf: bare.map(({ name }) => name).join(', ') },
   };
 }

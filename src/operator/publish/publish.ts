@@ -204,14 +204,14 @@ function requireAdmissible(entry: FleetEntry, last: FleetEntry | undefined, root
   ];
   const first = violations.find((violation) => violation !== undefined);
   if (first !== undefined)
-    fail('configuration', `the witness would not admit this entry: ${first.words}`, first.evidence);
+    fail('configuration', `the witness would not admit this entry: ${first.message}`, first.evidence);
 }
 
 function checkSpreadUnder({ spread }: Root, fleet: EntryFleet): ReturnType<typeof checkSpread> {
   const violation = checkSpread(fleet, spread);
   if (violation === undefined || checkSpread(fleet, 'regions') !== undefined) return violation;
   const allow = 'To allow that, sign a next root with "spread": "regions". The nodes stay as they are';
-  return { ...violation, words: `${violation.words}. ${allow}` };
+  return { ...violation, message: `${violation.message}. ${allow}` };
 }
 
 async function distribute(

@@ -213,6 +213,6 @@ function bundleExpiries(bundle: string, root: string, nowMs: number): BundleExpi
       ...(entry === undefined ? [] : [{ what: 'entry' as const, atMs: entry.validUntil }]),
       ...(roots === undefined ? [] : [{ what: 'root' as const, atMs: roots.expires }]),
     ],
-    ...(failed && { keysFault: `${failed.name}: ${failed.words}` }),
+    ...(failed && { keysFault: `${failed.name}: ${failed.message}` }),
   };
 }

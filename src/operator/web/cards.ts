@@ -6,14 +6,14 @@ import { type Assessment, assess, daysUntil, expiryName, isVoting } from './heal
 
 export function statusElements(overview: Overview, nowMs: number): readonly HTMLElement[] {
   const assessment = assess(overview, nowMs);
-  const { tone, title, words } = assessment;
-  return [verdict(tone, title, element('p', {}, words)), ...alertsCard(assessment), nodesCard(overview)];
+  const { tone, title, message } = assessment;
+  return [verdict(tone, title, element('p', {}, message)), ...alertsCard(assessment), nodesCard(overview)];
 }
 
 function alertsCard({ matters }: Assessment): readonly HTMLElement[] {
   if (matters.length === 0) return [];
-  const items = matters.map(({ tone, words, next }) => {
-    const item = disclosure(tone, words, next);
+  const items = matters.map(({ tone, message, next }) => {
+    const item = disclosure(tone, message, next);
     // An operator on call must see the next step without a click.
     item.querySelector('details')?.setAttribute('open', '');
     return item;

@@ -14,7 +14,7 @@ const OLD_MS = 60_000;
 
 export interface Alert {
   readonly tone: Exclude<Tone, 'good'>;
-  readonly words: string;
+  readonly message: string;
   /** What to do. */
   readonly next: string;
 }
@@ -22,7 +22,7 @@ export interface Alert {
 export interface Assessment {
   readonly tone: Tone;
   readonly title: string;
-  readonly words: string;
+  readonly message: string;
   readonly matters: readonly Alert[];
 }
 
@@ -36,7 +36,7 @@ export function assess(overview: Overview, nowMs: number): Assessment {
       : [
           {
             tone: 'bad',
-            words: `New devices may refuse the fleet's keys. ${overview.keysFault}`,
+            message: `New devices may refuse the fleet's keys. ${overview.keysFault}`,
             next: REMEDIES['bundle-old'],
           } as const,
         ]),
@@ -46,26 +46,26 @@ export function assess(overview: Overview, nowMs: number): Assessment {
   const spare = voting - quorum;
   const voters = `${voting} of ${nodes.length} nodes vote, and ${quorum} must.`;
   if (nowMs - takenMs > OLD_MS) {
-    const words = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. Check that "holdfast operator page" runs, and check your connection.`;
-    return { tone: 'warn', title: 'No current data', words, matters };
+    const message = `The last numbers are from ${new Date(takenMs).toLocaleTimeString()}. Check that "holdfast operator page" runs, and check your connection.`;
+    return { tone: 'warn', title: 'No current data', message, matters };
   }
   if (spare < 0)
     return {
       tone: 'bad',
       title: 'The fleet does not work',
-      words: `${voters} Nobody can make or restore a backup.`,
+      message: `${voters} Nobody can make or restore a backup.`,
       matters,
     };
   if (spare === 0 && nodes.length > quorum)
     return {
       tone: 'warn',
       title: 'The fleet works, with none to spare',
-      words: `${voters} If one more fails, nobody can restore a backup.`,
+      message: `${voters} If one more fails, nobody can restore a backup.`,
       matters,
     };
   if (matters.some(({ tone }) => tone !== 'info'))
-    return { tone: 'warn', title: 'The fleet works, but needs attention', words: voters, matters };
-  return { tone: 'good', title: 'The fleet works', words: voters, matters };
+    return { tone: 'warn', title: 'The fleet works, but needs attention', message: voters, matters };
+  return { tone: 'good', title: 'The fleet works', message: voters, matters };
 }
 
 const RANK: readonly Tone[] = ['bad', 'warn', 'info'];
@@ -86,7 +86,7 @@ function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {
       const kind = troubleName(trouble);
       const next = remedyFor(kind);
       if (next === undefined || OF_DATES.includes(kind)) return [];
-      return [{ tone: STOPS_SERVICE.includes(kind) ? 'bad' : 'warn', words: `${name}: ${trouble}`, next }];
+      return [{ tone: STOPS_SERVICE.includes(kind) ? 'bad' : 'warn', message: `${name}: ${trouble}`, next }];
     }),
   );
 }
@@ -107,14 +107,14 @@ const STATES = {
 function nodeAlerts(node: NodeOverview): readonly Alert[] {
   const problem = stateProblem(node);
   if (problem === undefined) return [];
-  const [tone, words] = STATES[problem];
+  const [tone, message] = STATES[problem];
   const details: Partial<Record<typeof problem, string | undefined>> = {
     'node-silent': node.silent,
     'metrics-unreadable': node.metricsFault,
     'catching-up': `${node.behind} changes to go`,
   };
   const detail = details[problem] ? ` (${details[problem]})` : '';
-  return [{ tone, words: `${node.name} ${words}`, next: `${REMEDIES[problem]}${detail}` }];
+  return [{ tone, message: `${node.name} ${message}`, next: `${REMEDIES[problem]}${detail}` }];
 }
 
 const EXPIRY_NAMES: Readonly<Record<Expiry['what'], string>> = {
@@ -132,8 +132,8 @@ function expiryAlerts(expiry: Expiry, nowMs: number): readonly Alert[] {
   const days = daysUntil(expiry, nowMs);
   const { problem, warnDays } = EXPIRIES[expiry.what];
   const next = REMEDIES[problem];
-  if (days < 0) return [{ tone: 'bad', words: `${expiryName(expiry)}: expired.`, next }];
+  if (days < 0) return [{ tone: 'bad', message: `${expiryName(expiry)}: expired.`, next }];
   return days < warnDays
-    ? [{ tone: 'warn', words: `${expiryName(expiry)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }]
+    ? [{ tone: 'warn', message: `${expiryName(expiry)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }]
     : [];
 }

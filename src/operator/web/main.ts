@@ -28,8 +28,8 @@ async function refresh(): Promise<void> {
   } catch {
     // The page keeps the last overview, and says how old it is.
     if (overview === undefined) {
-      const words = 'Nothing answers. Check that "holdfast operator page" still runs.';
-      byId('now').replaceChildren(verdict('warn', 'No current data', element('p', {}, words)));
+      const message = 'Nothing answers. Check that "holdfast operator page" still runs.';
+      byId('now').replaceChildren(verdict('warn', 'No current data', element('p', {}, message)));
     }
   }
   show();

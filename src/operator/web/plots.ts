@@ -50,19 +50,19 @@ export function makePlots(): {
   const containers = PLOTS.map(({ title }) => ({
     title,
     place: element('div', { class: 'plot' }),
-    words: element('p', { class: 'muted small' }),
+    caption: element('p', { class: 'muted small' }),
   }));
-  const cards = containers.map(({ title, place: container, words }) =>
-    element('section', { class: 'card' }, element('h2', {}, title), container, words),
+  const cards = containers.map(({ title, place: container, caption }) =>
+    element('section', { class: 'card' }, element('h2', {}, title), container, caption),
   );
   let plots: readonly uPlot[] = [];
   const draw = ({ samples, takenMs, countedSinceMs = 0 }: Overview): void => {
     const isPart = takenMs - countedSinceMs < 1000 * HOUR_SECONDS;
     const span = isPart ? `Since ${timesOf([countedSinceMs / 1000], 0)}` : 'Last hour';
     for (const plot of plots) plot.destroy();
-    plots = containers.map(({ place: container, words }, i) => {
+    plots = containers.map(({ place: container, caption }, i) => {
       const lines = PLOTS[i]?.lines ?? [];
-      words.textContent = `${span}: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
+      caption.textContent = `${span}: ${lines.map((line) => lastHour(line, samples)).join(', ')}.`;
       return plotOf(lines, samples, container);
     });
   };

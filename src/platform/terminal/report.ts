@@ -96,10 +96,10 @@ export function say(text: string): void {
 }
 
 /** Returns a logger that prints what a long wait reports. It prints each message once. */
-export function stderrLogger(): Readonly<Record<'info' | 'warn', (fields: object, words: string) => void>> {
+export function stderrLogger(): Readonly<Record<'info' | 'warn', (fields: object, message: string) => void>> {
   const printed = new Set<string>();
-  const once = ({ evidence, ...fields }: { readonly evidence?: object }, words: string): void => {
-    const text = `${words} (${describeEvidence({ ...fields, ...evidence } as Evidence)})`;
+  const once = ({ evidence, ...fields }: { readonly evidence?: object }, message: string): void => {
+    const text = `${message} (${describeEvidence({ ...fields, ...evidence } as Evidence)})`;
     if (!printed.has(text)) say(text);
     printed.add(text);
   };
@@ -113,7 +113,7 @@ export function print(text: string): void {
   printStyled(text.split('\t').map(plain).join('\t'));
 }
 
-/** Prints text with colours. The caller has escaped its words. */
+/** Prints text with colours. The caller has escaped the text. */
 export function printStyled(text: string): void {
   clearLine();
   process.stdout.write(`${text}\n`, (error) => {

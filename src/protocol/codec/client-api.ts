@@ -203,7 +203,7 @@ export const readiness = v.strictObject({
   /** The node was asked to stop, and serves for a little longer. */
   stopping: v.optional(v.literal(true)),
   /**
-   * What needs the operator: words that have a section in docs/troubleshooting.md, as `clock-differs`. The
+   * What needs the operator: names that have a section in docs/troubleshooting.md, as `clock-differs`. The
    * listener of the metrics also says whom or what it concerns.
    */
   troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),

@@ -1,6 +1,6 @@
 /**
  * One sentence for each check that passed, for readers who do not know the system. Pages show it. For a check
- * that failed they show the check's own words, which say what was found.
+ * that failed they show the check's own message, which says what was found.
  */
 import type { CheckName } from './check.ts';
 

@@ -1,7 +1,7 @@
 /**
  * The checks of a client by name and in order (docs/spec/transparency.md, "Rules"), and the checklist that
  * collects their results. Every check has a result, so skipped checks are as visible as failed ones. People
- * read `words`, and programs read the rest.
+ * read `message`, and programs read the rest.
  */
 
 import { type Evidence, fail, HoldfastError } from '../base/errors.ts';
@@ -61,7 +61,9 @@ export interface Check {
   /** One of `checkNames`. */
   readonly name: CheckName;
   readonly result: CheckResult;
-  /** The result in one sentence. */
+  /** The result in one sentence. Present in every check that Holdfast returns. */
+  readonly message?: string;
+  /** @deprecated Use `message`. */
   readonly words: string;
   /** Values that explain the result, such as digests and times. */
   readonly evidence: Evidence;
@@ -70,15 +72,15 @@ export interface Check {
 /** The result of a check that holds, with the value for later checks. */
 export interface Passed<T> {
   readonly value: T;
-  readonly words: string;
+  readonly message: string;
   readonly evidence?: Evidence;
   /** The check holds, but there is something to know. */
   readonly warning?: true;
 }
 
-/** Fails a check. The words say what does not hold. */
-export const failCheck = (words: string, evidence?: Evidence): never =>
-  fail('untrusted-bundle', words, evidence);
+/** Fails a check. The message says what does not hold. */
+export const failCheck = (message: string, evidence?: Evidence): never =>
+  fail('untrusted-bundle', message, evidence);
 
 export class Checklist {
   readonly checks: Check[] = [];
@@ -91,7 +93,7 @@ export class Checklist {
 
   /**
    * Runs one check with the values of earlier ones. Skips it if one of them has none.
-   * @param body throws a HoldfastError if the check does not hold; its message becomes the words
+   * @param body throws a HoldfastError if the check does not hold; its message becomes the check's
    */
   check<const N extends readonly unknown[], T>(
     name: CheckName,
@@ -103,8 +105,8 @@ export class Checklist {
       return undefined;
     }
     try {
-      const { value, words, evidence = {}, warning } = body(...(needs as unknown as N));
-      this.#record(name, warning === true ? 'warning' : 'passed', words, evidence);
+      const { value, message, evidence = {}, warning } = body(...(needs as unknown as N));
+      this.#record(name, warning === true ? 'warning' : 'passed', message, evidence);
       return value;
     } catch (error) {
       // Any other error is a bug of ours, and must not look like a verdict.
@@ -114,8 +116,8 @@ export class Checklist {
     }
   }
 
-  #record(name: CheckName, result: CheckResult, words: string, evidence: Evidence): void {
-    this.checks.push({ name, result, words, evidence });
+  #record(name: CheckName, result: CheckResult, message: string, evidence: Evidence): void {
+    this.checks.push({ name, result, message, words: message, evidence });
   }
 
   /** Whether no needed check failed or was skipped. */

@@ -23,7 +23,7 @@ export function checkTpmCustody(fleet: EntryFleet): RuleResult {
       (custody) => !custody || custody.waysBack.length > 0 || custody.waitSeconds < WAIT_SECONDS,
     ),
   );
-  return open && { words: 'people can open a token of the fleet', evidence: { node: open.name } };
+  return open && { message: 'people can open a token of the fleet', evidence: { node: open.name } };
 }
 
 /**
@@ -39,7 +39,7 @@ export function checkCustody(
   if (custody === undefined && !isDemanded) return undefined;
   if (custody?.includes(fleet.fleet.id)) return checkTpmCustody(fleet);
   return {
-    words: 'the root does not name this fleet as one in TPM custody',
+    message: 'the root does not name this fleet as one in TPM custody',
     evidence: { fleet: fleet.fleet.id },
   };
 }

@@ -29,17 +29,17 @@ export function checkEntryForm(text: string): Passed<SignedEntry> {
   const signed = parseSignedEntry(text);
   const { sequence, fleets, digest, ignored } = signed.entry;
   const evidence = { sequence, fleets: fleets.length, digest };
-  const words = 'The entry is well formed, and its ids match its keys.';
-  if (ignored.length === 0) return { value: signed, words, evidence };
+  const message = 'The entry is well formed, and its ids match its keys.';
+  if (ignored.length === 0) return { value: signed, message, evidence };
   const later = `A later release added members that this one does not know. The entry says that they may be ignored: ${ignored.join(', ')}.`;
-  return { value: signed, words: `${words} ${later}`, evidence, warning: true };
+  return { value: signed, message: `${message} ${later}`, evidence, warning: true };
 }
 
 /** The entry must have the namespace of the roots. Keys of one deployment must not count in another. */
 export function checkNamespace({ namespace }: FleetEntry, roots: Root): Passed<true> {
   if (namespace !== roots.namespace)
     failCheck('the entry belongs to another namespace', { got: namespace, expected: roots.namespace });
-  return { value: true, words: `The entry is of the namespace ${namespace}, as the roots are.` };
+  return { value: true, message: `The entry is of the namespace ${namespace}, as the roots are.` };
 }
 
 export function checkReleaseSignatures(
@@ -52,7 +52,7 @@ export function checkReleaseSignatures(
   if (signers.length < release.threshold) failCheck('too few entry-signing keys signed the entry', evidence);
   return {
     value: true,
-    words: `The operator released the entry: ${signers.length} of its entry-signing keys signed.`,
+    message: `The operator released the entry: ${signers.length} of its entry-signing keys signed.`,
     evidence,
   };
 }
@@ -66,7 +66,7 @@ export function checkNodeSignatures(signed: SignedEntry, verify: Verify): Passed
   const fleets = signingFleets(signed.entry);
   for (const fleet of fleets) {
     const violation = checkPresent(fleet);
-    if (violation !== undefined) failCheck(violation.words, violation.evidence);
+    if (violation !== undefined) failCheck(violation.message, violation.evidence);
     for (const node of fleet.nodes) {
       const evidence = { node: node.name, fleet: fleet.fleet.id };
       if (!isSignedByNode(signed, fleet, node, verify))
@@ -80,12 +80,12 @@ export function checkNodeSignatures(signed: SignedEntry, verify: Verify): Passed
   if (absent.length === 0)
     return {
       value: true,
-      words: `Each of the ${nodes} nodes of fleets in use signed the entry with its own key.`,
+      message: `Each of the ${nodes} nodes of fleets in use signed the entry with its own key.`,
       evidence: { nodes },
     };
   return {
     value: true,
-    words: `${nodes - absent.length} of the ${nodes} nodes of fleets in use signed the entry with their own keys. Absent nodes, which signed an earlier entry under the same keys: ${absent.join(', ')}.`,
+    message: `${nodes - absent.length} of the ${nodes} nodes of fleets in use signed the entry with their own keys. Absent nodes, which signed an earlier entry under the same keys: ${absent.join(', ')}.`,
     evidence: { nodes, absent: absent.join(', ') },
     warning: true,
   };
@@ -102,7 +102,7 @@ export function checkNotOlder(
   if (seen === undefined)
     return {
       value: true,
-      words: 'This is the first entry that is shown here, so there is none to compare with.',
+      message: 'This is the first entry that is shown here, so there is none to compare with.',
     };
   const evidence = { got: sequence, seen: seen.sequence };
   if (sequence < seen.sequence) failCheck('the entry is older than one that was shown here before', evidence);
@@ -110,14 +110,14 @@ export function checkNotOlder(
     failCheck('another entry of the same sequence was shown here before', evidence);
   if (sequence === seen.sequence + 1 && previous !== seen.digest)
     failCheck('the entry does not follow the one that was shown here before', evidence);
-  return { value: true, words: 'The entry is not older than any that was shown here before.', evidence };
+  return { value: true, message: 'The entry is not older than any that was shown here before.', evidence };
 }
 
 export function checkValidNow({ validFrom, validUntil }: FleetEntry, nowMs: number): Passed<true> {
   const evidence = { validFrom: isoTime(validFrom), validUntil: isoTime(validUntil) };
   if (nowMs < validFrom) failCheck('the entry is not valid yet', evidence);
   if (nowMs >= validUntil) failCheck('the entry is not valid any more', evidence);
-  return { value: true, words: `The entry is valid until ${evidence.validUntil}.`, evidence };
+  return { value: true, message: `The entry is valid until ${evidence.validUntil}.`, evidence };
 }
 
 /** @param root undefined if the roots were refused, which fails the bundle anyway */
@@ -135,12 +135,12 @@ export function checkFleet(
   if (purpose.kind === 'register' && value.state !== 'active')
     failCheck('the fleet takes no registrations any more', evidence);
   const violation = purpose.kind === 'register' && root && checkCustody(value, root, isCustodyDemanded);
-  if (violation) failCheck(violation.words, violation.evidence);
+  if (violation) failCheck(violation.message, violation.evidence);
   if (purpose.kind === 'register')
-    return { value, words: 'The entry names a fleet that takes registrations.', evidence };
+    return { value, message: 'The entry names a fleet that takes registrations.', evidence };
   return {
     value,
-    words: `The entry names the fleet that the backup asks for; it is ${value.state}.`,
+    message: `The entry names the fleet that the backup asks for; it is ${value.state}.`,
     evidence,
   };
 }
@@ -148,8 +148,8 @@ export function checkFleet(
 /** @param root undefined if the roots were refused: only what every root demands is checked then */
 export function checkFleetSpread(fleet: EntryFleet, root: Root | undefined): Passed<true> {
   const violation = checkSpread(fleet, root?.spread ?? 'regions');
-  if (violation !== undefined) failCheck(violation.words, { ...violation.evidence, fleet: fleet.fleet.id });
-  return { value: true, words: describeSpread(fleet.nodes, fleet.fleet.threshold) };
+  if (violation !== undefined) failCheck(violation.message, { ...violation.evidence, fleet: fleet.fleet.id });
+  return { value: true, message: describeSpread(fleet.nodes, fleet.fleet.threshold) };
 }
 
 export function checkSimulated(
@@ -162,20 +162,20 @@ export function checkSimulated(
 ): Passed<true> {
   const names = simulatedNodes(fleet).map((node) => node.name);
   if (names.length === 0)
-    return { value: true, words: 'No node of the fleet keeps its keys in a simulated token.' };
+    return { value: true, message: 'No node of the fleet keeps its keys in a simulated token.' };
   const evidence = { nodes: names.join(', ') };
   // No vendor attests such a token. Only the witness, by its signature under the root, says that the hosts are real.
   if (root?.custody?.includes(fleet.fleet.id) && simulatedNodes(fleet, true).length === 0) {
-    const words = `there is no HSM at ${evidence.nodes}: the keys are in software, on disks that only a TPM unlocks`;
+    const message = `there is no HSM at ${evidence.nodes}: the keys are in software, on disks that only a TPM unlocks`;
     if (!allowTpmOnly && !allowSimulated)
-      failCheck(`${words}. A profile accepts that with "allowTpmOnly"`, evidence);
-    return { value: true, words: sentence(words), evidence: { tpmOnly: evidence.nodes }, warning: true };
+      failCheck(`${message}. A profile accepts that with "allowTpmOnly"`, evidence);
+    return { value: true, message: sentence(message), evidence: { tpmOnly: evidence.nodes }, warning: true };
   }
   if (!allowSimulated)
     failCheck('nodes of this fleet keep keys in simulated tokens, which protect nothing', evidence);
   return {
     value: true,
-    words: 'Nodes keep keys in simulated tokens, which protect nothing; that was allowed here.',
+    message: 'Nodes keep keys in simulated tokens, which protect nothing; that was allowed here.',
     evidence,
     warning: true,
   };

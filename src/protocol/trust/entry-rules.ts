@@ -8,12 +8,12 @@ import { isAbsent } from '../fleet/tokens.ts';
 
 export interface Violation {
   /** A plain sentence. */
-  readonly words: string;
+  readonly message: string;
   readonly evidence: Evidence;
 }
 export type RuleResult = Violation | undefined;
 
-export const violation = (words: string, evidence: Evidence): Violation => ({ words, evidence });
+export const violation = (message: string, evidence: Evidence): Violation => ({ message, evidence });
 
 /**
  * `nodes`, within one entry: at least a quorum of an active fleet's nodes signs now. (Attack: somebody with

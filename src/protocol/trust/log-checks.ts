@@ -38,7 +38,7 @@ export function checkInclusion(
   const { size, origin } = checkpoint;
   return {
     value: { checkpoint, newer: size - 1 - proof.index },
-    words: 'The entry is in the tree that the log signed.',
+    message: 'The entry is in the tree that the log signed.',
     evidence: { log: origin, index: proof.index, size },
   };
 }
@@ -55,11 +55,11 @@ export function checkCosignature(
   if (time === undefined)
     return failCheck(`the ${who} did not ${who === 'operator' ? 'countersign' : 'cosign'} the log`, evidence);
   const at = isoTime(time * 1000);
-  const words =
+  const message =
     who === 'witness'
       ? `The witness audited the log and cosigned it at ${at}.`
       : `The operator countersigned the log at ${at}.`;
-  return { value: time, words, evidence: { ...evidence, at } };
+  return { value: time, message, evidence: { ...evidence, at } };
 }
 
 /**
@@ -81,10 +81,10 @@ export function checkCosigners(
   const evidence = { got: times.length, expected: wanted };
   if (times.length < wanted)
     failCheck('too few cosigners signed the log', { ...evidence, ...(missing && { missing }) });
-  if (wanted === 0) return { value: times, words: 'No cosigner is required.', evidence };
+  if (wanted === 0) return { value: times, message: 'No cosigner is required.', evidence };
   return {
     value: times,
-    words: `Cosigners that are neither operator nor witness signed the log: ${times.length}.`,
+    message: `Cosigners that are neither operator nor witness signed the log: ${times.length}.`,
     evidence,
   };
 }
@@ -103,13 +103,13 @@ export function checkLogConsistency(
   if (seen === undefined)
     return {
       value: true,
-      words: 'The log is shown here for the first time, so there is no tree to compare with.',
+      message: 'The log is shown here for the first time, so there is no tree to compare with.',
     };
   const { origin, size, root } = checkpoint;
   if (origin !== seen.origin)
     return {
       value: true,
-      words: 'The roots name another log than before; it starts with a new tree.',
+      message: 'The roots name another log than before; it starts with a new tree.',
       evidence: { origin },
     };
   const evidence = { got: size, seen: seen.size };
@@ -120,12 +120,12 @@ export function checkLogConsistency(
   if (consistency === undefined)
     return {
       value: true,
-      words: 'The log is not smaller than it was when it was last shown here.',
+      message: 'The log is not smaller than it was when it was last shown here.',
       evidence,
     };
   if (!verifyConsistency({ oldSize: seen.size, oldRoot, size, root, proof: consistency }))
     failCheck('the log does not contain the tree that it showed here before', evidence);
-  return { value: true, words: 'The log contains the tree that it showed here before.', evidence };
+  return { value: true, message: 'The log contains the tree that it showed here before.', evidence };
 }
 
 /**
@@ -152,7 +152,7 @@ export function checkFreshness(
     failCheck('the cosignatures are too old to say that these keys are still in use', evidence);
   return {
     value: true,
-    words: `Every required party has cosigned since ${evidence.oldest}, and the log has no newer entry.`,
+    message: `Every required party has cosigned since ${evidence.oldest}, and the log has no newer entry.`,
     evidence,
   };
 }

@@ -14,3 +14,6 @@ export function minCosignersOf(policy: {
 
 export const cosignersOf = (root: { readonly thirdParties: readonly Vkey[] }): readonly Vkey[] =>
   root.thirdParties;
+
+/** The message of a check or a finding. */
+export const messageOf = (result: { readonly words: string }): string => result.words;

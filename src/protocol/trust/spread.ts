@@ -40,7 +40,7 @@ export function spreadViolation(
     const [name, ...more] = crowded(names, threshold, keyOf);
     if (name !== undefined)
       return {
-        words: `one ${what} has enough nodes of the fleet to reach the threshold`,
+        message: `one ${what} has enough nodes of the fleet to reach the threshold`,
         evidence: { [what]: name, nodes: 1 + more.length, threshold },
       };
   }
@@ -63,7 +63,7 @@ export function providerViolation(sites: readonly (string | undefined)[][], thre
   const [provider] = crowded(names, threshold, (name) => name);
   if (provider === undefined) return undefined;
   return {
-    words: 'one provider runs the TPMs of enough nodes to reach the threshold',
+    message: 'one provider runs the TPMs of enough nodes to reach the threshold',
     evidence: { provider },
   };
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '#protocol/trust';
 import { fail } from '../base/errors.ts';
 import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
 import type { Verify } from '../statements/signed.ts';
@@ -161,7 +162,7 @@ export function requireTrusted({ checks, bundle, entry, fleet, roots, seenAfter 
   if (failed !== undefined)
     return fail(
       'untrusted-bundle',
-      `the fleet keys are not to be trusted (${failed.name}): ${failed.words}`,
+      `the fleet keys are not to be trusted (${failed.name}): ${messageOf(failed)}`,
       {
         ...failed.evidence,
         check: failed.name,
@@ -174,7 +175,7 @@ export function requireTrusted({ checks, bundle, entry, fleet, roots, seenAfter 
 
 function checkBundleForm(text: string): Passed<Bundle> {
   const bundle = parseBundle(text);
-  return { value: bundle, words: 'The bundle is well formed.', evidence: { digest: bundle.digest } };
+  return { value: bundle, message: 'The bundle is well formed.', evidence: { digest: bundle.digest } };
 }
 
 function checkRoots(
@@ -184,9 +185,9 @@ function checkRoots(
 ): Passed<Root> {
   const root = openRootsWith({ pinned: roots, seen: seen?.roots, chain: bundle.roots }, ed25519);
   const evidence = { version: root.version, expires: isoTime(root.expires) };
-  const words = `Roots version ${root.version} follow from the ones this client knows, by signatures of operator and witness.`;
-  if (nowMs < root.expires) return { value: root, words, evidence };
+  const message = `Roots version ${root.version} follow from the ones this client knows, by signatures of operator and witness.`;
+  if (nowMs < root.expires) return { value: root, message, evidence };
   if (purpose.kind === 'register')
     fail('untrusted-bundle', 'the roots have expired: a newer bundle or app brings newer ones', evidence);
-  return { value: root, words: `${words} They have expired.`, evidence, warning: true };
+  return { value: root, message: `${message} They have expired.`, evidence, warning: true };
 }

@@ -36,8 +36,8 @@ export async function auditImage(
     .catch(() => fetchFromAgent(at(host.url)))
     .catch(() => undefined);
   if (text === undefined) {
-    const words = 'Its host gave no quote. So whatever it runs, only the node itself says so.';
-    return [finding(name, isAbsent(fleet, node) ? 'noted' : 'unknown', words, { url: host.url })];
+    const message = 'Its host gave no quote. So whatever it runs, only the node itself says so.';
+    return [finding(name, isAbsent(fleet, node) ? 'noted' : 'unknown', message, { url: host.url })];
   }
   try {
     const quote = parseQuote(text);

@@ -12,6 +12,7 @@ import {
   type CheckName,
   checkFleetSpread,
   checkSimulated,
+  messageOf,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -109,8 +110,9 @@ function anyFleet(entry: FleetEntry | undefined): Id | undefined {
   return (fleets.find(({ state }) => state === 'active') ?? fleets[0])?.fleet.id;
 }
 
-function findingOf({ name, result, words, evidence }: Check, recovering: Check | undefined): Finding {
-  const found = (as: Finding['result']) => finding(name, as, words, evidence);
+function findingOf(check: Check, recovering: Check | undefined): Finding {
+  const { name, result, evidence } = check;
+  const found = (as: Finding['result']) => finding(name, as, messageOf(check), evidence);
   switch (result) {
     case 'passed':
       return found('good');
@@ -166,7 +168,7 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
         : '';
       const withdrawn = nodes.flatMap((node) => withdrawnOf(fleet, node)).length;
       const spares = withdrawn > 0 ? ` Withdrawn spares: ${withdrawn}.` : '';
-      const words = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}.${spares} Not proven destroyed: ${counts.notDestroyed}${risk}${hosts}${restoreWords(fleet)}`;
+      const message = `${counts.spares} of ${nodes.length} nodes have a spare. Replaced tokens: ${counts.replacements}.${spares} Not proven destroyed: ${counts.notDestroyed}${risk}${hosts}${describeRestore(fleet)}`;
       return finding(
         'tokens',
         sites.length === 0 && !counts.notRetired
@@ -174,7 +176,7 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
           : sites.length < fleet.fleet.threshold
             ? 'noted'
             : 'bad',
-        words,
+        message,
         {
           fleet: fleet.fleet.id,
           ...counts,
@@ -184,7 +186,7 @@ function auditTokens(entry: FleetEntry): readonly Finding[] {
 }
 
 /** An approval changes no verdict. (Attack: the operator calls its tokens dead, and keeps them.) */
-function restoreWords({ restored }: EntryFleet): string {
+function describeRestore({ restored }: EntryFleet): string {
   return restored === undefined
     ? ''
     : ` Entry ${restored.entry} restored this fleet from a snapshot, because tokens were reported lost. Its approval cannot prove that, so they count until they are proven destroyed, or a new fleet has replaced this one.`;

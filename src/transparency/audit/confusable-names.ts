@@ -42,8 +42,8 @@ export function auditNames(entry: FleetEntry): readonly Finding[] {
     ...groups.flatMap(confusable),
   ]);
   if (names.size === 0) return [];
-  const words = 'Some names are easy to mistake for others. Read them letter by letter.';
+  const message = 'Some names are easy to mistake for others. Read them letter by letter.';
   return [
-    finding('names', 'noted', words, { names: [...names].map((name) => JSON.stringify(name)).join(', ') }),
+    finding('names', 'noted', message, { names: [...names].map((name) => JSON.stringify(name)).join(', ') }),
   ];
 }

@@ -50,10 +50,10 @@ export function auditGiven(text: string, options: Parameters<typeof auditBundle>
   const { roots } = audit.unverified;
   // The chain in a bundle has all roots after the first.
   if (roots === undefined || parseBundle(text).roots.length + 1 >= roots.version) return audit;
-  const words = `This is from before version ${roots.version} of the root, and signed by other keys than it names. Check newer evidence, or a node.`;
+  const message = `This is from before version ${roots.version} of the root, and signed by other keys than it names. Check newer evidence, or a node.`;
   const findings = audit.findings.map((other) =>
     other.result === 'bad' && BY_ROOT_KEYS.includes(other.name)
-      ? finding(other.name, 'unknown', words)
+      ? finding(other.name, 'unknown', message)
       : other,
   );
   return { ...audit, findings };
@@ -125,8 +125,8 @@ async function auditSuccession(
       ? now.entry.previous === older.digest
       : await logProves(older, newer, log);
   if (follows === false) {
-    const words = `The nodes serve entry ${newer.sequence}, which does not follow entry ${older.sequence}: the log shows two histories. Keep both bundles as proof.`;
-    return [finding('newer', 'bad', words, evidence)];
+    const message = `The nodes serve entry ${newer.sequence}, which does not follow entry ${older.sequence}: the log shows two histories. Keep both bundles as proof.`;
+    return [finding('newer', 'bad', message, evidence)];
   }
   const moved = `The fleet has moved on from entry ${older.sequence} to entry ${newer.sequence}, which was checked in its place.`;
   return [

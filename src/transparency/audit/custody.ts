@@ -73,8 +73,8 @@ function auditGuesses(fleet: EntryFleet): Finding[] {
   if (!isSealed || fleet.policy === undefined) return [];
   const bound = guessBound(fleet);
   const past = bound.ever > bound.now ? ` With the hosts that have retired, that was ${bound.ever}.` : '';
-  const words = `By running spares and replaced hosts side by side, the operator can make at most ${bound.now} guesses at a passcode, and as many for each success of its owner.${past} By erasing counters it can repeat those once in ${ALLOWANCES['counter resets'].days} days. Power cuts add at most ${bound.monthly} in ${ALLOWANCES['unclean starts'].days} days.`;
-  return [finding('guesses', 'noted', words, { fleet: fleet.fleet.id, ...bound })];
+  const message = `By running spares and replaced hosts side by side, the operator can make at most ${bound.now} guesses at a passcode, and as many for each success of its owner.${past} By erasing counters it can repeat those once in ${ALLOWANCES['counter resets'].days} days. Power cuts add at most ${bound.monthly} in ${ALLOWANCES['unclean starts'].days} days.`;
+  return [finding('guesses', 'noted', message, { fleet: fleet.fleet.id, ...bound })];
 }
 
 export function auditWaiting(fleet: EntryFleet): Finding[] {

@@ -1,8 +1,8 @@
 /**
  * Says what a failed check of a fleet means, and what to do, for people who do not know the system. The
- * finding's own words are the details.
+ * finding's own message has the details.
  */
-import type { CheckName } from '#protocol/trust';
+import { type CheckName, messageOf } from '#protocol/trust';
 import type { Finding } from './report.ts';
 
 export interface Failure {
@@ -61,12 +61,14 @@ const OTHERS: Readonly<Record<string, (what: string) => string>> = {
 };
 
 /** @returns undefined for a finding that is no failure */
-export function failureOf({ name, result, words, evidence }: Finding): Failure | undefined {
+export function failureOf(found: Finding): Failure | undefined {
+  const { name, result, evidence } = found;
+  const message = messageOf(found);
   if (result === 'good' || result === 'noted') return undefined;
-  if (result === 'unknown') return { problem: words, next: 'why' in evidence ? RETRY : ASK };
+  if (result === 'unknown') return { problem: message, next: 'why' in evidence ? RETRY : ASK };
   if (name === 'roots' && result === 'stale')
     return wait('The list of who may vouch for the vault has expired.');
   if (Object.hasOwn(FAILED, name)) return FAILED[name as CheckName];
   const [kind = '', ...what] = name.split(' ');
-  return (result === 'bad' ? stop : wait)(OTHERS[kind]?.(what.join(' ')) ?? words);
+  return (result === 'bad' ? stop : wait)(OTHERS[kind]?.(what.join(' ')) ?? message);
 }

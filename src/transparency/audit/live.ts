@@ -72,8 +72,8 @@ async function auditNode(
     // The entry names the spare, which the node's own token certified.
     if (incarnation === replacementsOf(fleet, node) || !['good', 'noted'].includes(found.result))
       return [found];
-    const words = `${found.words} Its spare has taken over, which the next entry should record.`;
-    return [finding(name, 'noted', words, found.evidence)];
+    const message = `${found.message} Its spare has taken over, which the next entry should record.`;
+    return [finding(name, 'noted', message, found.evidence)];
   } catch (error) {
     if (!(error instanceof HoldfastError) && !(error instanceof SyntaxError)) throw error;
     const why = error instanceof HoldfastError ? error.message : 'it is not as documented';
@@ -129,8 +129,8 @@ function assess(
   const permitted: readonly Id[] = measurements.map(({ digest }) => digest);
   const serves = `Just now its token signed that it ${lags ? 'still serves an earlier' : 'serves this'} entry`;
   if (permitted.includes(live.measurement)) {
-    const words = `${serves}, and it says that it runs code which the entry permits.`;
-    return finding(name, lags ? 'noted' : 'good', words, evidence);
+    const message = `${serves}, and it says that it runs code which the entry permits.`;
+    return finding(name, lags ? 'noted' : 'good', message, evidence);
   }
   if (live.measurement === NO_ID && allowSimulated)
     return finding(name, 'noted', `${serves}. It runs code that nobody measured: for development.`, evidence);

@@ -123,11 +123,11 @@ async function readRoots(
     chain.push(verifyNextRoot(last, openRoot(fromUtf8(next))));
   }
   const { version } = chain.at(-1) as Root;
-  const words =
+  const message =
     chain.length === 1
       ? 'The pinned root is the newest that the log shows.'
       : 'Each newer root is signed by operator and witness, under the keys of the one before and its own.';
-  findings.push(finding('roots', 'good', words, { pinned: chain[0]?.version ?? 0, version }));
+  findings.push(finding('roots', 'good', message, { pinned: chain[0]?.version ?? 0, version }));
   return chain;
 }
 

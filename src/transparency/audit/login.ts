@@ -20,7 +20,7 @@ function describeTenant(tenant: LoginSettings['tenants'][number]): string {
 export function auditLogin({ name }: EntryNode, { login, custody }: Attested): Finding[] {
   if (login === undefined) return [];
   const { changes = 0, since } = custody?.gate?.login ?? {};
-  const words = [
+  const message = [
     ...login.tenants.map(describeTenant),
     ...(login.omitted > 0 ? [`${login.omitted} more tenants do not fit into the quote.`] : []),
     ...(since === undefined ? ['This host keeps no count of changes.'] : []),
@@ -30,6 +30,6 @@ export function auditLogin({ name }: EntryNode, { login, custody }: Attested): F
   ];
   const result = changes > 0 || login.omitted > 0 ? 'noted' : 'good';
   return [
-    finding(`login ${name}`, result, escapeInvisible(words.join(' ')), { settings: login.digest, changes }),
+    finding(`login ${name}`, result, escapeInvisible(message.join(' ')), { settings: login.digest, changes }),
   ];
 }

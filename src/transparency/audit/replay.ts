@@ -68,8 +68,8 @@ export class Replay {
       ...this.#rules(signed.entry).flatMap((violation) => violation ?? []),
       ...this.#signatures(signed).flatMap((violation) => violation ?? []),
     ];
-    for (const { words, evidence } of faults)
-      this.findings.push(finding(name, 'bad', sentence(words), evidence));
+    for (const { message, evidence } of faults)
+      this.findings.push(finding(name, 'bad', sentence(message), evidence));
     const { sequence, digest } = signed.entry;
     if (faults.length === 0)
       this.findings.push(
@@ -89,7 +89,7 @@ export class Replay {
       entry.namespace === this.#newest.namespace
         ? undefined
         : {
-            words: 'the entry belongs to another namespace',
+            message: 'the entry belongs to another namespace',
             evidence: { got: entry.namespace, expected: this.#newest.namespace },
           },
       checkSequence(entry, this.latest),
@@ -126,7 +126,7 @@ export class Replay {
     if (root === undefined)
       return [
         ...spreadUnder(this.#newest),
-        { words: 'too few entry-signing keys of any root signed the entry', evidence: {} },
+        { message: 'too few entry-signing keys of any root signed the entry', evidence: {} },
       ];
     this.#root = this.#roots.indexOf(root);
     return spreadUnder(root);
@@ -149,7 +149,7 @@ export class Replay {
       check();
       return undefined;
     } catch (error) {
-      if (error instanceof HoldfastError) return { words: error.message, evidence: error.evidence };
+      if (error instanceof HoldfastError) return { message: error.message, evidence: error.evidence };
       throw error;
     }
   }

@@ -15,7 +15,9 @@ export type Result = 'good' | 'noted' | 'stale' | 'unknown' | 'bad';
 export interface Finding {
   readonly name: string;
   readonly result: Result;
-  /** Plain sentences. */
+  /** Plain sentences. Present in every finding that Holdfast returns. */
+  readonly message?: string;
+  /** @deprecated Use `message`. */
   readonly words: string;
   readonly evidence: Evidence;
 }
@@ -48,8 +50,8 @@ export function reportOf(findings: readonly Finding[], doesNotProve: readonly st
   return { outcome, findings, doesNotProve };
 }
 
-export function finding(name: string, result: Result, words: string, evidence: Evidence = {}): Finding {
-  return { name, result, words, evidence };
+export function finding(name: string, result: Result, message: string, evidence: Evidence = {}): Finding {
+  return { name, result, message, words: message, evidence };
 }
 
 /** A sentence for each outcome. */

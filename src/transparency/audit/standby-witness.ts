@@ -9,8 +9,8 @@ export function auditStandbyWitness(root: Root): Finding[] {
     const standby = standbyWitnessOf(root);
     if (standby === undefined) return [];
     const { threshold, silenceSeconds } = standby;
-    const words = `With the operator, ${draftTakeover(root).witness.name} can take the witness's place.`;
-    return [finding('standby', 'noted', words, { key: rootKeyId(standby), threshold, silenceSeconds })];
+    const message = `With the operator, ${draftTakeover(root).witness.name} can take the witness's place.`;
+    return [finding('standby', 'noted', message, { key: rootKeyId(standby), threshold, silenceSeconds })];
   } catch (error) {
     return [errorFinding('standby', error)];
   }

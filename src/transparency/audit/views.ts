@@ -30,16 +30,16 @@ export function compareBundles(audited: readonly Audited[]): readonly Finding[] 
   if (views.length < 2) return [];
   const split = findSplit(views);
   if (split !== undefined) {
-    const words =
+    const message =
       'These places show two different histories of one log, each fully signed: the view is split. Keep both bundles as proof.';
-    return [finding('views', 'bad', words, { one: split[0].from, other: split[1].from })];
+    return [finding('views', 'bad', message, { one: split[0].from, other: split[1].from })];
   }
   const sequences = new Set(views.map(({ view }) => view.sequence));
   if (sequences.size === 1)
     return [finding('views', 'good', 'All places show the same entry.', { places: views.length })];
-  const words = 'Some places lag behind and show an older entry. The checks below are about the newest.';
+  const message = 'Some places lag behind and show an older entry. The checks below are about the newest.';
   return [
-    finding('views', 'noted', words, {
+    finding('views', 'noted', message, {
       places: views.length,
       entries: [...sequences].sort((a, b) => a - b).join(', '),
     }),

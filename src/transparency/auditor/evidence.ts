@@ -87,8 +87,13 @@ export function auditTranscripts(
         signers.length === 0
           ? 'Nobody signed it: it belongs to a development fleet.'
           : `${signers.length} people signed it: ${signers.map((signer) => signer.name).join(', ')}.`;
-      const words = `The transcript of the ceremony is complete, and the fleet follows from the keys that it read back. ${who}`;
-      return finding(name, signers.length === 0 || exceptions.length > 0 ? 'noted' : 'good', words, evidence);
+      const message = `The transcript of the ceremony is complete, and the fleet follows from the keys that it read back. ${who}`;
+      return finding(
+        name,
+        signers.length === 0 || exceptions.length > 0 ? 'noted' : 'good',
+        message,
+        evidence,
+      );
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       // Another version of this program may have other plans, or another transcript format. That does not

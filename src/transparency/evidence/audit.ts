@@ -56,8 +56,8 @@ export function auditPublication(files: Files, verified: VerifiedKeys | undefine
       ...signed,
     ];
   const digest = hash(list);
-  const words = `All ${namesToList(files).length} files are as listed. The feed told the digest of the list: ${digest}`;
-  return [finding('files', 'good', words, { list: digest }), ...signed];
+  const message = `All ${namesToList(files).length} files are as listed. The feed told the digest of the list: ${digest}`;
+  return [finding('files', 'good', message, { list: digest }), ...signed];
 }
 
 /** The list does not contain itself or its signature. */

@@ -121,19 +121,19 @@ async function checkChain(source: PublicationSource, { publications }: Index): P
   for (const [i, one] of publications.entries()) {
     const name = `publication ${one.folder}`;
     try {
-      const words = await faultOf(subfolder(source, one.folder), one, publications[i - 1]);
-      if (words !== undefined) wrong.push(finding(name, 'bad', words, { expected: one.list }));
+      const message = await faultOf(subfolder(source, one.folder), one, publications[i - 1]);
+      if (message !== undefined) wrong.push(finding(name, 'bad', message, { expected: one.list }));
     } catch (error) {
       wrong.push(errorFinding(name, error));
     }
   }
   if (wrong.length > 0) return wrong;
   const { length } = publications;
-  const words =
+  const message =
     length === 1
       ? 'It is the first publication.'
       : `All ${length} publications follow one another, each naming the list of the one before. The newest is looked at.`;
-  return [finding('publications', 'good', words, { publications: length })];
+  return [finding('publications', 'good', message, { publications: length })];
 }
 
 async function faultOf(

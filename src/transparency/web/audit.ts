@@ -48,11 +48,11 @@ export async function runAudit({
     bundle === undefined ? await fetchFrom(address) : { bundle, files: new Map(), findings: [] };
   const anchor = anchorFor(found, rootFile, root);
   if (anchor === undefined) {
-    const words =
+    const message =
       root === undefined
         ? 'This address does not say who may vouch for the vault. Use the address of its published evidence. Or press "Check something else", and add root.json under "More choices".'
         : 'The address does not have the root that your link names. Ask who gave you the link.';
-    return { findings: [...found.findings, finding('roots', 'unknown', words)], borrowed: false };
+    return { findings: [...found.findings, finding('roots', 'unknown', message)], borrowed: false };
   }
   const options = { policy: { minCosigners, allowSimulated }, nowMs: systemClock(), verify: verifyP256 };
   const given = { from: address, ...auditGiven(found.bundle, { ...options, roots: anchor.text }) };
@@ -91,9 +91,11 @@ function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly
   // A browser gets the quote of an appliance only from its node.
   const isDown = ({ name }: Finding) =>
     live.some((found) => isSilent(found) && found.name === name.replace(/^image /, 'live '));
-  const judged = (result: Result, words: string) =>
-    findings.map((finding) =>
-      isDown(finding) && finding.result === 'unknown' ? { ...finding, result, words } : finding,
+  const judged = (result: Result, message: string) =>
+    findings.map((found) =>
+      isDown(found) && found.result === 'unknown'
+        ? finding(found.name, result, message, found.evidence)
+        : found,
     );
   if (answers >= needed)
     return judged('noted', 'It does not answer now. The others are enough for the vault to work.');

@@ -74,9 +74,9 @@ function reason(error: unknown): string {
   return `Check the address. It may be wrong, or the server may be down or may not let web pages read it. This browser may also not know its certificate, as with a vault for development: then use its published evidence. (${escapeInvisible(why)})`;
 }
 
-function showError(words: string): void {
-  byId('address-error').textContent = words;
-  byId('address').setAttribute('aria-invalid', `${words !== ''}`);
+function showError(message: string): void {
+  byId('address-error').textContent = message;
+  byId('address').setAttribute('aria-invalid', `${message !== ''}`);
 }
 
 /** Audits what the form names. */

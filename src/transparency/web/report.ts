@@ -35,11 +35,11 @@ export function reportElements({
   onAllowSimulated,
 }: ReportOptions): readonly HTMLElement[] {
   const { findings, entry, previous, root, borrowed } = examined;
-  const { outcome, tone, title, words, next, isOnlySimulated } = verdictOf(findings, borrowed, compared);
+  const { outcome, tone, title, message, next, isOnlySimulated } = verdictOf(findings, borrowed, compared);
   const answer = verdict(
     tone,
     title,
-    element('p', {}, words),
+    element('p', {}, message),
     ...(next === undefined ? [] : [element('p', {}, element('strong', {}, next))]),
     ...(isOnlySimulated ? [element('div', {}, button('Check it anyway', '', onAllowSimulated))] : []),
   );
@@ -91,7 +91,7 @@ function checksCard(findings: readonly Finding[]): HTMLElement {
 }
 
 function checkOf(found: Finding): HTMLElement {
-  const { name, result, words, evidence } = found;
+  const { name, result, message, evidence } = found;
   const meaning = meaningOf(name);
   const facts = Object.entries(evidence).map(([key, value]) => `${key}: ${value}`);
   const made = disclosure(
@@ -103,7 +103,7 @@ function checkOf(found: Finding): HTMLElement {
           element('p', {}, `What it means: ${meaning.means}`),
           element('p', {}, `What it does not prove: ${meaning.provesNot}`),
         ]),
-    element('p', { class: 'muted small' }, escapeInvisible(`Details (${name}): ${words}`)),
+    element('p', { class: 'muted small' }, escapeInvisible(`Details (${name}): ${message}`)),
     ...(facts.length === 0
       ? []
       : [element('p', { class: 'muted small' }, element('code', {}, escapeInvisible(facts.join(', '))))]),

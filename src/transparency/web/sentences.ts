@@ -2,7 +2,7 @@
 
 import type { Tone } from '#platform/web-ui';
 import { capitalised, escapeInvisible, sentence } from '#protocol/base';
-import { CHECK_SUMMARIES, type CheckName } from '#protocol/trust';
+import { CHECK_SUMMARIES, type CheckName, messageOf } from '#protocol/trust';
 import { failureOf } from '../audit/failures.ts';
 import type { Finding, Result } from '../audit/report.ts';
 
@@ -32,14 +32,15 @@ export const isOfDevelopment = ({ name, result, evidence }: Finding): boolean =>
   name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence);
 
 export function sentenceFor(found: Finding): string {
-  const { name, result, words, evidence } = found;
+  const { name, result, evidence } = found;
+  const message = messageOf(found);
   const [kind = '', what] = name.split(' ');
   const problem = failureOf(isOfDevelopment(found) ? { ...found, result: 'bad' } : found)?.problem;
-  if (problem !== undefined && problem !== words) return escapeInvisible(problem);
+  if (problem !== undefined && problem !== message) return escapeInvisible(problem);
   if (kind === 'live' && (result === 'good' || (result === 'noted' && 'measurement' in evidence)))
     return `${what} answered just now, with its own key.`;
   if (kind === 'newer') return 'The vault has published newer information since, and that was checked.';
-  if (what !== undefined) return escapeInvisible(`${what}: ${words}`);
-  const summary = result === 'good' ? ({ ...CHECK_SUMMARIES, ...OTHERS }[kind] ?? words) : words;
+  if (what !== undefined) return escapeInvisible(`${what}: ${message}`);
+  const summary = result === 'good' ? ({ ...CHECK_SUMMARIES, ...OTHERS }[kind] ?? message) : message;
   return escapeInvisible(summary.endsWith('.') ? capitalised(summary) : sentence(summary));
 }

@@ -12,7 +12,7 @@ export interface Verdict {
   readonly outcome: Outcome | 'compare';
   readonly tone: Tone;
   readonly title: string;
-  readonly words: string;
+  readonly message: string;
   /** What to do about a failure. */
   readonly next?: string;
   /** Nothing is wrong, but that the vault is for development. */
@@ -30,7 +30,7 @@ const GOOD: Verdict = {
   tone: 'good',
   title: 'The keys passed the checks',
   // (Attack: a link that names a root and a vault of its sender's.)
-  words: 'This holds if you can trust whoever gave you the link, the file or the safety number.',
+  message: 'This holds if you can trust whoever gave you the link, the file or the safety number.',
 };
 
 const DEVELOPMENT = 'But this vault is for development, and protects nothing. Keep no real backup with it.';
@@ -39,13 +39,13 @@ const COMPARE: Verdict = {
   outcome: 'compare',
   tone: 'info',
   title: 'One step is left',
-  words: 'Whoever runs this address could have made all of it up. So compare the safety number.',
+  message: 'Whoever runs this address could have made all of it up. So compare the safety number.',
 };
 
 const DIFFERENT: Verdict = {
   outcome: 'bad',
   ...FAILED.bad,
-  words: 'The safety numbers differ, so you were shown different keys.',
+  message: 'The safety numbers differ, so you were shown different keys.',
   next: 'Check that both are for the same vault. If so, make no new backup, delete nothing, and tell whoever gave you the backup app.',
 };
 
@@ -55,7 +55,7 @@ export function verdictOf(findings: readonly Finding[], borrowed: boolean, compa
   if (outcome !== 'good') return failed(outcome, findings);
   if (borrowed && compared === 'not yet') return COMPARE;
   const development = findings.some(isOfDevelopment);
-  return development ? { ...GOOD, tone: 'info', words: DEVELOPMENT } : GOOD;
+  return development ? { ...GOOD, tone: 'info', message: DEVELOPMENT } : GOOD;
 }
 
 function failed(outcome: keyof typeof FAILED, findings: readonly Finding[]): Verdict {
@@ -66,7 +66,7 @@ function failed(outcome: keyof typeof FAILED, findings: readonly Finding[]): Ver
   return {
     outcome,
     ...FAILED[outcome],
-    words: first === undefined ? 'Nothing was checked.' : sentenceFor(first),
+    message: first === undefined ? 'Nothing was checked.' : sentenceFor(first),
     ...(next !== undefined && { next }),
     isOnlySimulated: outcome === 'bad' && first?.name === 'simulated',
   };

@@ -13,7 +13,7 @@ test('each way to the key gets advice that works', async () => {
   const { vault, key } = await plainAccount();
   const assess = async () =>
     assessKey(await vault.account.health(undefined), { ...vault, vault, profile: {} as Profile });
-  const atRisk = (words: string) => ({ keeps: 'own', risks: [expect.stringContaining(words)] });
+  const atRisk = (message: string) => ({ keeps: 'own', risks: [expect.stringContaining(message)] });
   for (let guess = 0; guess < 10; guess += 1) await vault.recover(NEW_PIN);
   expect(await assess()).toMatchObject({ refusal: { code: 'locked' } });
   await vault.setSecret(key, 'seed', SEED);

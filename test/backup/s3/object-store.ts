@@ -128,8 +128,8 @@ function spawnGarage(folder: string, port: number, rpcPort: number): ChildProces
 }
 
 async function setUpGarage(folder: string): Promise<void> {
-  const garage = (...words: readonly string[]) =>
-    promisify(execFile)(join(PROGRAMS, 'garage'), words, { env: garageEnvironment(folder) });
+  const garage = (...args: readonly string[]) =>
+    promisify(execFile)(join(PROGRAMS, 'garage'), args, { env: garageEnvironment(folder) });
   const node = (await garage('node', 'id', '--quiet')).stdout.slice(0, 16);
   await garage('layout', 'assign', '--zone', 'here', '--capacity', '1G', node);
   await garage('layout', 'apply', '--version', '1');

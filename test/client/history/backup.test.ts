@@ -219,9 +219,9 @@ describe('refuses, and stores nothing,', () => {
     ['Uint8Array', [{ name: 'a', data: 'text' }]],
     ['Uint8Array', [{ name: 'a', data: () => ['text'] }]],
     ['Uint8Array', [{ name: 'a', data: () => new Blob(['text']) }]],
-  ])('bad items: %s (%#)', async (words, items) => {
+  ])('bad items: %s (%#)', async (message, items) => {
     const site = new Site();
-    await expect(site.device().backup(items as Item[])).rejects.toThrow(words);
+    await expect(site.device().backup(items as Item[])).rejects.toThrow(message);
     expect(site.objects.size).toBe(0);
   });
 

@@ -18,7 +18,7 @@ const ill = (count: number, change: Partial<NodeOverview>): Overview => ({
 });
 const said = (overview: Overview, nowMs = NOW_MS) => {
   const { tone, title, matters } = assess(overview, nowMs);
-  return [tone, title, ...matters.map(({ words }) => words)];
+  return [tone, title, ...matters.map(({ message }) => message)];
 };
 
 describe("the fleet page's verdict:", () => {
@@ -68,8 +68,8 @@ describe("the fleet page's verdict:", () => {
       { ...well, endings: [{ what: 'entry', atMs: NOW_MS - 1 }] },
       'Fleet entry: expired.',
     ],
-  ])('%s needs attention, while the fleet works', (_, overview, words) =>
-    expect(said(overview)).toEqual(['warn', 'The fleet works, but needs attention', words]),
+  ])('%s needs attention, while the fleet works', (_, overview, message) =>
+    expect(said(overview)).toEqual(['warn', 'The fleet works, but needs attention', message]),
   );
 
   test('a node that is not ready because its certificate expired is not reported as reaching too few peers', () => {

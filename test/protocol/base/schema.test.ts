@@ -38,9 +38,9 @@ test.each<readonly [string, v.Schema, unknown]>([
   ['Invalid ISO datetime', v.isoTime(), '2030-02-30T12:00:00Z'],
   ['Invalid ISO datetime', v.isoTime(), '2030-01-31T12:00:00.000Z'],
   ['Invalid ISO datetime', v.isoTime(), '+012030-01-31T12:00:00Z'],
-])('a refusal says what was expected, and does not quote the value: %s', (words, schema, it) => {
+])('a refusal says what was expected, and does not quote the value: %s', (message, schema, it) => {
   const decode = () => v.decodeJson(v.strictObject({ it: schema }), { it }, 'the body');
-  expect(decode).toThrow(refused('malformed', words));
+  expect(decode).toThrow(refused('malformed', message));
   expect(decode).not.toThrow(SECRET);
 });
 

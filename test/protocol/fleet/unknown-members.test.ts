@@ -55,11 +55,11 @@ describe('an entry is refused', () => {
       (v) => (v.motto = JSON.parse('['.repeat(9) + ']'.repeat(9))),
     ],
   ];
-  test.each(bent)('%s', (_, code, words, bend) => {
+  test.each(bent)('%s', (_, code, message, bend) => {
     const value = later();
     value.ignorable.push('fleets.quorum');
     bend(value);
-    expect(() => parseEntry(JSON.stringify(value))).toThrow(refused(code, words));
+    expect(() => parseEntry(JSON.stringify(value))).toThrow(refused(code, message));
   });
 
   test('with a member twice, even an ignored one', () => {

@@ -105,10 +105,10 @@ test('an absent node is described as before, and signed an entry of this log', (
   const moved = goodFleet();
   const elsewhere = { ...moved, nodes: moved.nodes.with(1, { ...moved.nodes[1]!, operator: 'Other' }) };
   expect(checkAbsent(absent(goodFleet(), first.digest), [first])).toBeUndefined();
-  expect(checkAbsent(absent(elsewhere, first.digest), [first])?.words).toMatch(/differently/);
-  expect(checkAbsent(absent(goodFleet(), first.digest), [])?.words).toMatch(/differently/);
+  expect(checkAbsent(absent(elsewhere, first.digest), [first])?.message).toMatch(/differently/);
+  expect(checkAbsent(absent(goodFleet(), first.digest), [])?.message).toMatch(/differently/);
   for (const unknown of [id(9), NO_ID])
-    expect(checkAbsent(absent(goodFleet(), unknown), [first])?.words).toMatch(/not in the log/);
+    expect(checkAbsent(absent(goodFleet(), unknown), [first])?.message).toMatch(/not in the log/);
 });
 
 test('a chain of roots has no gap, even among versions that the client has left behind', () => {
@@ -138,7 +138,7 @@ test('a needed check that failed or was skipped ends trust, and a bug is no verd
   for (const isNeeded of [true, false]) {
     const [failing, skipping] = [new Checklist(() => isNeeded), new Checklist(() => isNeeded)];
     failing.check('roots', [], () => failCheck('no', {}));
-    skipping.check<[string], boolean>('roots', [undefined], () => ({ value: true, words: '' }));
+    skipping.check<[string], boolean>('roots', [undefined], () => ({ value: true, message: '' }));
     expect([failing.trusted, skipping.trusted]).toEqual([!isNeeded, !isNeeded]);
     expect(() => failing.check('nodes', [], () => JSON.parse('{'))).toThrow(SyntaxError);
   }

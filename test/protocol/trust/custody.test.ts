@@ -57,7 +57,7 @@ async function judge({ held = [], isNamed = true, isSoftware = false, policy }: 
   return {
     register: failed({ kind: 'register' }),
     recover: failed({ kind: 'recover', fleet: entry.fleets[0]!.fleet.id }),
-    audit: `${found?.result}: ${found?.words}`,
+    audit: `${found?.result}: ${found?.message}`,
   };
 }
 
@@ -78,13 +78,13 @@ describe('a root that demands the custody', () => {
   ] as const;
   test.for(OPEN)(
     'stops registrations, and no recovery, if any one token opens by %s',
-    async ([words, one]) => {
+    async ([message, one]) => {
       for (const at of [0, 1, 2])
         expect(
           await judge({ held: [0, 1, 2].map((i) => (i === at ? one : {})) as Case['held'] & {} }),
         ).toEqual({
           ...{ register: ['fleet'], recover: [] },
-          audit: expect.stringMatching(`^noted: .*node-${at + 1} by ${words}`),
+          audit: expect.stringMatching(`^noted: .*node-${at + 1} by ${message}`),
         });
     },
   );
@@ -94,7 +94,7 @@ describe('a root that demands the custody', () => {
     world.rotate({ custody: [goodFleet(3, 21).id] });
     await world.publish();
     const { checks } = verifyBundle((await world.bundle()).line, world.options());
-    expect(checks.find(({ name }) => name === 'fleet')?.words).toMatch(/does not name this fleet/);
+    expect(checks.find(({ name }) => name === 'fleet')?.message).toMatch(/does not name this fleet/);
   });
 });
 

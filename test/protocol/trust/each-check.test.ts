@@ -128,7 +128,7 @@ describe('an entry with two fleets', () => {
     const inFirst = { ...base, fleets: base.fleets.with(0, { ...base.fleets[0]!, readmitted }) };
     expect(checkReadmitted(second({ readmitted }), second({ readmitted }))).toBeUndefined();
     for (const previous of [inFirst, base, undefined])
-      expect(checkReadmitted(second({ readmitted }), previous)?.words).toMatch(/readmission/);
+      expect(checkReadmitted(second({ readmitted }), previous)?.message).toMatch(/readmission/);
   });
 
   test('may add tokens to a node that signs, and may drop or change none', () => {
@@ -137,8 +137,8 @@ describe('an entry with two fleets', () => {
     for (const next of [having([1]), having([1, 2]), having([1], absent)])
       expect(checkSuccessions(next, having([1]))).toBeUndefined();
     for (const next of [base, having([2]), having([2, 1])])
-      expect(checkSuccessions(next, having([1]))?.words).toMatch(/tokens of a node/);
-    expect(checkSuccessions(having([1], absent), base)?.words).toMatch(/absent one/);
+      expect(checkSuccessions(next, having([1]))?.message).toMatch(/tokens of a node/);
+    expect(checkSuccessions(having([1], absent), base)?.message).toMatch(/absent one/);
   });
 });
 
@@ -151,7 +151,7 @@ test('another spelling is no other region or organisation', () => {
   expect(spreadViolation(sites('region', 'eu-1', 'eu-2', '-'), 2, 'regions')).toBeUndefined();
   const one = sites('operator', 'Acme', 'ACME', 'Other');
   expect(spreadViolation(one, 2, 'regions')).toBeUndefined();
-  expect(spreadViolation(one, 2, 'regions-and-operators')?.words).toMatch(/one operator/);
+  expect(spreadViolation(one, 2, 'regions-and-operators')?.message).toMatch(/one operator/);
   expect(sharedOrganisation(sites('operator', 'Acme 1', 'ACME-2', 'Acme C', 'Acme Co', 'Acmes'), 3)).toEqual([
     'Acme 1',
     'ACME-2',

@@ -64,11 +64,11 @@ test('entries follow each other by number and by digest', () => {
 test('an entry is valid for at most 400 days, and must be valid now', () => {
   expect(checkValidity(first, NOW_MS)).toBeUndefined();
   expect(checkValidity(first, first.validFrom)).toBeUndefined();
-  expect(checkValidity(first, first.validFrom - 1)?.words).toContain('not valid yet');
-  expect(checkValidity(first, first.validUntil)?.words).toContain('not valid any more');
+  expect(checkValidity(first, first.validFrom - 1)?.message).toContain('not valid yet');
+  expect(checkValidity(first, first.validUntil)?.message).toContain('not valid any more');
   const until = (days: number) => entry({ validUntil: isoTime(NOW_MS - DAY_MS + days * DAY_MS) });
   expect(checkValidity(until(400), NOW_MS)).toBeUndefined();
-  expect(checkValidity(until(401), NOW_MS)?.words).toContain('too long');
+  expect(checkValidity(until(401), NOW_MS)?.message).toContain('too long');
 });
 
 describe('a key that was used in one fleet', () => {
@@ -85,14 +85,14 @@ describe('a key that was used in one fleet', () => {
     const taken = one.nodes[1]![from];
     const thief = makeFleetWith(two.nodes.map((node, i) => (i === 0 ? { ...node, [to]: taken } : node)));
     const without = entry({ sequence: 2, fleets: [goodFleet(3, 151)] });
-    expect(checkKeys(entry({ sequence: 3, fleets: [thief] }), [first, without])?.words).toContain(
+    expect(checkKeys(entry({ sequence: 3, fleets: [thief] }), [first, without])?.message).toContain(
       'listed twice',
     );
   });
 
   test("cannot return with the fleet's nodes in another order, because that is another fleet", () => {
     const turned = makeFleetWith([...one.nodes].reverse());
-    expect(checkKeys(entry({ sequence: 2, fleets: [turned] }), [first])?.words).toContain('listed twice');
+    expect(checkKeys(entry({ sequence: 2, fleets: [turned] }), [first])?.message).toContain('listed twice');
   });
 });
 
@@ -114,7 +114,7 @@ describe('a fleet in the log', () => {
   test.each([one, retiring])('that is $state cannot be left out', (kept) => {
     const ruling = checkContinuity(entry({ sequence: 2, fleets: [two] }), [entry({ fleets: [kept, two] })]);
     expect(ruling).toMatchObject({
-      words: expect.stringContaining('missing'),
+      message: expect.stringContaining('missing'),
       evidence: { fleet: one.id, state: kept.state },
     });
   });
@@ -123,7 +123,7 @@ describe('a fleet in the log', () => {
     const admitted = [entry({ fleets: [retired, two] }), entry({ sequence: 2, fleets: [two] })];
     const ruling = checkContinuity(entry({ sequence: 3, fleets: [one, two] }), admitted);
     expect(ruling).toMatchObject({
-      words: expect.stringContaining('came back'),
+      message: expect.stringContaining('came back'),
       evidence: { fleet: one.id, retiredIn: 1, state: 'active' },
     });
     expect(checkContinuity(entry({ sequence: 3, fleets: [retired, two] }), admitted)).toBeUndefined();
@@ -149,9 +149,9 @@ describe('a readmission', () => {
 
   test('cannot continue if the entry before does not state it, or states other nodes', () => {
     const began = readmitting(2, 2);
-    expect(checkReadmitted(readmitting(3, 2, nodes), began)?.words).toContain('does not state');
-    expect(checkReadmitted(readmitting(4, 2), entry({ sequence: 3 }))?.words).toContain('does not state');
-    expect(checkReadmitted(readmitting(2, 1), first)?.words).toContain('does not state');
+    expect(checkReadmitted(readmitting(3, 2, nodes), began)?.message).toContain('does not state');
+    expect(checkReadmitted(readmitting(4, 2), entry({ sequence: 3 }))?.message).toContain('does not state');
+    expect(checkReadmitted(readmitting(2, 1), first)?.message).toContain('does not state');
   });
 
   test('names nodes of the fleet that are not absent, each once', () => {

@@ -129,7 +129,7 @@ it('a witness answers 422 to another history, to an invalid or too long proof, a
   const split = await log.asking(['a', 'b', 'X'], 3);
   expect((await ask(split)).status).toBe(422);
   // The log output keeps what the log signed.
-  expect(running.words()).toContain(JSON.stringify(split.split('\n\n').slice(1).join('\n\n')).slice(1, -1));
+  expect(running.output()).toContain(JSON.stringify(split.split('\n\n').slice(1).join('\n\n')).slice(1, -1));
   const fresh = await raced.asking(THREE, 0);
   expect((await ask(fresh.replace('old 0\n', `old 0\n${'A'.repeat(43)}=\n`))).status).toBe(422);
   const empty = checkpointText({ origin: raced.origin, size: 0, root: new Uint8Array(32) });

@@ -78,7 +78,7 @@ describe('the configuration is refused, naming the key:', () => {
   test('a PIN file that is missing or that others may read', async () => {
     const config = read(good);
     const traced: string[] = [];
-    const told = (_: object, words: string) => traced.push(words);
+    const told = (_: object, message: string) => traced.push(message);
     const obtaining = { logger: { info: told, warn: told }, stop: new AbortController().signal };
     site.write('pin', '123456\n');
     expect((await withPin(config.token, obtaining)).pin.reveal()).toBe('123456');

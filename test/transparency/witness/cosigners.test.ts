@@ -15,8 +15,8 @@ const key = cosignatureKey('third.example.net');
 const traced: string[] = [];
 const trace = {
   info: () => undefined,
-  warn: (_: object, words: string) => void traced.push(words),
-  error: (_: object, words: string) => void traced.push(words),
+  warn: (_: object, message: string) => void traced.push(message),
+  error: (_: object, message: string) => void traced.push(message),
 };
 
 interface Answer {

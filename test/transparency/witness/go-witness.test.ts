@@ -28,8 +28,8 @@ const folder = mkdtempSync(join(tmpdir(), 'holdfast-go-witness-'));
 const traced: string[] = [];
 const logger = {
   info: () => undefined,
-  warn: (fields: object, words: string) => void traced.push(`${words} ${JSON.stringify(fields)}`),
-  error: (_: object, words: string) => void traced.push(words),
+  warn: (fields: object, message: string) => void traced.push(`${message} ${JSON.stringify(fields)}`),
+  error: (_: object, message: string) => void traced.push(message),
 };
 let witness: ChildProcess;
 let vkey: Vkey;

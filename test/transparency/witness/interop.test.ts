@@ -129,7 +129,7 @@ it('Go still reads the log after log and witness replaced their keys, as do clie
   }));
   // The running witness has the old keys. It continues with the previous root, and says so.
   await at.admit();
-  expect(at.keeper.words()).toContain('a root that was put there is not followed');
+  expect(at.keeper.output()).toContain('a root that was put there is not followed');
   const { size } = openCheckpoint(await at.checkpoint(), before.log);
   expect(size).toBe(6);
 

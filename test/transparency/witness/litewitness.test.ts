@@ -95,11 +95,11 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
     'cosigns our log as it grows and after it restarts, and a client needs and accepts these cosignatures',
     async () => {
       for (let size = 1; size <= 5; size += 1)
-        expect(await failedAfterEntry(), at.keeper.words()).toEqual([]);
+        expect(await failedAfterEntry(), at.keeper.output()).toEqual([]);
       // The log forgets which size its cosigner has, and learns it from the answer 409.
       await at.keeper.stop();
       await at.startKeeper();
-      expect(await failedAfterEntry(), at.keeper.words()).toEqual([]);
+      expect(await failedAfterEntry(), at.keeper.output()).toEqual([]);
       await end(children.at(-1));
       expect(await failedAfterEntry()).toEqual(['third-parties']);
     },

@@ -275,7 +275,7 @@ it("a log's witness cosigns it by add-checkpoint too, and shows it to monitors",
 });
 
 it('a log reports its metrics to its operator', async () => {
-  const [, port] = /"metrics":\{"host":"127.0.0.1","port":(\d+)/.exec(at.keeper.words())!;
+  const [, port] = /"metrics":\{"host":"127.0.0.1","port":(\d+)/.exec(at.keeper.output())!;
   const { body } = await request(`http://127.0.0.1:${port}/metrics`);
   const text = await body.text();
   expect(text).toMatch(/^holdfast_log_entries 4$/m);
@@ -303,7 +303,7 @@ it('a log accepts a new root while it runs, but not one that a single side signe
   };
   at.site.write('keeper/roots/2.root.json', world.makeRoot(plan, [...world.operatorRoots, ...own]));
   expect((await at.countersign()).status).toBe(200);
-  expect(at.keeper.words()).toContain('a root that was put there is not followed');
+  expect(at.keeper.output()).toContain('a root that was put there is not followed');
   expect(JSON.parse((await at.get('/policy')).bytes.toString('utf8'))).toMatchObject({ roots: 1 });
   at.rotate({ operator: second.vkey.text });
   expect((await at.countersign()).status).toBe(401);

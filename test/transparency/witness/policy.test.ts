@@ -76,11 +76,14 @@ const entry = (overrides: Parameters<World['entry']>[0] = {}) =>
   world.entry({ fleets: [attestedFleet()], ...overrides });
 
 /** Expects that exactly this item fails, and that no item is left out. */
-function expectRefused(signed: SignedEntry | string, item: string, words: RegExp, withAdmitted = facts()) {
+function expectRefused(signed: SignedEntry | string, item: string, message: RegExp, withAdmitted = facts()) {
   const judgement = evaluatePolicy(typeof signed === 'string' ? signed : signed.text, withAdmitted);
   expect(judgement.items.map((one) => one.item)).toEqual(publishedItems.map((one) => one.item));
   const failed = firstFailed(judgement);
-  expect({ item: failed?.item, words: failed?.words }).toEqual({ item, words: expect.stringMatching(words) });
+  expect({ item: failed?.item, words: failed?.words }).toEqual({
+    item,
+    words: expect.stringMatching(message),
+  });
   expect(isAdmitted(judgement)).toBe(false);
   return failed!;
 }
@@ -231,11 +234,11 @@ it.each([
   ['not begun', NOW_MS + DAY_MS, NOW_MS + 2 * DAY_MS, /not valid yet/],
   ['over', NOW_MS - 2 * DAY_MS, NOW_MS - DAY_MS, /not valid any more/],
   ['too long', NOW_MS - DAY_MS, NOW_MS + 400 * DAY_MS, /too long/],
-])('the validity item refuses an entry that is %s', async (_, from, until, words) => {
+])('the validity item refuses an entry that is %s', async (_, from, until, message) => {
   expectRefused(
     await world.sign(entry({ validFrom: isoTime(from), validUntil: isoTime(until) })),
     'validity',
-    words,
+    message,
   );
 });
 

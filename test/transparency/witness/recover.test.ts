@@ -49,10 +49,10 @@ const copy = (size: number) => newFolder(states[size]);
 const edit = (folder: string, name: string, change: (bytes: Buffer) => Buffer | string) =>
   writeFileSync(join(folder, name), change(readFileSync(join(folder, name))));
 const flip = (bytes: Buffer) => Buffer.from(bytes.map((byte, i) => (i === 5 ? byte ^ 1 : byte)));
-const expectRefused = async (folder: string, words: RegExp) =>
+const expectRefused = async (folder: string, message: RegExp) =>
   expect(openSoftwareLog(world, folder)).rejects.toMatchObject({
     code: 'alarm',
-    message: expect.stringMatching(words),
+    message: expect.stringMatching(message),
   });
 
 describe('a log starts', () => {

@@ -105,7 +105,7 @@ export interface Running {
   readonly url: string;
   /** The address of the operator's listener, if the witness keeps a log. */
   readonly operatorUrl: string | undefined;
-  readonly words: () => string;
+  readonly output: () => string;
   /** Asks the witness to stop. @returns its exit code */
   readonly stop: () => Promise<number | null>;
   readonly kill: () => Promise<void>;
@@ -121,9 +121,9 @@ export async function start(site: WitnessFolder, member: string): Promise<Runnin
       stdio: ['ignore', 'ignore', 'pipe'],
     },
   );
-  let words = '';
+  let output = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    words += text;
+    output += text;
   });
   const ended = new Promise<number | null>((resolve) => child.once('close', resolve));
   const listening = /^witness \S+: everyone (\S+)(?:, operator (\S+))?$/m;
@@ -132,14 +132,14 @@ export async function start(site: WitnessFolder, member: string): Promise<Runnin
       ended,
       new Promise<'runs'>((resolve) => setTimeout(resolve, 20, 'runs')),
     ]);
-    if (over !== 'runs') throw new Error(`ended with ${over}: ${words}`);
-    if (listening.test(words)) break;
+    if (over !== 'runs') throw new Error(`ended with ${over}: ${output}`);
+    if (listening.test(output)) break;
   }
-  const [, all = '', operator] = listening.exec(words) ?? [];
+  const [, all = '', operator] = listening.exec(output) ?? [];
   return {
     url: `https://${all}`,
     operatorUrl: operator && `https://${operator}`,
-    words: () => words,
+    output: () => output,
     stop: () => {
       child.kill('SIGTERM');
       return ended;

@@ -1,4 +1,4 @@
-/** Gives the errors of a change the command's own words and next steps. */
+/** Gives the errors of a change the command's own messages and next steps. */
 import { fail, HoldfastError } from '#protocol/base';
 import { describeSeconds } from '../format.ts';
 

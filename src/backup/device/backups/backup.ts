@@ -99,7 +99,7 @@ function requireFreshFleetKeys(home: DeviceHome, log: Log): Promise<void> {
     if (why !== undefined)
       fail(
         'untrusted-bundle',
-        `the fleet keys that this device used to recover its backup key may be out of date: ${why.words}`,
+        `the fleet keys that this device used to recover its backup key may be out of date: ${why.message}`,
         {
           check: why.name,
         },

@@ -90,7 +90,7 @@ export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {
 /** Leaves out the warning about simulated tokens, because the person saw it when allowing them. */
 function warningsOf({ verdict, split }: LearnedFleet): readonly string[] {
   const warnings = verdict.checks.filter(({ name, result }) => result === 'warning' && name !== 'simulated');
-  const lines = warnings.map(({ name, words }) => `warning: the fleet keys (${name}): ${words}`);
+  const lines = warnings.map(({ name, message }) => `warning: the fleet keys (${name}): ${message}`);
   if (split === undefined) return lines;
   return [
     ...lines,

@@ -42,7 +42,7 @@ async function descriptionIn(error: unknown): Promise<string | undefined> {
 
 /**
  * A provider refuses a DPoP proof that is not dated now (RFC 9449, section 4.3). Its answer has the right
- * time. Keycloak has words of its own, allows only seconds, and may send no date.
+ * time. Keycloak has messages of its own, allows only seconds, and may send no date.
  */
 function requireRightClock(issuer: string, error: unknown): void {
   if (!(error instanceof oauth.ResponseBodyError)) return;

@@ -45,8 +45,8 @@ export class UserError extends Error {
   readonly details: string | undefined;
   readonly code: string | undefined;
 
-  constructor(words: string, { agreed, cause }: Pick<Refusals, 'agreed'> & ErrorOptions = {}) {
-    super(words, { cause });
+  constructor(message: string, { agreed, cause }: Pick<Refusals, 'agreed'> & ErrorOptions = {}) {
+    super(message, { cause });
     this.code = agreed?.code;
     this.details = agreed && `${agreed.code}: ${agreed.message}`;
   }
@@ -105,12 +105,12 @@ export function Failure({ error }: { readonly error: unknown }) {
   if (error === undefined) return null;
   const details =
     error instanceof UserError ? error.details : error instanceof Error ? error.message : undefined;
-  const words = messageOf(error);
+  const message = messageOf(error);
   return (
     <div role="alert">
       <Notice tone="bad">
-        <p>{words}</p>
-        {details && !words.toLowerCase().startsWith(details.toLowerCase()) && (
+        <p>{message}</p>
+        {details && !message.toLowerCase().startsWith(details.toLowerCase()) && (
           <details>
             <summary>{texts.failed.details}</summary>
             <p class="small">{details}</p>

@@ -28,7 +28,7 @@ export interface Sending extends CallOptions {
 }
 
 const DOCUMENT_BYTES_MAX = 8 << 20;
-/** A URL expires while the system suspends the app. Each store has other words for that. */
+/** A URL expires while the system suspends the app. Each store has another message for that. */
 const EXPIRED = /expired|too old|TooSkewed|TokenRefreshRequired/i;
 const BROKEN_TRANSFER = /RequestTimeout|IncompleteBody|(Bad|Invalid)Digest|ChecksumMismatch|OperationAborted/;
 const NO_ROOM = /QuotaExceeded|quota is reached|StorageFull/;

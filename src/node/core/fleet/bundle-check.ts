@@ -86,7 +86,7 @@ export function checkBundle(
 function requirePassed(checks: readonly Check[]): void {
   const missed = checks.find(({ name, result }) => OFFER_CHECKS.includes(name) && result !== 'passed');
   if (missed !== undefined)
-    fail('untrusted-bundle', `the bundle must not be served (${missed.name}): ${missed.words}`, {
+    fail('untrusted-bundle', `the bundle must not be served (${missed.name}): ${missed.message}`, {
       ...missed.evidence,
       check: missed.name,
     });

@@ -107,7 +107,7 @@ function lacksWhatPeersHave({ lostSharesAccepted = 0 }: NodeHealth, health: Heal
   return lostShares - lostKeys > lostSharesAccepted || recordsToFetch > 0;
 }
 
-const tell = (what: Trouble, words: string): string => `${what}: ${words}`;
+const tell = (what: Trouble, message: string): string => `${what}: ${message}`;
 
 /**
  * How long a node reports a lost start. The reports must overlap if somebody rolls back one token after

@@ -8,7 +8,7 @@ export type Block =
   | string
   | { readonly heading: string }
   | { readonly list: readonly string[] }
-  /** The words after `holdfast ceremony`. */
+  /** The arguments after `holdfast ceremony`. */
   | { readonly command: string }
   /** What somebody confirms. */
   | { readonly quote: string }

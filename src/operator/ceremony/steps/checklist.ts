@@ -49,7 +49,7 @@ function checklistStep({ id, title, shows: lines = [] }: Checklist, items: reado
     ),
   ];
   const statements = items.map(({ step, by, statement }) => ({ step: step.id, by, statement }));
-  // Without their words, which a later version may change.
+  // Without their texts, which a later version may change.
   const subjectsOf = (all: typeof statements): string[] => all.map(({ step, by }) => `${step} ${by}`);
   return {
     id,

@@ -92,11 +92,11 @@ function keysSummary(node: string): Step<never> {
 
 const MISUSE_REFUSED = 'the token refused every attempt, except those known to succeed on this HSM';
 
-/** An exception names its condition in words. These are earlier words, each with today's. */
+/** An exception names its condition in words. These are earlier texts, each with today's. */
 const REWORDED: ReadonlyMap<string, string> = new Map([
   ['all of it was refused, but for what is known to be open on this device', MISUSE_REFUSED],
   ['the token refused every attempt, except those known to succeed on this device', MISUSE_REFUSED],
 ]);
 
-/** Returns today's words for the condition that an exception names. */
+/** Returns today's text for the condition that an exception names. */
 export const currentWording = (must: string): string => REWORDED.get(must) ?? must;

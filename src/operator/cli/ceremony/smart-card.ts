@@ -46,8 +46,8 @@ export async function storeCards(
   const texts = new Map<string, Secret<string>>();
   const forRoles = splitCards(cards).filter((card) => identityOn(card) !== undefined);
   for (const card of forRoles) {
-    const words = [...card.matchAll(/^(?:Ceremony|Role|Custodian): +(.*)$/gm)].map(([, text]) => text);
-    texts.set(words.join(', '), new Secret(withoutQrCode(card)));
+    const fields = [...card.matchAll(/^(?:Ceremony|Role|Custodian): +(.*)$/gm)].map(([, text]) => text);
+    texts.set(fields.join(', '), new Secret(withoutQrCode(card)));
   }
   const others = splitCards(cards).filter((card) => !forRoles.includes(card));
   for (const share of forRoles.length > 0 && others.length === 0 ? [] : readCards(others.join(''))) {

@@ -81,7 +81,7 @@ function draftedFleets(deployment: Deployment, history: CeremonyHistory): readon
 function requirePublishable({ deployment, history }: Context): void {
   for (const fleet of draftedFleets(deployment, history)) {
     const violation = checkAttested(fleet);
-    if (violation !== undefined) fail('configuration', violation.words, violation.evidence);
+    if (violation !== undefined) fail('configuration', violation.message, violation.evidence);
   }
 }
 

@@ -4,4 +4,4 @@
 
 export const capitalised = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
 
-export const sentence = (words: string): string => `${capitalised(words)}.`;
+export const sentence = (text: string): string => `${capitalised(text)}.`;

@@ -46,7 +46,7 @@ const RETRIED_BY_CLIENT: ReadonlySet<Code> = new Set([
   'not-certified',
 ]);
 
-/** The client's own words for codes whose next step refers to the message. */
+/** The client's own messages for codes whose next step refers to the message. */
 const REASONS: Partial<Readonly<Record<Code, string>>> = {
   'not-allowed':
     ": the account does not allow this now. Set a passcode first, choose a waiting time within your organisation's limits, or finish an earlier change",
@@ -71,7 +71,7 @@ export function mostCommonCause<T extends { readonly code: Code }>(
 
 /**
  * Finds the reason that the nodes agree on, in refusals that a coordinator relayed. It takes codes and
- * numbers from them, and no words. (Attack: a coordinator tells the owner what to type.)
+ * numbers from them, and no text. (Attack: a coordinator tells the owner what to type.)
  * @param received the newest first: only the first refusal of each node counts
  */
 export function explainRefusals({ fleet }: Pick<Client, 'fleet'>, received: CallResult['refused']): Refusals {

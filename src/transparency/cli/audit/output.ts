@@ -5,6 +5,7 @@
 
 import { styleText } from 'node:util';
 import { type Colour, plainLine, print, printJson, printStyled } from '#platform/output';
+import { messageOf } from '#protocol/trust';
 import { meaningOf } from '../../audit/explanations.ts';
 import type { Failure } from '../../audit/failures.ts';
 import { type Finding, OUTCOMES, type Outcome, type Report, type Result } from '../../audit/report.ts';
@@ -28,7 +29,7 @@ const RESULT_STYLES: Readonly<Record<Result, { readonly word: string; readonly c
 interface OutputOptions {
   readonly json?: true | undefined;
   readonly explain?: true | undefined;
-  /** With this, a failed check is said plainly, and its own words are shown on request. */
+  /** With this, a failed check is said plainly, and its own message is shown on request. */
   readonly failureOf?: (finding: Finding) => Failure | undefined;
 }
 
@@ -41,7 +42,8 @@ export function showReport(
   const exitCode = EXITS[report.outcome];
   process.exitCode = exitCode;
   if (json) {
-    const findings = report.findings.map((finding) => ({
+    // The JSON has the message only under its old name.
+    const findings = report.findings.map(({ message: _, ...finding }) => ({
       ...finding,
       ...meaningOf(finding.name),
       ...failureOf?.(finding),
@@ -50,8 +52,8 @@ export function showReport(
   }
   const nameWidth = Math.max(...report.findings.map(({ name }) => name.length));
   for (const finding of report.findings) {
-    const { problem = finding.words } = failureOf?.(finding) ?? {};
-    const hasDetails = problem !== finding.words;
+    const { problem = messageOf(finding) } = failureOf?.(finding) ?? {};
+    const hasDetails = problem !== messageOf(finding);
     printStyled(lineOf(finding, nameWidth, hasDetails ? problem : detailsOf(finding)));
     if (explain && hasDetails) print(`         ${wrapLine(`Details: ${detailsOf(finding)}`)}`);
     const meaning = explain && meaningOf(finding.name);
@@ -65,10 +67,12 @@ export function showReport(
   for (const what of report.doesNotProve) print(`  - ${what}`);
 }
 
-function detailsOf({ result, words, evidence }: Finding): string {
+function detailsOf(finding: Finding): string {
+  const { result, evidence } = finding;
+  const message = messageOf(finding);
   const facts = Object.entries(evidence).map(([key, value]) => `${key}: ${value}`);
   // Digests help to investigate a failure. With a good result they are noise.
-  return result === 'good' || facts.length === 0 ? words : `${words} (${facts.join(', ')})`;
+  return result === 'good' || facts.length === 0 ? message : `${message} (${facts.join(', ')})`;
 }
 
 function lineOf({ name, result }: Finding, nameWidth: number, text: string): string {

@@ -68,12 +68,12 @@ export interface PolicyContext {
 interface PolicyRule {
   readonly item: string;
   /** What must hold, as published. */
-  readonly words: string;
+  readonly description: string;
   readonly needsFetched?: true;
   readonly check: (signed: SignedEntry, context: PolicyContext) => RuleResult;
 }
 
-const violation = (message: string, evidence: Evidence = {}): RuleResult => ({ words: message, evidence });
+const violation = (message: string, evidence: Evidence = {}): RuleResult => ({ message, evidence });
 
 export const NOT_APPROVED =
   'the witness has not approved a waiting change: send it proposals.json or the proposal of the restore, for "holdfast witness approve"';
@@ -81,13 +81,13 @@ export const NOT_APPROVED =
 const items: readonly PolicyRule[] = [
   {
     item: 'form',
-    words:
+    description:
       'The entry is a signed note whose text is one line in canonical form. Every id in it matches the keys that it identifies.',
     check: ({ entry }) => void requireKnown(entry),
   },
   {
     item: 'namespace',
-    words: 'The entry has the same namespace as the roots.',
+    description: 'The entry has the same namespace as the roots.',
     check: ({ entry }, { root }) =>
       entry.namespace === root.namespace
         ? undefined
@@ -95,7 +95,7 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'release',
-    words:
+    description:
       'At least the required number of entry-signing keys signed the entry. The roots list these keys and set the number.',
     check: (signed, { root: { release } }) => {
       const signers = releaseSigners(signed, release.keys).map(({ name }) => name);
@@ -110,35 +110,35 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'sequence',
-    words:
+    description:
       'The sequence number is exactly one higher than in the previous entry. The first entry has number 1.',
     check: ({ entry }, { admitted }) => checkSequence(entry, admitted.at(-1)),
   },
   {
     item: 'previous',
-    words: 'The entry names the digest of the previous entry. The first entry names none.',
+    description: 'The entry names the digest of the previous entry. The first entry names none.',
     check: ({ entry }, { admitted }) => checkPrevious(entry, admitted.at(-1)),
   },
   {
     item: 'validity',
-    words: 'The entry is valid now, and its validity period is at most 400 days.',
+    description: 'The entry is valid now, and its validity period is at most 400 days.',
     check: ({ entry }, { nowMs }) => checkValidity(entry, nowMs),
   },
   {
     item: 'keys',
-    words:
+    description:
       'Each identity key and each sealing key is used in only one place, across all entries ever admitted. No other fleet reuses it.',
     check: ({ entry }, { admitted }) => checkKeys(entry, admitted),
   },
   {
     item: 'continuity',
-    words:
+    description:
       'A fleet stays in the entry at least until it is retired, and a retired fleet stays retired. A fleet’s quorum and keys cannot change, because its id is their hash.',
     check: ({ entry }, { admitted }) => checkContinuity(entry, admitted),
   },
   {
     item: 'nodes',
-    words:
+    description:
       'Every node signed the entry with its own identity key, except in retired fleets. A node that is listed as absent instead signed an earlier entry of this log, for a fleet with the same keys. Its description is unchanged from the previous entry. In an active fleet, at least a quorum of nodes is present. A readmission either begins in this entry or is unchanged from the previous entry. So is a restore from a snapshot, which stays listed, and begins with a readmission of its tokens. Each later token of a node is certified by the one before, and signs in its place once it is in force. The list of these tokens only grows.',
     check: (signed, { verify, admitted }) =>
       firstOf(nodesOf(signed.entry), ({ fleet, node }) =>
@@ -154,7 +154,7 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'evidence',
-    words:
+    description:
       'The witness fetched each evidence file and each attestation, and its digest matches the entry. For retired fleets, it fetches only files that no earlier entry named.',
     needsFetched: true,
     check: ({ entry }, { fetched, admitted }) =>
@@ -174,7 +174,7 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'measurements',
-    words:
+    description:
       'If the witness keeps a list of code measurements, the list contains every measurement that a fleet permits. Retired fleets are exempt.',
     check: ({ entry }, { measurements }) =>
       firstOf(signingFleets(entry), ({ fleet, measurements: permitted }) => {
@@ -189,20 +189,20 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'spread',
-    words:
+    description:
       'No region has enough nodes of a fleet to reach its threshold t. Neither has an operator, unless the root demands only a spread over regions. Neither has a provider of virtual TPMs. Retired fleets are exempt.',
     check: ({ entry }, { root }) => firstOf(signingFleets(entry), (fleet) => checkSpread(fleet, root.spread)),
   },
   {
     item: 'custody',
-    words:
+    description:
       'If the root demands TPM custody, it names every active fleet. None of their tokens lists residual access, and new images wait a week or longer.',
     check: ({ entry }, { root }) =>
       firstOf(entry.fleets, (fleet) => (fleet.state === 'active' ? checkCustody(fleet, root) : undefined)),
   },
   {
     item: 'changes',
-    words:
+    description:
       'A person at the witness has approved each restore from a snapshot, and each image, firmware, spare and policy that waits for hosts in TPM custody. An image is among the measurements, and its sources among the evidence. A spare is for a token in force that has none, and never waited for another site. A host’s new firmware has waited. Nothing waits in a retired fleet. A fleet’s first sealed policy names only this log and the cosigners and the standby of the root. A later one has waited, or records that this witness has taken over.',
     check: ({ entry }, { approved, admitted, root }) =>
       firstOf(entry.fleets, (fleet) => checkChanges(fleet, admitted)) ??
@@ -234,7 +234,7 @@ const items: readonly PolicyRule[] = [
   },
   {
     item: 'attestation',
-    words:
+    description:
       'Each sealing key has an attestation that contains the key, unless its token is simulated. If the witness lists a vendor’s root certificates for the attestation’s format, an X.509 chain leads from one of them to the key. For other formats the witness does not verify the vendor’s signature, so auditors must check it by hand.',
     needsFetched: true,
     check: ({ entry }, { fetched, attestationRoots, nowMs }) =>
@@ -262,10 +262,7 @@ const items: readonly PolicyRule[] = [
 
 /** The items as published at /policy. */
 export const publishedItems: readonly { readonly item: string; readonly words: string }[] = items.map(
-  ({ item, words: message }) => ({
-    item,
-    words: message,
-  }),
+  ({ item, description }) => ({ item, words: description }),
 );
 
 export interface PolicyResult {
@@ -278,17 +275,17 @@ export interface PolicyResult {
 export function evaluatePolicy(text: string, context: PolicyContext): PolicyResult {
   const signed = catchViolation(() => parseSignedEntry(text));
   const results = items.map((rule): AdmissionItem => {
-    const { item, words: message, needsFetched } = rule;
+    const { item, description, needsFetched } = rule;
     if ('wrong' in signed)
       return item === 'form'
         ? failed(item, signed.wrong)
-        : { item, words: message, result: 'unchecked', evidence: {} };
+        : { item, words: description, result: 'unchecked', evidence: {} };
     if (needsFetched && context.fetched === undefined)
-      return { item, words: message, result: 'unchecked', evidence: {} };
+      return { item, words: description, result: 'unchecked', evidence: {} };
     const outcome = catchViolation(() => rule.check(signed.value, context));
     const wrong = 'wrong' in outcome ? outcome.wrong : outcome.value;
     return wrong === undefined
-      ? { item, words: message, result: 'passed', evidence: {} }
+      ? { item, words: description, result: 'passed', evidence: {} }
       : failed(item, wrong);
   });
   return { items: results, ...('value' in signed && { signed: signed.value }) };
@@ -302,7 +299,7 @@ export function isAdmitted({ items: results, signed }: PolicyResult): boolean {
   return signed !== undefined && results.every(({ result }) => result === 'passed');
 }
 
-const failed = (item: string, { words: message, evidence }: NonNullable<RuleResult>): AdmissionItem => ({
+const failed = (item: string, { message, evidence }: NonNullable<RuleResult>): AdmissionItem => ({
   item,
   result: 'failed',
   words: message,
@@ -317,7 +314,7 @@ function catchViolation<T>(
     return { value: run() };
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    return { wrong: { words: error.message, evidence: error.evidence } };
+    return { wrong: { message: error.message, evidence: error.evidence } };
   }
 }
 

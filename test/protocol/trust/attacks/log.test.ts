@@ -147,7 +147,7 @@ describe('a client that saw the log before', () => {
     expect(namesOf(check(world, (await forked.bundle()).line, { seen }), 'failed')).toEqual(['log-forward']);
     const verdict = check(world, (await forked.bundle()).line, { seen: { ...seen, size: 3 } });
     expectRefused(verdict, 'log-forward');
-    expect(verdict.checks.find(({ name }) => name === 'log-forward')?.words).toContain('rolled back');
+    expect(verdict.checks.find(({ name }) => name === 'log-forward')?.message).toContain('rolled back');
   });
 
   test('notices two entries with one sequence, and an entry that does not name the one before', async () => {

@@ -33,7 +33,7 @@ describe('a lost node', () => {
       const verdict = check(world, line, purpose);
       expect(verdict.trusted).toBe(true);
       expect(namesOf(verdict, 'warning')).toEqual(['nodes']);
-      expect(verdict.checks.find(({ name }) => name === 'nodes')?.words).toMatch(
+      expect(verdict.checks.find(({ name }) => name === 'nodes')?.message).toMatch(
         /^2 of the 3 nodes .*node-3\.$/,
       );
     }
