@@ -1,13 +1,22 @@
 /** How a client chooses numbers from the nodes' reports, some of which may be false. */
+
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { guessesLeft } from '../../src/protocol/quorum/client/recover.ts';
 import { nextNumber, nextWithin } from '../../src/protocol/quorum/client/status.ts';
 import { maxStep } from '../../src/protocol/quorum/counters.ts';
+import { SuccessorKeys } from '../../src/protocol/statements/successor-keys.ts';
 import { run, type Vectors } from './cases.ts';
 
 const fleetOf = (nodes: number) => {
   const quorum = Math.floor(nodes / 2) + 1;
-  return { id: '' as Id, namespace: '', quorum, threshold: quorum, nodes: new Array(nodes) };
+  return {
+    id: '' as Id,
+    namespace: '',
+    quorum,
+    threshold: quorum,
+    nodes: new Array(nodes),
+    successors: new SuccessorKeys(),
+  };
 };
 
 export async function numbers(): Promise<Vectors> {

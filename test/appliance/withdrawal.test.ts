@@ -1,4 +1,5 @@
 /** A withdrawal in TPM custody: what the log must say of it, and what a power cut leaves. */
+import { withoutSuccessors } from '../../src/protocol/fleet/fleet.ts';
 import './model/faults.ts';
 import { expect, test } from 'vitest';
 import { requireKnownWithdrawals } from '../../src/node/core/fleet/entry-check.ts';
@@ -29,7 +30,9 @@ test('the bound counts a replacement from its proposal on, and no entry drops it
   expect(checkSuccessions(without(dropped, 'replaceable'), proposed)).toBeDefined();
   for (const before of [dropped, done])
     expect(checkSuccessions(without(done, 'withdrawn'), before)).toBeDefined();
-  expect(() => requireKnownWithdrawals(done.fleets[0]!, { ...fleet.fleet })).toThrow(/has not seen/);
+  expect(() => requireKnownWithdrawals(done.fleets[0]!, withoutSuccessors(fleet.fleet))).toThrow(
+    /has not seen/,
+  );
 });
 
 test('the log admits no withdrawal of a token that it lists as in force', async () => {

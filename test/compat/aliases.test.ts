@@ -103,7 +103,7 @@ test.each([
   ['activate', { standing: { registration } }],
   ['attempt', { element: toBase64url(new Uint8Array(33).fill(2)) }],
 ])('a node refuses %s of format 1, and says that the client must be updated', async (operation, body) => {
-  const { pass } = await fleet.login('old');
+  const { accessToken: pass } = await fleet.login('old');
   const headers = { 'content-type': 'application/json', authorization: `Bearer ${pass.reveal()}` };
   const url = `${fleet.entry.fleets[0]!.nodes[0]!.url}/v1/${operation}`;
   const answer = await fleet.fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });

@@ -15,7 +15,7 @@ test('holdfast_device_failing follows holdfast_hsm_failing', async () => {
     waiting: 0,
     spentMs: 0,
   } satisfies TokenHealth;
-  const { registry } = createMetrics(token, new Admission(60_000));
+  const { registry } = createMetrics(() => token, new Admission(60_000));
   addOldNodeMetrics(registry);
   token.failing = { call: 'C_Sign', returned: '0x30' };
   expect(await registry.metrics()).toContain('holdfast_device_failing{call="C_Sign",returned="0x30"} 1\n');

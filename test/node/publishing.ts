@@ -98,7 +98,7 @@ export async function listenFor(
       requestLimitMs: 5000,
       logger: pino({ level: 'silent' }),
       meter: createMetrics(
-        { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 },
+        () => ({ state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 }),
         new Admission(60_000),
       ),
     },

@@ -8,7 +8,6 @@ import { Pacer } from '../../src/node/core/tasks/pacer.ts';
 import { RepairProgress } from '../../src/node/core/tasks/repair-progress.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { copiesIn } from '../../src/protocol/quorum/copies.ts';
-import { noteWithdrawn } from '../../src/protocol/statements/chain.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Signed } from '../../src/protocol/statements/signed.ts';
 import type { TestFleet } from './fleet.ts';
@@ -63,7 +62,7 @@ test('a withdrawal ends the copies in the middle of a page', async () => {
   const spare = { signer: self, incarnation: 0, spareSealingKey: keys.sealingKey, withdrawals: 0 };
   const parts = { fleet: at.fleet, self, store: at.store(0), spare: () => spare, logEvent: () => undefined };
   // Both records lack this site's copy, and the task loads a record only to copy its share.
-  const load = vi.fn(async () => noteWithdrawn(at.fleet, self, { ...keys, spareIncarnation: 1 }));
+  const load = vi.fn(async () => at.fleet.successors.noteWithdrawn(self, { ...keys, spareIncarnation: 1 }));
   const turn = copiesTask(parts as never, { load, lostShares: new Map() } as never, {
     intervalMs: 1,
     pacer: new Pacer({ requests: () => 0 }),

@@ -1,10 +1,12 @@
 /** The laws of docs/spec/spares.md on real cores, under crashes and partitions. Each core knows only what it has seen. */
+
 import { expect, test } from 'vitest';
 import { KnownWithdrawals } from '../../src/node/core/fleet/withdrawals.ts';
 import { concatBytes, type Id } from '../../src/protocol/base/bytes.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
+import { withoutSuccessors } from '../../src/protocol/fleet/fleet.ts';
 import { mergeWithdrawals } from '../../src/protocol/quorum/withdrawal.ts';
-import { INCARNATION_SHIFT, linkStatement, pinSuccessors } from '../../src/protocol/statements/chain.ts';
+import { INCARNATION_SHIFT, linkStatement } from '../../src/protocol/statements/chain.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
 import type { Signed } from '../../src/protocol/statements/signed.ts';
 import type { SigningKey } from './cryptography.ts';
@@ -60,8 +62,8 @@ class Withdrawal {
         write: (text: string) => void written.push(text),
       };
       node.knowledge = () => {
-        const own = { ...fleet };
-        pinSuccessors(own, id, [this.spare.publicKey]);
+        const own = withoutSuccessors(fleet);
+        own.successors.pin(id, [this.spare.publicKey]);
         const withdrawals = new KnownWithdrawals(own, keys.verify, file);
         this.#known.set(node, withdrawals);
         return { fleet: own, withdrawals };

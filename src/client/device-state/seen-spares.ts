@@ -1,6 +1,6 @@
 /**
  * Keeps the `node/spare` statements that a device has seen, so that it refuses a second chain of a retired
- * token also after a restart (statements/chain.ts). They have a record of their own, under the fleet's id, which
+ * token also after a restart (statements/successor-keys.ts). They have a record of their own, under the fleet's id, which
  * earlier releases never read. Other sessions may share the store, so each answer reads them again, and writes back
  * whatever they lack.
  */

@@ -4,9 +4,15 @@
  */
 
 import { type Id, systemClock, systemRandom } from '#protocol/base';
-import { activeFleet, type EntryFleet, type FleetEntry, fleetById, fleetsBeside } from '#protocol/fleet';
+import {
+  activeFleet,
+  type EntryFleet,
+  type FleetEntry,
+  fleetById,
+  fleetsBeside,
+  reviveEntry,
+} from '#protocol/fleet';
 import { accountId, type SlotAddress } from '#protocol/registration';
-import { onFork } from '#protocol/statements';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { claimsOf, RenewingAccessToken } from '../login/access-token.ts';
 import { type BundleExchange, FleetHttp } from '../transport/fleet-http.ts';
@@ -35,7 +41,7 @@ export function accountIn(options: AnyClientOptions): {
   readonly entry: FleetEntry;
   readonly account: Account;
 } {
-  const { entry } = 'learned' in options ? options.learned.trusted : options;
+  const entry = 'learned' in options ? options.learned.trusted.entry : reviveEntry(options.entry);
   const { issuer, subject } = claimsOf(renamedOptions(options).accessToken, options.subjectClaim);
   return { entry, account: { tenant: options.tenant, account: accountId(entry.namespace, issuer, subject) } };
 }
@@ -49,7 +55,7 @@ export function openSession(options: AnyClientOptions): OpenedSession {
   const { entry, account } = accountIn(options);
   const forked = new Set<Id>();
   if (options.onFork !== undefined)
-    onFork(chosen.fleet, (fork) => {
+    chosen.fleet.successors.onFork((fork) => {
       if (!forked.has(fork.node)) options.onFork?.(fork);
       forked.add(fork.node);
     });
@@ -101,7 +107,8 @@ function chooseFleet(options: AnyClientOptions): {
     const learned = options.learned.in(fleet);
     return { chosen: learned.trusted.fleet, learned };
   }
-  const { entry, allowSimulated = false } = options;
+  const { allowSimulated = false } = options;
+  const entry = reviveEntry(options.entry);
   const tolerance = { allowSimulated };
   return { chosen: fleet === undefined ? activeFleet(entry, tolerance) : fleetById(entry, fleet, tolerance) };
 }

@@ -9,7 +9,7 @@ import { fail, type Id, NO_ID, systemRandom, toBase64url } from '#protocol/base'
 import { nodeOf } from '#protocol/fleet';
 import { requireNoTakeover, signStatement, startsId } from '#protocol/member';
 import { ALL_METHODS, slotId } from '#protocol/registration';
-import { type Message, onFork, type Signed } from '#protocol/statements';
+import { type Message, type Signed } from '#protocol/statements';
 import { readWithdrawal } from '#protocol/votes';
 import type { MethodReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
@@ -77,7 +77,7 @@ export class Core implements CorePort {
     this.#driver = new Driver(dependencies, () => this.#loops?.due.wake());
     this.#tasks = new Tasks(dependencies.logEvent, dependencies.timer);
     this.#copying = new RepairProgress('copies', dependencies);
-    onFork(dependencies.fleet, ({ node: peer, incarnation, known, chain }) => {
+    dependencies.fleet.successors.onFork(({ node: peer, incarnation, known, chain }) => {
       if (!this.#forked.has(peer))
         dependencies.logEvent('chain-forked', {
           peer,

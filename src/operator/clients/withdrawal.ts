@@ -3,6 +3,7 @@
 import { decodeText, encodeText, nodeStatement, signedStatement } from '#protocol/api';
 import { fail, fromUtf8, HoldfastError, type Id } from '#protocol/base';
 import type { EntryFleet, EntryNode } from '#protocol/fleet';
+import { withoutSuccessors } from '#protocol/fleet';
 import { matches, type Signed, verifyP256 } from '#protocol/statements';
 import { readWithdrawal, verifyNodeStatement, type WithdrawalVotes } from '#protocol/votes';
 import { Web } from './https.ts';
@@ -57,7 +58,7 @@ export async function collectVotes(voters: Voters, request: Signed): Promise<Wit
     const answer = await web.post(url + ROUTE, 'application/json', encodeText(signedStatement, request));
     const { signed } = decodeText(nodeStatement, fromUtf8(answer), 'its answer');
     // The entry may be from before that node's own withdrawals, so its chains do not count.
-    const vote = verifyNodeStatement('node/withdrawal', signed, { ...voters.fleet }, verifyP256);
+    const vote = verifyNodeStatement('node/withdrawal', signed, withoutSuccessors(voters.fleet), verifyP256);
     return matches({ ...wanted, signer: id }, vote)
       ? signed
       : fail('not-signed', 'it answers with another vote');

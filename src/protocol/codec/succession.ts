@@ -11,17 +11,11 @@ import { jsonText } from '../base/text/json.ts';
 import { decodeText, encodeJson } from '../codec/json.ts';
 import { binary, id, signedStatement, votes } from '../codec/values.ts';
 import { tokenKind } from '../fleet/entry-fields.ts';
-import { type Fleet, nodeOf } from '../fleet/fleet.ts';
+import { type Fleet, nodeOf, withoutSuccessors } from '../fleet/fleet.ts';
 import type { Spare } from '../fleet/spares.ts';
 import { verifyNodeStatement } from '../quorum/certificate.ts';
 import { verifyWithdrawal, type Withdrawal, type WithdrawalVotes } from '../quorum/withdrawal.ts';
-import {
-  followChain,
-  INCARNATION_MAX,
-  noteWithdrawn,
-  pinSuccessors,
-  WITHDRAWALS_MAX,
-} from '../statements/chain.ts';
+import { followChain, INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
 import type { Verify } from '../statements/signed.ts';
 
 /** Step k is what incarnation k signed about incarnation k+1. */
@@ -94,7 +88,7 @@ export function verifySuccession(
   const member = nodeOf(fleet, node) ?? fail('wrong-fleet', 'the succession is of no node of this fleet');
   const { identityKey, sealingKey } = member;
   // A file is judged by itself, and not by the chains that this program has seen.
-  const alone = { ...fleet };
+  const alone = withoutSuccessors(fleet);
   const incarnations: Incarnation[] = [];
   const withdrawn = steps
     .flatMap((step) => step.withdrawn ?? [])
@@ -167,7 +161,7 @@ export function incarnationWith(succession: Succession, identityKey: Uint8Array)
 
 /** Makes `fleet` refuse chains that leave the tokens of this succession, or lead to a withdrawn spare. */
 export function pinSuccession(fleet: Fleet, { node, incarnations, withdrawn }: Succession): void {
-  for (const spare of withdrawn) noteWithdrawn(fleet, node, spare);
+  for (const spare of withdrawn) fleet.successors.noteWithdrawn(node, spare);
   const keys = incarnations.slice(1).map(({ identityKey }) => identityKey);
-  pinSuccessors(fleet, node, keys);
+  fleet.successors.pin(node, keys);
 }

@@ -1,5 +1,6 @@
 /** A fleet's members and keys, and the fleet entry that lists them. */
 
+export { reviveEntry } from '../fleet/cloned-entry.ts';
 export {
   activeFleet,
   custodyOf,
@@ -27,5 +28,6 @@ export {
   SEALING_SUITES,
   type SealingSuite,
   shareIndex,
+  withoutSuccessors,
 } from '../fleet/fleet.ts';
 export { isShallow } from '../fleet/unknown-members.ts';

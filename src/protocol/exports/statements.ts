@@ -2,17 +2,13 @@
 
 export { publicKeyOf, signWithUnlock, verifyP256 } from '../registration/unlock.ts';
 export {
-  type Fork,
   followChain,
   INCARNATION_MAX,
   INCARNATION_SHIFT,
   incarnationOf,
-  isWithdrawn,
   keysIn,
-  knownInForce,
   LINK_BYTES,
   linkStatement,
-  onFork,
   WITHDRAWALS_MAX,
   withChain,
 } from '../statements/chain.ts';
@@ -28,3 +24,4 @@ export {
   type Verify,
   verifySigned,
 } from '../statements/signed.ts';
+export type { Fork } from '../statements/successor-keys.ts';

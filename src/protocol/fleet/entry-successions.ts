@@ -2,7 +2,6 @@
 import type { Id } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import type * as v from '../base/schema.ts';
-import { noteWithdrawn, pinSuccessors } from '../statements/chain.ts';
 import type { succession as successionSchema } from './entry-fields.ts';
 import type { Fleet } from './fleet.ts';
 
@@ -85,9 +84,9 @@ export function requireSuccessions(
 export function pinTokens(fleet: Fleet, { successions = [] }: Pick<Members, 'successions'>): void {
   for (const succession of successions) {
     const { node, tokens, withdrawn = [] } = succession;
-    for (const spare of withdrawn) noteWithdrawn(fleet, node, spare);
+    for (const spare of withdrawn) fleet.successors.noteWithdrawn(node, spare);
     const keys = tokens.map(({ identityKey }) => identityKey);
-    pinSuccessors(fleet, node, keys, incarnationInForce(succession));
+    fleet.successors.pin(node, keys, incarnationInForce(succession));
   }
 }
 

@@ -6,11 +6,13 @@
  *                       | n x ( 32 node id | 33 identity key | 33 sealing key ) )
  *   node id  = SHA-256( identity key )
  */
+
 import { concatBytes, type Id } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { domainTag, id, list, point, struct, text, u8, u16 } from '../statements/field.ts';
 import { SUITE } from '../statements/message.ts';
 import { hash, keyId } from '../statements/signed.ts';
+import { SuccessorKeys } from '../statements/successor-keys.ts';
 
 /**
  * How a token makes the key that opens its shares. seal.ts says what each suite computes. Tokens differ in
@@ -37,6 +39,8 @@ export interface Fleet {
   /** How many shares open a key. Fewer hosts than this learn nothing. */
   readonly threshold: number;
   readonly nodes: readonly FleetNode[];
+  /** Mutable: verifying a statement of a replaced node adds to it. Shallow copies of a fleet share it. */
+  readonly successors: SuccessorKeys;
 }
 
 const DOMAIN = domainTag('holdfast/v1/fleet');
@@ -76,7 +80,13 @@ export function makeFleet(
     quorum,
     threshold,
     nodes,
+    successors: new SuccessorKeys(),
   };
+}
+
+/** Returns the fleet as a verifier sees it who knows of no successor. What it learns does not reach `fleet`. */
+export function withoutSuccessors(fleet: Fleet): Fleet {
+  return { ...fleet, successors: new SuccessorKeys() };
 }
 
 export function nodeOf(fleet: Fleet, node: Id): FleetNode | undefined {

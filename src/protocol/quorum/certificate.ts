@@ -5,7 +5,7 @@
 import type { Id } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { type Fleet, nodeOf } from '../fleet/fleet.ts';
-import { followChain, INCARNATION_SHIFT, incarnationOf, noteInForce } from '../statements/chain.ts';
+import { followChain, INCARNATION_SHIFT, incarnationOf } from '../statements/chain.ts';
 import type { Message, MessageType } from '../statements/message.ts';
 import { matches, type Signed, tryVerify, type Verify, verifySigned } from '../statements/signed.ts';
 
@@ -59,7 +59,7 @@ export function verifyNodeStatement<T extends MessageType>(
   if (claimed !== undefined && claimed !== incarnationOf(signed))
     fail('not-signed', `this ${type} names another incarnation than the one that signed it`);
   // Anybody can show a spare's chain. Only a statement that the spare itself signed proves that it has taken over.
-  if (chain) noteInForce(fleet, message.signer, incarnationOf(signed));
+  if (chain) fleet.successors.noteInForce(message.signer, incarnationOf(signed));
   return message;
 }
 

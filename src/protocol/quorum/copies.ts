@@ -10,7 +10,7 @@ import { fail } from '../base/errors.ts';
 import { shareIndex } from '../fleet/fleet.ts';
 import type { Copy } from '../registration/copy.ts';
 import type { Registration } from '../registration/registration.ts';
-import { incarnationOf, isWithdrawn, knownInForce } from '../statements/chain.ts';
+import { incarnationOf } from '../statements/chain.ts';
 import { decodeMessage, type Message, typeOf } from '../statements/message.ts';
 import { matches, type Signed } from '../statements/signed.ts';
 import { verifyNodeStatement } from './certificate.ts';
@@ -75,11 +75,13 @@ function competesWithCopyInUse(
 ): boolean {
   if (!isByMember(signed)) return false;
   const { signer, incarnation } = readMemberCopy(signed);
-  const inForce = signer === member.self ? incarnationOf(member) : knownInForce(member.fleet, signer);
+  const inForce = signer === member.self ? incarnationOf(member) : member.fleet.successors.inForce(signer);
   if (incarnation >= inForce) return false;
   return copiesIn(stored.filter(isByMember)).some(
     ({ node, recipient, to }) =>
-      node === signer && recipient === incarnation + 1 && !isWithdrawn(member.fleet, node, recipient, to),
+      node === signer &&
+      recipient === incarnation + 1 &&
+      !member.fleet.successors.isWithdrawn(node, recipient, to),
   );
 }
 

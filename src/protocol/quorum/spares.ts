@@ -5,7 +5,7 @@
 
 import type { Fleet } from '../fleet/fleet.ts';
 import type { Spares } from '../fleet/spares.ts';
-import { isWithdrawn, rememberChain } from '../statements/chain.ts';
+import { keysIn } from '../statements/chain.ts';
 import { type Signed, tryVerify, type Verify } from '../statements/signed.ts';
 import { verifyNodeStatement } from './certificate.ts';
 
@@ -21,13 +21,14 @@ export function mergeSpares(
   known: Spares = new Map(),
 ): Spares {
   const left = [...known].filter(
-    ([node, one]) => !isWithdrawn(fleet, node, one.incarnation + 1, one.spareIdentityKey),
+    ([node, one]) => !fleet.successors.isWithdrawn(node, one.incarnation + 1, one.spareIdentityKey),
   );
   let merged = left.length < known.size ? new Map(left) : known;
   for (const signed of statements) {
     const spare = tryVerify(() => {
       const read = verifyNodeStatement('node/spare', signed, fleet, verify);
-      rememberChain(fleet, read.signer, signed.chain ?? new Uint8Array(), read.spareIdentityKey);
+      const { chain = new Uint8Array() } = signed;
+      fleet.successors.remember(read.signer, [...keysIn(chain), read.spareIdentityKey], chain);
       return read;
     });
     if (spare !== undefined && spare.incarnation > (merged.get(spare.signer)?.incarnation ?? -1))

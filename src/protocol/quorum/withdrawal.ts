@@ -2,18 +2,11 @@
  * The certificate that withdraws a site's spare, and names its replacement (docs/spec/spares.md). It has the votes of
  * a quorum. The first is by the token that certified the spare.
  */
+
 import { fail } from '../base/errors.ts';
 import type { Fleet } from '../fleet/fleet.ts';
-import {
-  firstOther,
-  incarnationOf,
-  isWithdrawn,
-  keysIn,
-  knownInForce,
-  noteWithdrawn,
-  pinSuccessors,
-  WITHDRAWALS_MAX,
-} from '../statements/chain.ts';
+import { withoutSuccessors } from '../fleet/fleet.ts';
+import { incarnationOf, keysIn, WITHDRAWALS_MAX } from '../statements/chain.ts';
 import { decodeMessage, type Message } from '../statements/message.ts';
 import { matches, type Signed, tryVerify, type Verify } from '../statements/signed.ts';
 import { verifyCertificate } from './certificate.ts';
@@ -40,7 +33,7 @@ export function readWithdrawal([own]: WithdrawalVotes): Withdrawal {
 export function verifyWithdrawal(fleet: Fleet, votes: WithdrawalVotes, verify: Verify): Withdrawal {
   const withdrawal = readWithdrawal(votes);
   // Without the known chains: a voter may itself be a replacement, by a certificate that comes later.
-  const read = verifyCertificate('node/withdrawal', votes, {}, { ...fleet }, verify);
+  const read = verifyCertificate('node/withdrawal', votes, {}, withoutSuccessors(fleet), verify);
   if (!read.every(({ signer: _, ...vote }) => matches(withdrawal, vote)))
     fail('not-certified', 'the votes are for different withdrawals');
   return withdrawal;
@@ -53,13 +46,13 @@ export function verifyWithdrawal(fleet: Fleet, votes: WithdrawalVotes, verify: V
  */
 export function applyWithdrawal(fleet: Fleet, withdrawal: Withdrawal, isOutdated = false): boolean {
   const { site, spareIncarnation, earlierKeys, replacement } = withdrawal;
-  if (!isOutdated && !isWithdrawn(fleet, site, spareIncarnation, replacement)) {
+  if (!isOutdated && !fleet.successors.isWithdrawn(site, spareIncarnation, replacement)) {
     const keys = [...earlierKeys, replacement];
-    const at = firstOther(fleet, site, keys);
-    if (at >= 0 && at < Math.max(earlierKeys.length, knownInForce(fleet, site))) return false;
-    pinSuccessors(fleet, site, keys);
+    const at = fleet.successors.firstMismatch(site, keys);
+    if (at >= 0 && at < Math.max(earlierKeys.length, fleet.successors.inForce(site))) return false;
+    fleet.successors.pin(site, keys);
   }
-  noteWithdrawn(fleet, site, withdrawal);
+  fleet.successors.noteWithdrawn(site, withdrawal);
   return true;
 }
 

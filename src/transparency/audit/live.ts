@@ -6,7 +6,14 @@
 
 import { nodeStatement } from '#protocol/api';
 import { equalBytes, HoldfastError, type Id, NO_ID, type Random, toHex } from '#protocol/base';
-import { type EntryFleet, type EntryNode, type FleetEntry, type FleetNode, nodeOf } from '#protocol/fleet';
+import {
+  type EntryFleet,
+  type EntryNode,
+  type FleetEntry,
+  type FleetNode,
+  nodeOf,
+  reviveEntry,
+} from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { isAbsent, replacementsOf, tokensOf } from '#protocol/spares';
 import { followChain, type Message, type Verify } from '#protocol/statements';
@@ -41,7 +48,9 @@ type Live = Message<'node/live'>;
  * const findings = await auditLive(entry, { fetchText, random, verify: verifyP256, allowSimulated: false });
  */
 export async function auditLive(entry: FleetEntry, options: LiveOptions): Promise<readonly Finding[]> {
-  const targets = signingFleets(entry).flatMap((fleet) => fleet.nodes.map((node) => ({ fleet, node })));
+  const targets = signingFleets(reviveEntry(entry)).flatMap((fleet) =>
+    fleet.nodes.map((node) => ({ fleet, node })),
+  );
   const asked = targets.flatMap(({ fleet, node }) => [
     auditNode(entry, fleet, node, options),
     auditImage(fleet, node, options),

@@ -125,7 +125,9 @@ function callOf(
 
 function asClient(operation: PublicOperation, body: object) {
   const request = requests[operation];
-  const names = Object.keys((request as never)['entries']).map((name) => WIRE_NAMES[name as 'way'] ?? name);
+  const names: string[] = Object.keys((request as never)['entries']).map(
+    (name) => WIRE_NAMES[name as 'way'] ?? name,
+  );
   const value = Object.fromEntries(Object.entries(body).filter(([name]) => names.includes(name)));
   return { path: `/v1/${operation}`, request, reply: envelope, value };
 }

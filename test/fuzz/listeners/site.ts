@@ -67,7 +67,7 @@ export async function openSite() {
       proxies: [],
       requestsPerMinute: 1e9,
       connectionsPerAddressMax: 100,
-      meter: createMetrics(token, new Admission(60_000)),
+      meter: createMetrics(() => token, new Admission(60_000)),
     },
   );
   const forPeers = await startPeerListener(vault, {

@@ -4,7 +4,6 @@ import { type Fleet, makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
 import { fetchOwners } from '../../../src/protocol/quorum/client/owners.ts';
 import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
-import { noteInForce } from '../../../src/protocol/statements/chain.ts';
 import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refused } from '../../refusal.ts';
@@ -102,7 +101,7 @@ describe('an account that is empty in this fleet', () => {
   });
 
   it('does not begin on the word of a token that is known to be replaced', () => {
-    noteInForce(old.fleet, decodeMessage('node/owners', nothing()[0]!.bytes).signer, 1);
+    old.fleet.successors.noteInForce(decodeMessage('node/owners', nothing()[0]!.bytes).signer, 1);
     expect(outcome(first, nothing())).toBe('held-elsewhere');
     expect(outcome(first, nothing([0, 1, 2, 3]))).toBe('accepted');
   });

@@ -6,7 +6,7 @@ import { copiesIn, mergeCopies, selectCopies } from '../../../src/protocol/quoru
 import { keepOwnCopy } from '../../../src/protocol/quorum/member/copy.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { dropShares } from '../../../src/protocol/registration/registration.ts';
-import { linkStatement, noteWithdrawn, withChain } from '../../../src/protocol/statements/chain.ts';
+import { linkStatement, withChain } from '../../../src/protocol/statements/chain.ts';
 import { decodeMessage, type Message, type MessageType } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { refused } from '../../refusal.ts';
@@ -117,7 +117,11 @@ it.for(['its own', "another's"])('a replaced token displaces no copy that %s suc
   verifyNodeStatement('node/copy', copyBy(b, 1), member.fleet, bench.keys.verify);
   expect(mergeCopies(member, deal.registration, known, [recopy])).toBe(known);
   const { to } = wrapping();
-  noteWithdrawn(member.fleet, site.key.id, { spareIncarnation: 1, identityKey: to, sealingKey: to });
+  member.fleet.successors.noteWithdrawn(site.key.id, {
+    spareIncarnation: 1,
+    identityKey: to,
+    sealingKey: to,
+  });
   expect(mergeCopies(member, deal.registration, known, [recopy])).toEqual([recopy]);
 });
 

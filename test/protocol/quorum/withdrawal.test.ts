@@ -1,4 +1,5 @@
 /** What a certificate that withdraws a spare proves, and whom it binds (docs/spec/spares.md). */
+import { withoutSuccessors } from '../../../src/protocol/fleet/fleet.ts';
 import '../../client/fast-signatures.ts';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +31,7 @@ import {
   type WithdrawalVotes,
 } from '../../../src/protocol/quorum/withdrawal.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
-import { followChain, onFork, pinSuccessors } from '../../../src/protocol/statements/chain.ts';
+import { followChain } from '../../../src/protocol/statements/chain.ts';
 import { encodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, tryVerify } from '../../../src/protocol/statements/signed.ts';
 import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
@@ -70,22 +71,22 @@ const followed = (fleet: Fleet): number[] =>
 test('whatever their order, the latest certificate binds, and no earlier pin undoes it', () =>
   fc.assert(
     fc.property(fc.array(fc.nat(2), { minLength: 1, maxLength: 6 }), (order) => {
-      const fleet = { ...made };
-      pinSuccessors(fleet, site.id, [spares[0]!.identityKey]);
+      const fleet = withoutSuccessors(made);
+      fleet.successors.pin(site.id, [spares[0]!.identityKey]);
       mergeWithdrawals(
         fleet,
         verify,
         order.map((i) => certificates[i]!),
       );
-      for (const i of order) pinSuccessors(fleet, site.id, [spares[i]!.identityKey]);
+      for (const i of order) fleet.successors.pin(site.id, [spares[i]!.identityKey]);
       expect(followed(fleet)).toEqual([Math.max(...order) + 1]);
     }),
     { numRuns: 30 },
   ));
 
 test.for(['signed', 'pinned'])('nothing withdraws a successor that is in force, as %s', async (how) => {
-  const fleet = { ...made };
-  if (how === 'pinned') pinSuccessors(fleet, site.id, [spares[0]!.identityKey], 1);
+  const fleet = withoutSuccessors(made);
+  if (how === 'pinned') fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
   else
     verifyNodeStatement(
       'node/fleet-entry',
@@ -99,7 +100,7 @@ test.for(['signed', 'pinned'])('nothing withdraws a successor that is in force, 
 });
 
 test("a spare's public link does not keep it from being withdrawn", () => {
-  const fleet = { ...made };
+  const fleet = withoutSuccessors(made);
   const forged = { ...request, chain: spares[0]!.chain! };
   expect(() => verifyNodeStatement('node/withdrawal', forged, fleet, verify)).toThrow(/does not verify/);
   expect(mergeWithdrawals(fleet, verify, certificates)).toHaveLength(3);
@@ -116,27 +117,27 @@ test('a certificate needs the site and a quorum for the same withdrawal, within 
     await byBoth({ ordinal: 4 }),
     await byBoth({ spareIncarnation: 2 }),
   ];
-  expect(mergeWithdrawals({ ...made }, verify, invalid)).toEqual([]);
+  expect(mergeWithdrawals(withoutSuccessors(made), verify, invalid)).toEqual([]);
   await expect(replaced(files[3]!)).rejects.toThrow(/can withdraw 3/);
   await expect(certifySpare(succession, own, newSpare(), certificates[0])).rejects.toThrow(/another spare/);
 });
 
 test('a member votes for one replacement, and only a pin of the spare as in force releases it', async () => {
-  const fleet = { ...made };
+  const fleet = withoutSuccessors(made);
   const known = acceptWithdrawal(fleet, verify, request, []);
   expect(acceptWithdrawal(fleet, verify, request, known)).toBe(known);
   const other = await requestWithdrawal(succession, own.sign, newPair().publicKey);
   expect(() => acceptWithdrawal(fleet, verify, other, known)).toThrow(/another replacement/);
   expect(followed(fleet)).toEqual([1]);
-  pinSuccessors(fleet, site.id, [spares[0]!.identityKey], 1);
+  fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
   expect(followed(fleet)).toEqual([0]);
 });
 
 test('a device follows withdrawals across restarts, and reports no fork', async () => {
   const pendingStore = memoryPendingStore();
   const start = () => {
-    const fleet = { ...made };
-    onFork(fleet, () => expect.unreachable());
+    const fleet = withoutSuccessors(made);
+    fleet.successors.onFork(() => expect.unreachable());
     return { fleet, pendingStore };
   };
   const statements = files.map(({ steps }) => steps[0]!.spare);
@@ -188,10 +189,10 @@ test('members keep the copy for the latest spare, in whatever order copies come'
 test('no withdrawn spare is followed, however certificates and pins alternate', () =>
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(2), fc.nat(2)), { maxLength: 4 }), (steps) => {
-      const fleet = { ...made };
+      const fleet = withoutSuccessors(made);
       let known: readonly WithdrawalVotes[] = [];
       for (const [pinned, withdrawn] of steps) {
-        pinSuccessors(fleet, site.id, [spares[pinned]!.identityKey]);
+        fleet.successors.pin(site.id, [spares[pinned]!.identityKey]);
         known = mergeWithdrawals(fleet, verify, [certificates[withdrawn]!], known);
         for (const i of followed(fleet)) expect(known).not.toContain(certificates[i]);
       }
@@ -202,15 +203,15 @@ test('no withdrawn spare is followed, however certificates and pins alternate', 
 test('a device that has restarted still knows which token has taken over', async () => {
   const pendingStore = memoryPendingStore();
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
-  await keepSpares({ fleet: { ...made }, pendingStore }, verify, [steps[1]!.spare]);
-  const fleet = { ...made };
+  await keepSpares({ fleet: withoutSuccessors(made), pendingStore }, verify, [steps[1]!.spare]);
+  const fleet = withoutSuccessors(made);
   expect(await keepSpares({ fleet, pendingStore }, verify, [], certificates)).toEqual([steps[1]!.spare]);
   expect(followed(fleet)).toEqual([0]);
 });
 
 test('a session erases no certificate that another has stored', async () => {
   const pendingStore = memoryPendingStore();
-  const start = () => ({ fleet: { ...made }, pendingStore });
+  const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [early, last] = [start(), start()];
   await keepSpares(early, verify);
   await keepSpares(start(), verify, [], certificates);
@@ -225,7 +226,7 @@ test.for([
   [{ replacement: spares[1]!.identityKey }, /cannot be the replacement/],
   [{ identityKey: spares[3]!.identityKey }, /another spare/],
 ] as const)('a member refuses request %#, which contradicts the first withdrawal', async ([changes, why]) => {
-  const fleet = { ...made };
+  const fleet = withoutSuccessors(made);
   const known = mergeWithdrawals(fleet, verify, certificates.slice(0, 1));
   const second = certificates[1]![0]!;
   const changed = await voteOf(0, second, changes);
@@ -236,7 +237,7 @@ test.for([
 test('a fence, vote or start of the spare each keep a member from voting, and so does being the site', () => {
   const { sequence } = tokens[1]!;
   const check = (changes: object, remembered?: string) => () => {
-    const member = { self: nodes[1]!.id, fleet: { ...made }, verify, ...changes } as Member;
+    const member = { self: nodes[1]!.id, fleet: withoutSuccessors(made), verify, ...changes } as Member;
     const machine = requireNoTakeover(member, request);
     for (let step = machine.next(); !step.done; )
       step = machine.next('node' in step.value && step.value.node === remembered ? sequence : 0n);
@@ -273,26 +274,30 @@ function memoryFile(first?: string) {
 
 test('a core holds a request against the certificates that it has stored', async () => {
   const file = memoryFile();
-  new KnownWithdrawals({ ...made }, verify, file).learn(certificates.slice(0, 1));
+  new KnownWithdrawals(withoutSuccessors(made), verify, file).learn(certificates.slice(0, 1));
   const again = await voteOf(0, certificates[1]![0]!, { ordinal: 1 });
-  expect(() => new KnownWithdrawals({ ...made }, verify, file).accept(again)).toThrow(/more spares/);
+  expect(() => new KnownWithdrawals(withoutSuccessors(made), verify, file).accept(again)).toThrow(
+    /more spares/,
+  );
 });
 
 test('a core does not take a whole file that it cannot parse for an empty one', () => {
-  expect(() => new KnownWithdrawals({ ...made }, verify, memoryFile('{"later":1}'))).toThrow(/withdrawals/);
+  expect(() => new KnownWithdrawals(withoutSuccessors(made), verify, memoryFile('{"later":1}'))).toThrow(
+    /withdrawals/,
+  );
 });
 
 test('each site counts its own withdrawals', async () => {
   const other = await successorsOf(made, nodes[1]!, 1);
   const asked = await requestWithdrawal(other.succession, other.tokens[0]!.sign, newPair().publicKey);
-  expect(acceptWithdrawal({ ...made }, verify, asked, [], certificates)).toEqual([asked]);
+  expect(acceptWithdrawal(withoutSuccessors(made), verify, asked, [], certificates)).toEqual([asked]);
   const votes = [asked, await voteOf(2, asked)];
-  expect(mergeWithdrawals({ ...made }, verify, [votes], certificates)).toContain(votes);
+  expect(mergeWithdrawals(withoutSuccessors(made), verify, [votes], certificates)).toContain(votes);
 });
 
 test('a session erases no statement that shows a takeover', async () => {
   const pendingStore = memoryPendingStore();
-  const start = () => ({ fleet: { ...made }, pendingStore });
+  const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const { steps } = await certifySpare(succession, { ...own, sign: tokens[1]!.sign }, newSpare());
   const early = start();
   await keepSpares(early, verify);
@@ -305,7 +310,7 @@ test('a session erases no statement that shows a takeover', async () => {
 
 test('a session stores a certificate again that another has overwritten', async () => {
   const pendingStore = memoryPendingStore();
-  const start = () => ({ fleet: { ...made }, pendingStore });
+  const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [one, two, last] = [start(), start(), start()];
   await keepSpares(start(), verify, [], certificates.slice(0, 1));
   await Promise.all([
@@ -320,8 +325,8 @@ test('a session stores a certificate again that another has overwritten', async 
 test('a stored vote survives a start with an earlier pin', () => {
   const file = memoryFile();
   const start = (pinned: number) => {
-    const fleet = { ...made };
-    pinSuccessors(fleet, site.id, [spares[pinned]!.identityKey]);
+    const fleet = withoutSuccessors(made);
+    fleet.successors.pin(site.id, [spares[pinned]!.identityKey]);
     return { fleet, known: new KnownWithdrawals(fleet, verify, file) };
   };
   start(1).known.accept(certificates[1]![0]!);
@@ -333,9 +338,9 @@ test('a stored vote survives a start with an earlier pin', () => {
 
 test('a stored vote yields to a pin that names the spare as in force', () => {
   const file = memoryFile();
-  new KnownWithdrawals({ ...made }, verify, file).accept(request);
-  const fleet = { ...made };
-  pinSuccessors(fleet, site.id, [spares[0]!.identityKey], 1);
+  new KnownWithdrawals(withoutSuccessors(made), verify, file).accept(request);
+  const fleet = withoutSuccessors(made);
+  fleet.successors.pin(site.id, [spares[0]!.identityKey], 1);
   new KnownWithdrawals(fleet, verify, file).learn([]);
   expect(followed(fleet)).toEqual([0]);
 });

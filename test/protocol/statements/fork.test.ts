@@ -1,4 +1,5 @@
 /** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryPendingStore } from '../../../src/client/device-state/pending-store.ts';
@@ -7,16 +8,12 @@ import { generateClientKey } from '../../../src/client/login/client-key.ts';
 import { openSession } from '../../../src/client/low-level/open-session.ts';
 import { concatBytes, NO_ID, toBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
-import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
+import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
+import { withoutSuccessors } from '../../../src/protocol/fleet/fleet.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
-import {
-  type Fork,
-  followChain,
-  linkStatement,
-  onFork,
-  pinSuccessors,
-} from '../../../src/protocol/statements/chain.ts';
+import { followChain, linkStatement } from '../../../src/protocol/statements/chain.ts';
+import type { Fork } from '../../../src/protocol/statements/successor-keys.ts';
 import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
 import { successorsOf } from '../../node/server/http/successors.ts';
 import { refused } from '../../refusal.ts';
@@ -48,12 +45,11 @@ test('a chain that leaves the pinned or seen keys is refused and reported, and t
       fc.integer({ min: 1, max: 4 }),
       fc.boolean(),
       async (from, links, isPinned) => {
-        const fleet = { ...made };
+        const fleet = withoutSuccessors(made);
         const forks: Fork[] = [];
-        onFork(fleet, (fork) => forks.push(fork));
+        fleet.successors.onFork((fork) => forks.push(fork));
         if (isPinned)
-          pinSuccessors(
-            fleet,
+          fleet.successors.pin(
             member.id,
             real.slice(1).map(({ identityKey }) => identityKey),
           );
@@ -73,8 +69,8 @@ test('a chain that leaves the pinned or seen keys is refused and reported, and t
   ));
 
 test('a chain whose links do not verify accuses nobody, and pins nothing', () => {
-  const fleet = { ...made };
-  onFork(fleet, () => expect.unreachable());
+  const fleet = withoutSuccessors(made);
+  fleet.successors.onFork(() => expect.unreachable());
   const forged = Uint8Array.from(stray[1]!.chain!).fill(1, 40);
   for (const _ of ['before', 'after']) {
     expect(() => followChain(fleet, member, forged, verify)).toThrow(/does not verify/);
@@ -83,15 +79,15 @@ test('a chain whose links do not verify accuses nobody, and pins nothing', () =>
 });
 
 test('pinned keys take the place of a false chain that came first', () => {
-  const fleet = { ...made };
+  const fleet = withoutSuccessors(made);
   followChain(fleet, member, stray[3]!.chain, verify);
-  pinSuccessors(fleet, member.id, [real[1]!.identityKey]);
+  fleet.successors.pin(member.id, [real[1]!.identityKey]);
   expect(() => followChain(fleet, member, stray[3]!.chain, verify)).toThrow(/second successor/);
   expect(followChain(fleet, member, real[2]!.chain, verify)).toEqual(real[2]!.identityKey);
 });
 
 test("a spare's key counts from the statement that names it, before the spare has signed anything", () => {
-  const fleet = { ...made };
+  const fleet = withoutSuccessors(made);
   const known = mergeSpares(fleet, verify, [real[0]!.spare!.signed]);
   expect(
     mergeSpares(
@@ -105,7 +101,7 @@ test("a spare's key counts from the statement that names it, before the spare ha
 
 test('a device keeps the chain that it has seen, and copies for no other after a restart', async () => {
   const pendingStore = memoryPendingStore();
-  const start = () => ({ fleet: { ...made }, pendingStore });
+  const start = () => ({ fleet: withoutSuccessors(made), pendingStore });
   const [seen, later] = [real[1]!.spare!.signed, real[2]!.spare!.signed];
   await keepSpares(start(), verify, [seen]);
   expect(await keepSpares(start(), verify, [stray[3]!.spare!.signed])).toEqual([seen]);
@@ -113,7 +109,10 @@ test('a device keeps the chain that it has seen, and copies for no other after a
   expect(await keepSpares(start(), verify)).toEqual([later]);
 });
 
-test('an app hears of a fork once, with its proof', async () => {
+test.each([
+  ['as parsed', (entry: FleetEntry) => entry],
+  ['cloned', (entry: FleetEntry) => structuredClone(entry)],
+])('an app hears of a fork once, with its proof: entry %s', async (_, pass) => {
   const template = entryFleet(made.namespace, nodes.length);
   const listed = nodes.map(({ id, identityKey, sealingKey }, i) => ({
     ...template.nodes[i]!,
@@ -123,7 +122,7 @@ test('an app hears of a fork once, with its proof', async () => {
   const fleets = [{ ...template, id: made.id, nodes: listed }];
   const forks: Fork[] = [];
   const { session } = openSession({
-    entry: makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets }),
+    entry: pass(makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets })),
     allowSimulated: true,
     tenant: 'example',
     accessToken: new Secret(`e30.${toBase64url(utf8('{"iss":"https://login.example","sub":"ada"}'))}.AA`),

@@ -25,7 +25,7 @@ import {
   tokensOf,
   withdrawnOf,
 } from '#protocol/spares';
-import { isWithdrawn, matches } from '#protocol/statements';
+import { matches } from '#protocol/statements';
 import type { Config } from '../config/config.ts';
 
 export interface OwnDescription {
@@ -170,7 +170,11 @@ export function requireOwnTokens({ entryFleet, node }: OwnPart, own: OwnDescript
 export function requireKnownWithdrawals(listed: EntryFleet, fleet: Fleet): void {
   for (const node of listed.nodes)
     for (const { spareIncarnation, identityKey, sealingKey } of withdrawnOf(listed, node))
-      if (![identityKey, sealingKey].every((key) => isWithdrawn(fleet, node.id, spareIncarnation, key)))
+      if (
+        ![identityKey, sealingKey].every((key) =>
+          fleet.successors.isWithdrawn(node.id, spareIncarnation, key),
+        )
+      )
         fail(
           'untrue-entry',
           `the entry withdraws a spare, and this node has not seen that: install the newest ${successionFileName(node.name)}`,

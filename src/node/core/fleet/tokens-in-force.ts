@@ -1,7 +1,7 @@
 /** Which token each site has now, as far as this member knows. */
 import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
-import { incarnationOf, knownInForce } from '#protocol/statements';
+import { incarnationOf } from '#protocol/statements';
 import type { SiteToken } from '#protocol/votes';
 import type { MemberDependencies } from '../member/dependencies.ts';
 
@@ -12,7 +12,7 @@ export function incarnationAt(
 ): number {
   if (site === dependencies.self) return incarnationOf(dependencies);
   const named = restored?.tokens.find(({ node }) => node === site);
-  return Math.max(knownInForce(dependencies.fleet, site), named?.incarnation ?? 0);
+  return Math.max(dependencies.fleet.successors.inForce(site), named?.incarnation ?? 0);
 }
 
 /** Leaves out the other sites that the entry states as absent. */

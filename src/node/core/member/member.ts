@@ -24,7 +24,7 @@ import {
   type Summary,
 } from '#protocol/member';
 import { type SlotAddress, slotId } from '#protocol/registration';
-import { decodeMessage, isWithdrawn, type Message } from '#protocol/statements';
+import { decodeMessage, type Message } from '#protocol/statements';
 import { type Counters, copiesIn, isExhausted, registrationOf } from '#protocol/votes';
 import type { CounterLists } from '../counters/counter-lists.ts';
 import { refuseWhileClosed } from '../fleet-snapshots/closed.ts';
@@ -317,7 +317,7 @@ function readHolding(
   const ack = record.activationAck && decodeMessage('node/activation-ack', record.activationAck.bytes);
   const held = own !== undefined && !('hash' in own) && ack?.digest === digest && ack.opened;
   const stored = copiesIn(record.copies).filter(
-    ({ node, recipient, to }) => !isWithdrawn(fleet, node, recipient, to),
+    ({ node, recipient, to }) => !fleet.successors.isWithdrawn(node, recipient, to),
   );
   const copies = fleet.nodes.map(({ id }, i) => {
     const recipients = stored.filter(({ node }) => node === id).map(({ recipient }) => recipient);

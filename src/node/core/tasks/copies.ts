@@ -7,7 +7,6 @@
 import { equalBytes, type Id } from '#protocol/base';
 import { keepOwnCopy, type Proof, shareHolders } from '#protocol/member';
 import type { Spare } from '#protocol/spares';
-import { isWithdrawn } from '#protocol/statements';
 import { copiesIn, registrationOf, weakQuorum } from '#protocol/votes';
 import { presentTokens } from '../fleet/tokens-in-force.ts';
 import type { MemberDependencies } from '../member/dependencies.ts';
@@ -39,7 +38,7 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
 
   /** The succession file may be from before the withdrawal, and that spare may be stolen. */
   const isGivenUp = ({ incarnation, spareSealingKey }: Spare): boolean =>
-    isWithdrawn(dependencies.fleet, dependencies.self, incarnation + 1, spareSealingKey);
+    dependencies.fleet.successors.isWithdrawn(dependencies.self, incarnation + 1, spareSealingKey);
 
   /** If it throws, the cursor stays, and the page is read again. */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {

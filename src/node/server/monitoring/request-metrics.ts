@@ -21,7 +21,7 @@ const KNOWN = new Set<string>([
   ...publicOperations.map((operation) => `/v1/${operation}`),
 ]);
 
-export function createMetrics(token: TokenHealth, admission: Admission): RequestMetrics {
+export function createMetrics(token: () => TokenHealth, admission: Admission): RequestMetrics {
   const registry = processRegistry();
   for (const counter of [storeWrittenBytes, catchUpReadBytes]) registry.registerMetric(counter);
   const duration = new Histogram({
@@ -37,7 +37,7 @@ export function createMetrics(token: TokenHealth, admission: Admission): Request
     registers: [registry],
     collect() {
       this.reset();
-      this.inc(token.calls);
+      this.inc(token().calls);
     },
   });
   new Gauge({
@@ -45,7 +45,7 @@ export function createMetrics(token: TokenHealth, admission: Admission): Request
     help: 'Calls that wait for the token, or run in it',
     registers: [registry],
     collect() {
-      this.set(token.waiting);
+      this.set(token().waiting);
     },
   });
   new Counter({
@@ -54,7 +54,7 @@ export function createMetrics(token: TokenHealth, admission: Admission): Request
     registers: [registry],
     collect() {
       this.reset();
-      this.inc(token.spentMs / 1000);
+      this.inc(token().spentMs / 1000);
     },
   });
   new Gauge({
@@ -64,7 +64,8 @@ export function createMetrics(token: TokenHealth, admission: Admission): Request
     registers: [registry],
     collect() {
       this.reset();
-      if (token.failing !== undefined) this.set({ ...token.failing }, 1);
+      const { failing } = token();
+      if (failing !== undefined) this.set({ ...failing }, 1);
     },
   });
   new Counter({

@@ -21,7 +21,6 @@ import type { CoreOperations } from '../../core/socket/protocol.ts';
 import { Tasks } from '../../core/tasks/tasks.ts';
 import type { CoreClient } from '../core-socket/core-client.ts';
 import { SnapshotAges } from '../fleet-snapshots/ages.ts';
-import type { TokenHealth } from '../http/ports.ts';
 import { startPublicListener } from '../http/public-listener.ts';
 import { logReadiness } from '../http/readiness.ts';
 import { tooFewDescriptors, watchHost } from '../monitoring/host-health.ts';
@@ -147,12 +146,8 @@ export async function startNetwork(server: OpenServer) {
     logger,
   };
   const peer = closers.add(await startPeerListener(vault, forPeers), closeListener);
-  // Each report of the core replaces `latest`, and the listeners must read the newest.
-  const token = new Proxy(core.latest.token, {
-    get: (_, name: keyof TokenHealth) => core.latest.token[name],
-  });
   const admission = new Admission(config.public.latencyTargetMs);
-  const meter = createMetrics(token, admission);
+  const meter = createMetrics(() => core.latest.token, admission);
   const node = {
     vault,
     accessTokens,
@@ -173,7 +168,9 @@ export async function startNetwork(server: OpenServer) {
     pinnedRoot: publicationPolicy(config)?.root,
     databaseCertificateEndsMs: server.databaseCertificateEndsMs,
     publication,
-    token,
+    get token() {
+      return core.latest.token;
+    },
     clock,
     stopping: () => stopping,
     clocks,

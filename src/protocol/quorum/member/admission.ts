@@ -13,7 +13,7 @@
 import type { Id } from '../../base/bytes.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
 import { slotId } from '../../registration/slot.ts';
-import { incarnationOf, knownInForce } from '../../statements/chain.ts';
+import { incarnationOf } from '../../statements/chain.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty, verifyNodeStatement } from '../certificate.ts';
@@ -114,7 +114,7 @@ function ownersIn(
     // Attack: replaced tokens come back, and sign that an account from after their time has no owner.
     .filter(
       (owner) =>
-        incarnationOf(owner) >= knownInForce(fleet, decodeMessage('node/owners', owner.bytes).signer),
+        incarnationOf(owner) >= fleet.successors.inForce(decodeMessage('node/owners', owner.bytes).signer),
     )
     .map((owner) => verifyNodeStatement('node/owners', owner, fleet, member.verify))
     .filter(

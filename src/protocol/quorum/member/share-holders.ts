@@ -1,7 +1,6 @@
 /** Finds the tokens that can open a record which earlier tokens certified (docs/spec/restore.md, "Late records"). */
 import type { Id } from '../../base/bytes.ts';
 import { shareIndex } from '../../fleet/fleet.ts';
-import { isWithdrawn } from '../../statements/chain.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { copiesIn } from '../copies.ts';
 import { registrationOf } from '../proofs.ts';
@@ -29,7 +28,10 @@ export function shareHolders(
     if (incarnation === 0 || voter?.incarnation === incarnation) return true;
     const own = copies.filter((copy) => copy.node === node);
     if (
-      own.some(({ recipient, to }) => recipient === incarnation && !isWithdrawn(fleet, node, recipient, to))
+      own.some(
+        ({ recipient, to }) =>
+          recipient === incarnation && !fleet.successors.isWithdrawn(node, recipient, to),
+      )
     )
       return true;
     // A copy for its spare was made by this token, or by a depositor who sealed the share to it.

@@ -5,13 +5,7 @@
 import { equalBytes } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
 import type { Fleet } from '../../fleet/fleet.ts';
-import {
-  firstOther,
-  INCARNATION_SHIFT,
-  isWithdrawn,
-  knownInForce,
-  noteWithdrawn,
-} from '../../statements/chain.ts';
+import { INCARNATION_SHIFT } from '../../statements/chain.ts';
 import { type Signed, tryVerify, type Verify } from '../../statements/signed.ts';
 import { verifyNodeStatement } from '../certificate.ts';
 import { type Machine, perform } from '../effects.ts';
@@ -55,11 +49,16 @@ export function acceptWithdrawal(
     const one = readWithdrawal([signed]);
     return one.site === site && one.spareIncarnation === spareIncarnation && one.ordinal === ordinal;
   });
-  const fits = [identityKey, replacement].some((key) => firstOther(fleet, site, [...earlierKeys, key]) < 0);
+  const fits = [identityKey, replacement].some(
+    (key) => fleet.successors.firstMismatch(site, [...earlierKeys, key]) < 0,
+  );
   if (!fits || (earlier && !equalBytes(earlier.bytes, request.bytes)))
     fail('not-allowed', 'this node knows another spare of that site, or has voted for another replacement');
   // Verifiers would not follow either certificate, so the spare would keep its voice.
-  if (equalBytes(replacement, identityKey) || isWithdrawn(fleet, site, spareIncarnation, replacement))
+  if (
+    equalBytes(replacement, identityKey) ||
+    fleet.successors.isWithdrawn(site, spareIncarnation, replacement)
+  )
     fail('not-allowed', 'a withdrawn spare cannot be the replacement');
   const isNumberUsed = certificates
     .map(readWithdrawal)
@@ -81,6 +80,6 @@ export function acceptWithdrawal(
 export function recallWithdrawal(fleet: Fleet, verify: Verify, request: Signed): void {
   if (tryVerify(() => acceptWithdrawal(fleet, verify, request, []))) return;
   const withdrawal = readWithdrawal([request]);
-  if (knownInForce(fleet, withdrawal.site) < withdrawal.spareIncarnation)
-    noteWithdrawn(fleet, withdrawal.site, withdrawal);
+  if (fleet.successors.inForce(withdrawal.site) < withdrawal.spareIncarnation)
+    fleet.successors.noteWithdrawn(withdrawal.site, withdrawal);
 }

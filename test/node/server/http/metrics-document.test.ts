@@ -38,7 +38,7 @@ const health: Health = {
 
 async function metrics(): Promise<readonly { name: string; help: string; labels: readonly string[] }[]> {
   const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
-  const meter = createMetrics(token, new Admission(60_000));
+  const meter = createMetrics(() => token, new Admission(60_000));
   const node = {
     ...calm,
     vault: { fleet, health: async () => health } as unknown as ServicePort,

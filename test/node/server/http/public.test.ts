@@ -152,7 +152,7 @@ const serve = async (change: Partial<typeof options> = {}): Promise<Listener> =>
   const listener = await startPublicListener(parts, {
     ...options,
     ...change,
-    meter: createMetrics(token, new Admission(60_000)),
+    meter: createMetrics(() => token, new Admission(60_000)),
   });
   open.push(listener);
   return listener;
@@ -208,7 +208,7 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
       () => false,
     ),
   );
-  const meter = createMetrics(token, admission);
+  const meter = createMetrics(() => token, admission);
   const listener = await startPublicListener({ ...parts, admission }, { ...options, meter });
   open.push(listener);
   const at = `https://127.0.0.1:${listener.address.port}`;
@@ -231,7 +231,7 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
 test('the listener sheds a status before its pass is checked, and logs no more than for any request', async () => {
   const admission = new Admission(60_000);
   const check = vi.fn(accessTokens.check);
-  const meter = createMetrics(token, admission);
+  const meter = createMetrics(() => token, admission);
   const listener = await startPublicListener(
     { ...parts, admission, accessTokens: { check } },
     { ...options, meter },
@@ -504,10 +504,16 @@ describe('anybody may read', () => {
   });
 
   test('the metrics, on a listener of their own', async () => {
-    const metrics = await servePages(operatorPages(createMetrics(token, new Admission(60_000)), parts), {
-      host: '127.0.0.1',
-      port: 0,
-    });
+    const metrics = await servePages(
+      operatorPages(
+        createMetrics(() => token, new Admission(60_000)),
+        parts,
+      ),
+      {
+        host: '127.0.0.1',
+        port: 0,
+      },
+    );
     open.push(metrics);
     const at = `http://127.0.0.1:${metrics.address.port}`;
     expect((await get('/ready', {}, at)).text).toContain('notice-lost: 1 for example');
@@ -542,7 +548,7 @@ test('only a client that says that it verifies chains gets what successors signe
   const replaced = { ...vault, clients: answering(chained), earlierClients: answering(statement), spares };
   const listener = await startPublicListener(
     { ...parts, vault: replaced },
-    { ...options, meter: createMetrics(token, new Admission(60_000)) },
+    { ...options, meter: createMetrics(() => token, new Admission(60_000)) },
   );
   open.push(listener);
   const ask = async (accept: string) =>
@@ -570,7 +576,7 @@ describe('the description of the API', () => {
   });
 
   test('names exactly the routes that exist', () => {
-    const app = publicApp(parts, { ...options, meter: createMetrics(token, new Admission(60_000)) });
+    const app = publicApp(parts, { ...options, meter: createMetrics(() => token, new Admission(60_000)) });
     const layers = app.router.stack.flatMap(({ route }) => (route === undefined ? [] : [route]));
     const real = layers.flatMap((route) => route.stack.map(({ method }) => `${method} ${route.path}`));
     const described = Object.entries(document.paths).flatMap(([path, methods]) =>

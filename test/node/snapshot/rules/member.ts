@@ -2,6 +2,7 @@
  * One member without tasks, peers or files, so that each test can have its own and `npm run mutants` is quick. Its
  * driver, records and counter store are the real ones.
  */
+
 import { vi } from 'vitest';
 import { openPages } from '../../../../src/hsm/counters/pages/open-pages.ts';
 import { CounterLists } from '../../../../src/node/core/counters/counter-lists.ts';
@@ -14,6 +15,7 @@ import { openRecords } from '../../../../src/node/core/store/records.ts';
 import type { Rows, SlotRow } from '../../../../src/node/core/store/tables.ts';
 import { type Id, toHex } from '../../../../src/protocol/base/bytes.ts';
 import type { Restored } from '../../../../src/protocol/fleet/entry-fields.ts';
+import { withoutSuccessors } from '../../../../src/protocol/fleet/fleet.ts';
 import { importProof } from '../../../../src/protocol/quorum/member/restored.ts';
 import { newBank } from '../../../hsm/counters/small.ts';
 import { countersOf } from '../../one-node.ts';
@@ -90,7 +92,7 @@ export async function memberOf(name: TokenName, entry: Entry = {}) {
   });
   const parts = {
     // What a process has learned of successors belongs to this object.
-    fleet: { ...FLEET },
+    fleet: withoutSuccessors(FLEET),
     self: own.node,
     chain: own.chain,
     token,

@@ -1,0 +1,17 @@
+/** An app may pass an entry that came through `structuredClone`, as from a worker or IndexedDB. */
+import { SuccessorKeys } from '../statements/successor-keys.ts';
+import type { EntryFleet, FleetEntry } from './entry.ts';
+import { pinTokens } from './entry-successions.ts';
+import { withoutSuccessors } from './fleet.ts';
+
+/** A clone has lost the `successors` of its fleets. This gives them those that the entry names. */
+export function reviveEntry(entry: FleetEntry): FleetEntry {
+  return { ...entry, fleets: entry.fleets.map(reviveFleet) };
+}
+
+function reviveFleet(listed: EntryFleet): EntryFleet {
+  if (listed.fleet.successors instanceof SuccessorKeys) return listed;
+  const fleet = withoutSuccessors(listed.fleet);
+  pinTokens(fleet, listed);
+  return { ...listed, fleet };
+}
