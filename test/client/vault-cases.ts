@@ -9,7 +9,7 @@ import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 import { SEED, secret } from './rotation/account.ts';
 
-const PASSKEY = {
+export const PASSKEY = {
   name: 'key',
   relyingParty: { id: 'vault.example', name: 'Vault' },
   user: { name: 'a', displayName: 'A' },

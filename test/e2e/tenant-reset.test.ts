@@ -89,7 +89,7 @@ it('without the tenant, the owner can only announce a deposit, and the thief obj
 
 it('one person of the tenant cannot free an account, even together with a support agent', async () => {
   const refused = async () =>
-    (await carol.run([...set, '--new-key', '--freed', at('alone')], { passcode: OWNERS })).err;
+    (await carol.run([...set, '--new-key', '--reset-order', at('alone')], { passcode: OWNERS })).err;
   await signs('ann', 'alone');
   expect(await refused()).toMatch(/not-allowed/);
   await signs('sue', 'alone');
@@ -103,7 +103,7 @@ it('when two people announce the erasure of an account, its owner sees that and 
     { way: 'recovery-code', done: false },
     { way: 'passcode', done: false },
   ];
-  expect(await eraser.json(['delete', '--freed', at('act-of-erin')])).toMatchObject(announced);
+  expect(await eraser.json(['delete', '--reset-order', at('act-of-erin')])).toMatchObject(announced);
   expect((await erin.run(['status'])).out).toContain('ANNOUNCED by your organisation');
   expect((await erin.run(['key'], { passcode: OWNERS })).code).toBe(0);
   // The act lapses after the same time again, so this does not wait for the other tests.
@@ -153,7 +153,7 @@ it('support sees counts, times and announcements of an account, and the lookup i
 
 it("two people of the tenant can let the owner announce the account's deletion", async () => {
   await bothSign('act-of-dave', 'dave', dave);
-  expect(await dave.json(['delete', '--freed', at('act-of-dave')])).toMatchObject([
+  expect(await dave.json(['delete', '--reset-order', at('act-of-dave')])).toMatchObject([
     { way: 'passcode', done: false },
   ]);
 });

@@ -280,8 +280,8 @@ describe(
     it('deletes her account, and neither recovery method opens anything after that', async () => {
       const gone = await phone.json(['delete'], { passcode: '640275', 'recovery-code': code });
       expect(gone).toEqual([
-        { way: 'passcode', done: true },
-        { way: 'recovery-code', done: true },
+        { method: 'passcode', way: 'passcode', done: true },
+        { method: 'recovery-code', way: 'recovery-code', done: true },
       ]);
       for (const secrets of [{ passcode: '640275' }, { 'recovery-code': code }]) {
         expect((await phone.run(restoreTo('alice'), secrets)).err).toMatch(/^error: not-found/m);
@@ -343,7 +343,9 @@ describe(
     it('deleting his account takes effect at once from a device that has made a backup', async () => {
       const bob = await device('bob-2', 'laptop');
       await bob.json(backup('bob-2'), { passcode: PIN });
-      expect(await bob.json(['delete', '--announce'])).toEqual([{ way: 'passcode', done: true }]);
+      expect(await bob.json(['delete', '--announce'])).toEqual([
+        { method: 'passcode', way: 'passcode', done: true },
+      ]);
     });
 
     it('ten wrong guesses lock the account, and the command exits with 4', async () => {

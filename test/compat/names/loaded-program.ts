@@ -91,8 +91,12 @@ async function metrics(): Promise<string[]> {
       ...labelNames.map((label) => `${program} ${name}{${label}}`),
     ]);
   const address = { host: '127.0.0.1', port: 0 };
-  const ofServer = await importFile('src/{node/server,server,host/http,web}/metrics.ts');
-  const ofRequests = await importFile('src/{node/server/request-,server/,host/http/,web/}metrics.ts');
+  const ofServer = await importFile(
+    'src/{node/server/monitoring,node/server,server,host/http,web}/metrics.ts',
+  );
+  const ofRequests = await importFile(
+    'src/{node/server/{,monitoring/}request-,server/,host/http/,web/}metrics.ts',
+  );
   const { createMetrics = ofRequests.makeMeter } = ofRequests;
   if (ofServer.operatorPages) ofServer.operatorPages(createMetrics(unused, unused), unused);
   else await ofServer.startMetricsListener(createMetrics(unused, unused), unused, address);
