@@ -17,11 +17,11 @@ const host = new SoftwareHost(join(folder, 'host'), 0);
 const [image, operators] = [smallImage(join(folder, 'ours'), 1), smallImage(join(folder, 'theirs'), 1, 'x')];
 const slot = { storage: 'hsm', label: 'site' } as const;
 const old = { user: 'the PIN on the cards', officer: 'that of the security officer' };
-const terms = { entry: 'e', witnessRootKey: 'w', releaseKey: 'r', makers: [], waitSeconds: 1 };
+const binding = { entry: 'e', witnessRootKey: 'w', releaseKey: 'r', makers: [], waitSeconds: 1 };
 
 const call = (name: string, argument?: unknown, approval = old.user) =>
   host.agent.call(name, argument, approval);
-const handOver = () => call('take', { slot, old, terms });
+const handOver = () => call('take', { slot, old, terms: binding });
 
 async function opens(whose: 'user' | 'security officer', pin: string): Promise<boolean> {
   const token = tokenIn(host.moduleOf('hsm'), slot, pin);
@@ -43,7 +43,7 @@ async function reset(): Promise<void> {
 }
 
 beforeAll(async () => {
-  await host.manufacture(join(folder, 'maker'));
+  await host.manufacture(join(folder, 'vendor'));
   const token = tokenIn(host.moduleOf('hsm'), slot, old.user);
   await token.initialise({ pin: old.officer }, { pin: old.user });
   for (const spec of Object.values(NODE_KEYS)) await token.createKey(spec);
@@ -81,23 +81,23 @@ test('after a power cut at any step one side can use the token, and the handover
 test('a wrong PIN of either kind changes nothing', async () => {
   await reset();
   for (const wrong of [{ user: 'wrong PIN' }, { officer: 'wrong PIN' }])
-    await expect(call('take', { slot, old: { ...old, ...wrong }, terms })).rejects.toEqual(
+    await expect(call('take', { slot, old: { ...old, ...wrong }, terms: binding })).rejects.toEqual(
       refused('pin-refused'),
     );
   expect(host.agent.statement.custody).toBeUndefined();
   expect(await opens('user', old.user)).toBe(true);
 });
 
-test('a security officer who stays is a way back, and the quote says so', async () => {
+test('a security officer who stays is residual access, and the quote says so', async () => {
   await reset();
-  await call('take', { slot, old: { user: old.user }, terms });
+  await call('take', { slot, old: { user: old.user }, terms: binding });
   expect(host.agent.statement.custody).toMatchObject({
     ...{ isOwn: true, isHandedOver: true },
     waysBack: ['officer', 'copies'],
   });
 });
 
-test('with all cards, the operator can neither sign as the node nor give it new counters or terms', async () => {
+test('with all cards, the operator can neither sign as the node nor give it new counters or another sealed policy', async () => {
   await reset();
   await handOver();
   for (const [name, argument] of [
@@ -106,7 +106,7 @@ test('with all cards, the operator can neither sign as the node nor give it new 
     ['signRequest', toBase64url(utf8(' '.repeat(64)))],
     ['createPages', 4],
     ['createKey', NODE_KEYS.identity.label],
-    ['bind', { ...terms, waitSeconds: 0 }],
+    ['bind', { ...binding, waitSeconds: 0 }],
     ['certifySpare', { sealing: 'x963', token: { model: 'any', class: 'host', simulated: true } }],
   ] as const)
     await expect(call(name, argument), name).rejects.toEqual(refused('not-allowed'));

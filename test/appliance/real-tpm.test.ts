@@ -21,7 +21,7 @@ import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { readPcrs } from '../../src/protocol/trust/quote.ts';
 import { CALLING, FIRMWARES, optionRom, PATHS, program, RETURNING, version } from './firmware.ts';
-import { makersIn, SoftwareHost, smallImage } from './software-host.ts';
+import { SoftwareHost, smallImage, vendorCertificatesIn } from './software-host.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-real-tpm-'));
 const at = (...path: string[]) => join(folder, ...path);
@@ -201,7 +201,7 @@ test('an image has one measurement on all firmwares, and predicts the next one t
     const enrolled = await enrol(other.url);
     expect(enrolled.image).toBe(image.measurement);
     ids.add(enrolled.firmware);
-    const held = { pin: new Secret('the PIN'), terms: NO_ID };
+    const held = { pin: new Secret('the PIN'), sealedFor: NO_ID };
     await new SealedPin(other.tpm, at('seals')).keep(held, imagePcrsOf(next.kernel), programsOf(next.kernel));
     await other.powerOn(next);
     expect((await new SealedPin(other.tpm, at('seals')).open()).pin.reveal()).toBe('the PIN');
@@ -213,7 +213,7 @@ test('an image has one measurement on all firmwares, and predicts the next one t
 test('a ceremony speaks to no host that runs a program before the image, until that is approved', async () => {
   const firmware = FIRMWARES['with a program of its own'];
   await Object.assign(other, { firmware }).boot(image);
-  const location = { url: other.url, images: [image.measurement], makers: makersIn(at('maker')) };
+  const location = { url: other.url, images: [image.measurement], makers: vendorCertificatesIn(at('maker')) };
   const attest = (more: object) =>
     new ApplianceToken('site', { softhsm: '' }, { ...location, ...more } as never, {} as never).attest();
   const firmwarePrograms = [firmware[1]!.digest.toString('hex')];
@@ -234,15 +234,15 @@ test('a TPM with an ECC key and its own intermediate is enrolled, and passes the
     'x509 -new -subj /CN=TPM -force_pubkey ek.pem -CA issuer.pem -CAkey key.pem -extfile extensions -outform der';
   await store('0x1c0000a', execFileSync('openssl', signing.split(' '), { cwd: at('maker') }));
   await tpm2('nvundefine -C p 0x1c00002');
-  const makers = at('maker/swtpm-localca-rootca-cert.pem');
+  const vendors = at('maker/swtpm-localca-rootca-cert.pem');
   const chain = Buffer.concat(
-    [at('maker/issuer.pem'), makers].map((file) => new X509Certificate(readFileSync(file)).raw),
+    [at('maker/issuer.pem'), vendors].map((file) => new X509Certificate(readFileSync(file)).raw),
   );
   await store('0x1c00100', chain.subarray(0, 700));
   await store('0x1c00101', chain.subarray(700));
   await tpm2('nvdefine 0x1c00102 -s 8 -a authread|authwrite|no_da');
   const { certificate, intermediates } = await enrol(other.url);
-  const root = readFileSync(makers, 'utf8');
+  const root = readFileSync(vendors, 'utf8');
   expect([
     isEndorsed(certificate, root, { intermediates }),
     isEndorsed(certificate, root),
@@ -254,8 +254,8 @@ test('a TPM with an ECC key and its own intermediate is enrolled, and passes the
     writeFileSync(at(path), content);
   };
   const errors = async () =>
-    (await checkMachine({ root: folder, tpm2: other.tpm2, makers })).findings.flatMap(({ level, message }) =>
-      level === 'error' ? message : [],
+    (await checkMachine({ root: folder, tpm2: other.tpm2, vendors })).findings.flatMap(
+      ({ level, message }) => (level === 'error' ? message : []),
     );
   expect(await errors()).toEqual(['this system has none']);
   write(EVENT_LOG_FILE, other.eventLog);

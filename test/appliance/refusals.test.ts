@@ -125,7 +125,7 @@ const CASES: Record<Refusal, Case[]> = {
     ({ host }) => host.call('createPages', 1),
     ({ host }) => host.call('createKey', NODE_KEYS.tags.label),
   ],
-  otherTerms: [
+  otherSealedPolicy: [
     ({ host, binding }) => host.call('bind', { ...binding, waitSeconds: 0 }),
     ({ host, binding }) => host.call('bind', { ...binding, policy: { ...POLICY, version: 2 } }),
   ],
@@ -308,7 +308,7 @@ const CASES: Record<Refusal, Case[]> = {
       return offer(fleet, spare);
     },
   ],
-  spareTerms: [withSpare({}, { waitSeconds: 0 })],
+  spareFixedPolicy: [withSpare({}, { waitSeconds: 0 })],
   sparePolicy: [withSpare({}, { policy: { ...POLICY, threshold: 2 } }), withSpare({}, { policy: undefined })],
   spareUsed: [
     async () => {

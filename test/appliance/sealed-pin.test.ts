@@ -18,7 +18,7 @@ const [first, second, third] = [1, 2, 3].map((n) => smallImage(join(folder, `${n
 ];
 /** The longest that cards can hold. */
 const PIN = 'p'.repeat(64);
-const held = { pin: new Secret(PIN), terms: toId('7'.repeat(64)) };
+const held = { pin: new Secret(PIN), sealedFor: toId('7'.repeat(64)) };
 const copy = join(folder, 'copy');
 
 const sealed = (on = host, disk = on.disk) => new SealedPin(on.tpm, disk);
@@ -26,7 +26,7 @@ const open = (on = host, disk = on.disk) =>
   sealed(on, disk)
     .open()
     .then(
-      ({ pin, terms }) => terms === held.terms && pin.reveal() === PIN,
+      ({ pin, sealedFor }) => sealedFor === held.sealedFor && pin.reveal() === PIN,
       () => false,
     );
 async function opensUnder(image: SmallImage, disk = host.disk, alsoExtended?: number): Promise<boolean> {
@@ -43,7 +43,7 @@ function copyDisk(): void {
 }
 
 beforeAll(async () => {
-  for (const one of [host, other]) await one.manufacture(join(folder, 'maker'));
+  for (const one of [host, other]) await one.manufacture(join(folder, 'vendor'));
 });
 afterAll(async () => {
   for (const one of [host, other]) await one.powerOff();

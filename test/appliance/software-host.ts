@@ -23,7 +23,7 @@ import { HostTokens } from '../../src/operator/dev/simulation/tokens.ts';
 import { type Listener, listen } from '../../src/platform/http/listen.ts';
 import { LOADER, optionRom, writeLog } from './firmware.ts';
 
-export { type SmallImage, smallImage, vendorCertificatesIn as makersIn };
+export { type SmallImage, smallImage, vendorCertificatesIn };
 
 export class SoftwareHost extends HostTokens {
   readonly folder: string;
@@ -63,8 +63,8 @@ export class SoftwareHost extends HostTokens {
     return join(this.folder, 'disk');
   }
 
-  manufacture(maker: string): Promise<void> {
-    return manufactureTpm(join(this.folder, 'tpm'), maker);
+  manufacture(vendor: string): Promise<void> {
+    return manufactureTpm(join(this.folder, 'tpm'), vendor);
   }
 
   readonly tpm2: Tpm2 = async (args, input) => {

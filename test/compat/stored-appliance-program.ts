@@ -20,7 +20,7 @@ import { readRelease } from '../../src/operator/deployment/release.ts';
 import { template } from '../../src/operator/deployment/template.ts';
 import { MAIN } from '../../src/operator/local/layout.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
-import { makersIn, SoftwareHost, smallImage } from '../appliance/software-host.ts';
+import { SoftwareHost, smallImage, vendorCertificatesIn } from '../appliance/software-host.ts';
 import { ScriptedPrompter } from '../operator/ceremony/prompter.ts';
 import { example, save } from '../operator/deployment/example.ts';
 
@@ -66,7 +66,7 @@ async function deploy(): Promise<void> {
     host.operatorKey = String(publicKey.export({ type: 'spki', format: 'pem' }));
     await host.boot(image);
   }
-  writeFileSync('makers.pem', makersIn('maker'));
+  writeFileSync('makers.pem', vendorCertificatesIn('maker'));
   const { deployment, release } = await deploymentOf('image-1');
   await hold(1, 'deployment', firstParameters(deployment, release, Date.now()));
 }

@@ -176,7 +176,7 @@ test.each(['thirdParties', 'minCosigners'])("an appliance's sealed digest is the
   });
   const log = { rootFile: 'root', thirdParties: 2, freshnessMs: 5, intervalMs: 0 };
   const sealed = [node.self, entry.line, 'keys', log, 'one', null, settings.cards, true];
-  expect(settings.terms).toBe(hash(utf8(JSON.stringify(sealed))));
+  expect(settings.sealedPolicyDigest).toBe(hash(utf8(JSON.stringify(sealed))));
 });
 
 test('a request to partners keeps its text and its digest', () => {

@@ -47,7 +47,7 @@ afterAll(async () => {
 });
 
 async function boot(site: Site): Promise<void> {
-  await manufactureTpm(join(folder, site.name, 'tpm'), join(folder, 'maker'));
+  await manufactureTpm(join(folder, site.name, 'tpm'), join(folder, 'vendor'));
   const file = join(folder, site.name, 'vm.json');
   const inward = [
     [site.clients, 8443],
@@ -102,7 +102,7 @@ describe('the guide to appliances', { timeout: 3_600_000 }, () => {
       execFileSync('cp', ['--sparse=always', vault('image-1/disk.raw'), join(folder, site.name)]);
       await boot(site);
     }
-    writeFileSync(vault('tpm-makers.pem'), vendorCertificatesIn(join(folder, 'maker')));
+    writeFileSync(vault('tpm-vendors.pem'), vendorCertificatesIn(join(folder, 'vendor')));
 
     const [observer = '', init = ''] = commandsUnder(GUIDE, '2.');
     const observerKey = (await operator.type(observer)).trim();

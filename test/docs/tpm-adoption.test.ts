@@ -22,6 +22,10 @@ test('release 0.4 makes a fleet, and a user deposits a key', LONG, async () => {
   pathWithCommand(folder, MAIN);
   fleet.file.login.minWaitSeconds = undefined;
   await fleet.prepare();
+  // Release 0.4 knows only the old name, which today's command then reads too.
+  const { vendors, ...appliance } = fleet.file.appliance;
+  fleet.file.appliance = { makers: vendors, ...appliance };
+  fleet.save();
   await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
   await fleet.signRoot();
   for (const site of [0, 1, 2]) await fleet.install(site);

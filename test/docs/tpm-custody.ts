@@ -22,7 +22,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     async () => {
       await prepare();
       // As large as a real vendor's bundle.
-      appendFileSync(vault('tpm-makers.pem'), '# a comment\n'.repeat(20_000));
+      appendFileSync(vault('tpm-vendors.pem'), '# a comment\n'.repeat(20_000));
       await operator.type(typed('Start a fleet', 'holdfast deploy ceremony'), room.person);
       expect(globSync('**/token.object', { cwd: vault() }).filter((path) => path.includes('node-'))).toEqual(
         [],
@@ -156,7 +156,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   test('a new policy and a new image wait side by side, and then all hosts take them', LONG, async () => {
     const changePolicy = typed('Change the sealed policy', 'holdfast appliance policy');
     expect(await operator.type(changePolicy)).toContain('that the deployment file describes');
-    appendFileSync(vault('tpm-makers.pem'), readFileSync(vault('ca.pem')));
+    appendFileSync(vault('tpm-vendors.pem'), readFileSync(vault('ca.pem')));
     expect(await operator.type(changePolicy)).toContain('A new policy is proposed');
     const second = await signNextImage();
     expect(await refused(upgrade('node-2'))).toContain('has not approved');

@@ -13,7 +13,7 @@ import { parse, stringify } from 'yaml';
 import { readImage } from '../../src/appliance/image-builder/build.ts';
 import { agentStatus, callAgent } from '../../src/appliance/operator-client/client.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
-import { makersIn } from '../appliance/software-host.ts';
+import { vendorCertificatesIn } from '../appliance/software-host.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder } from './pages.ts';
@@ -206,9 +206,9 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     const observerKey = (await operator.type('holdfast ceremony key --out bea.key')).trim();
     await kind.build(operator, vault(), 1, key);
     for (const [i, port] of agentPorts.entries())
-      hosts.push(await kind.make(join(folder, `host-${i}`), port, vault(), join(folder, 'maker')));
+      hosts.push(await kind.make(join(folder, `host-${i}`), port, vault(), join(folder, 'vendor')));
     for (const host of [0, 1, 2, 3]) await powerOn(host);
-    writeFileSync(vault('tpm-makers.pem'), makersIn(join(folder, 'maker')));
+    writeFileSync(vault('tpm-vendors.pem'), vendorCertificatesIn(join(folder, 'vendor')));
     await operator.type(
       'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=trial -keyout ca-key.pem -out ca.pem',
     );

@@ -48,7 +48,7 @@ export interface Hosts {
   /** Makes `image-SERIAL` in the operator's folder. */
   build(operator: Machine, vault: string, serial: number, operatorKey: string): Promise<void>;
   /** With a new TPM, and `image-1` on its disk. */
-  make(folder: string, agentPort: number, vault: string, maker: string): Promise<Host>;
+  make(folder: string, agentPort: number, vault: string, vendor: string): Promise<Host>;
 }
 
 export const copyDisk = (from: string, to: string): void => {
@@ -65,9 +65,9 @@ export const VIRTUAL_MACHINES: Hosts = {
       `holdfast appliance build ${builtRelease(operator.home)} --out image-${serial} ${cache} ${more}`,
     );
   },
-  async make(folder, agentPort, vault, maker) {
+  async make(folder, agentPort, vault, vendor) {
     const [disk, file] = [join(folder, 'disk.raw'), join(folder, 'vm.json')];
-    await manufactureTpm(join(folder, 'tpm'), maker);
+    await manufactureTpm(join(folder, 'tpm'), vendor);
     copyDisk(join(vault, 'image-1/disk.raw'), disk);
     let machine: ChildProcess | undefined;
     let log = '';
@@ -120,10 +120,10 @@ export const processes = (first = TODAY): Hosts => ({
   async build(_, vault, serial) {
     images[serial] = smallImage(join(vault, `image-${serial}`), serial);
   },
-  async make(folder, agentPort, vault, maker) {
+  async make(folder, agentPort, vault, vendor) {
     const operatorKey = String(execFileSync('openssl', ['pkey', '-in', join(vault, 'ada.key'), '-pubout']));
     const host = new ProcessHost(folder, agentPort, operatorKey, first);
-    await host.software.manufacture(maker);
+    await host.software.manufacture(vendor);
     return host;
   },
 });

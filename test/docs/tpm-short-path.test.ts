@@ -22,7 +22,7 @@ import { parse, stringify } from 'yaml';
 import { fetchStatus } from '../../src/appliance/operator-client/client.ts';
 import { merged } from '../../src/operator/deployment/configs.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
-import { makersIn } from '../appliance/software-host.ts';
+import { vendorCertificatesIn } from '../appliance/software-host.ts';
 import { builtRelease } from '../built-release.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
@@ -152,10 +152,10 @@ test('operator and observer build the same image', LONG, async () => {
 test('one ceremony makes the fleet, its spares and its root', LONG, async () => {
   useImage(at(operator, 'images/image-1'));
   for (const [i, port] of agentPorts.entries()) {
-    hosts.push(await PROCESSES.make(join(folder, `host-${i}`), port, operator.home, join(folder, 'maker')));
+    hosts.push(await PROCESSES.make(join(folder, `host-${i}`), port, operator.home, join(folder, 'vendor')));
     await hosts[i]!.powerOn(sites[i], []);
   }
-  writeFileSync(at(operator, 'tpm-makers.pem'), makersIn(join(folder, 'maker')));
+  writeFileSync(at(operator, 'tpm-vendors.pem'), vendorCertificatesIn(join(folder, 'vendor')));
   expect(await operator.type(typed('4.'), room.person)).toMatch(/witness join.*deploy up/s);
   for (const spare of hosts.slice(3)) await spare.powerOff();
 });

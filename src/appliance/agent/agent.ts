@@ -75,7 +75,7 @@ export class Agent {
   /** Whether a seal or token failed to open, and custodians cannot help. The host then changes nothing. */
   #isLost = false;
   #isOpen = false;
-  /** Whether the node was ready in this boot, and all earlier seals have ended. */
+  /** Whether the node was ready in this boot, and all earlier seals are invalid. */
   #isSettled = false;
   #isStaged = false;
 
@@ -125,7 +125,7 @@ export class Agent {
     let isCustody = false;
     try {
       const opened = await this.#sealed.open();
-      isCustody = opened.terms === 'custody';
+      isCustody = opened.sealedFor === 'custody';
       if (isCustody) await this.#custody.restore(opened);
       else this.#held = opened;
     } catch (error) {
@@ -185,7 +185,7 @@ export class Agent {
       custody,
       state: this.#held ? started : without,
       node: this.#settings.node.id,
-      terms: this.#settings.terms,
+      terms: this.#settings.sealedPolicyDigest,
       login: this.#settings.login,
     };
   }
@@ -216,7 +216,8 @@ export class Agent {
       // File names are not enough. The operator could keep an issuer's keys in a file that matches RELOADED.
       // Without a restart, quotes would then show other keys than the core uses.
       const isSame =
-        settings.terms === this.#settings?.terms && settings.login.digest === this.#settings.login.digest;
+        settings.sealedPolicyDigest === this.#settings?.sealedPolicyDigest &&
+        settings.login.digest === this.#settings.login.digest;
       if (isSame && changed.every((name) => RELOADED.test(name))) {
         this.#settings = settings;
         return this.#machine.apply(settings, this.#custody.state?.slot.storage);
@@ -229,13 +230,13 @@ export class Agent {
   /** Takes a custodian's share. @throws `not-allowed` if none is needed; `malformed` */
   take(share: string): Promise<void> {
     return this.#request(async () => {
-      const { terms, cards } = this.settings;
+      const { sealedPolicyDigest, cards } = this.settings;
       if (this.#held !== undefined) fail('not-allowed', 'this node has its PIN already');
       if (this.statement.state === 'lost') fail('not-allowed', 'no card opens the token of this node');
       this.#collector ??= new ShareCollector({ ...cards, pin: 'user' });
       const pin = await this.#collector.take(share);
       if (pin === undefined) return this.#machine.log('a custodian has come');
-      this.#held = { pin, terms };
+      this.#held = { pin, sealedFor: sealedPolicyDigest };
       this.#isSettled = false;
       await this.#use(this.settings, true);
     });
@@ -274,7 +275,7 @@ export class Agent {
       fail('not-allowed', 'the TPM may still hold the PIN of this token');
     await this.#readSlot(taking.slot);
     if (settings)
-      requireWithin(settings, taking.terms ?? fail('not-allowed', 'this appliance has a node already'));
+      requireWithin(settings, taking.binding ?? fail('not-allowed', 'this appliance has a node already'));
     await this.#machine.stopNode();
     try {
       await this.#custody.take(taking, approval);
@@ -341,8 +342,8 @@ export class Agent {
     this.#collector = undefined;
     const { state } = this.#custody;
     this.#custody.close();
-    if (state) this.#held = state.pending ? undefined : { pin: new Secret(state.pin), terms: 'custody' };
-    else if (this.#held !== undefined && this.#held.terms !== settings.terms) {
+    if (state) this.#held = state.pending ? undefined : { pin: new Secret(state.pin), sealedFor: 'custody' };
+    else if (this.#held !== undefined && this.#held.sealedFor !== settings.sealedPolicyDigest) {
       log('the custodians have not agreed to these settings');
       this.#held = undefined;
     }

@@ -1,4 +1,4 @@
-/** The agent's side of core/counters/anchored-counters.ts. Its state is sealed, so no old disk brings it back. */
+/** The agent's side of counters/anchored-counters.ts. Its state is sealed, so an old disk cannot roll it back. */
 import { type Clock, fail, isoSeconds } from '#protocol/base';
 import { ALLOWANCES } from '#protocol/trust';
 import type { AnchorPort } from '../counters/anchored-counters.ts';

@@ -8,10 +8,10 @@ import { approvalSchema, waitProofSchema } from '../custody/gate.ts';
 import { isErased } from '../custody/state.ts';
 import {
   lastStatement,
-  lineageOf,
   type Takeover,
   takeoverSchema,
   takeoverStatement,
+  tokenLineageOf,
 } from '../custody/succession.ts';
 import type { Anchor } from './anchor.ts';
 import type { Custody } from './custody-driver.ts';
@@ -32,7 +32,8 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
     ),
     /**
      * Seals twice, so that the state stops being the image's own before the new firmware can read it. Otherwise the
-     * operator could cut the power midway, read the secrets under the new firmware, and go on with an own state.
+     * operator could cut the power midway, read the secrets under the new firmware, and then boot the old one, whose
+     * quotes would still say that no other software could have read them.
      */
     admitFirmware: callWith(
       v.strictObject({ firmware: firmwareDigests, proof: waitProofSchema }),
@@ -67,7 +68,7 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
 export type CustodyCall = keyof ReturnType<typeof custodyCalls>;
 
 async function proveTakeover(custody: Custody, succession: string): Promise<Takeover> {
-  const lineage = lineageOf(custody.required, succession);
+  const lineage = tokenLineageOf(custody.required, succession);
   const { lacking = fail('not-allowed', 'the successor does not vote yet, or is still trying its shares') } =
     custody.required;
   const stated = { incarnation: lineage.own.incarnation, lacking };
@@ -93,7 +94,7 @@ async function retire(custody: Custody, succession: string, takeover: Takeover):
     if (custody.required.destroyed === undefined) {
       const signature = await token.sign(
         NODE_KEYS.identity,
-        lastStatement(lineageOf(custody.required, succession)),
+        lastStatement(tokenLineageOf(custody.required, succession)),
       );
       await custody.apply({ kind: 'destroyed', signature: toBase64url(signature) });
     }

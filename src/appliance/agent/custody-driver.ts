@@ -179,7 +179,7 @@ export class Custody {
     if (isErased(this.required)) return;
     if (slot.storage === 'disk') await this.#openDisk(mayRenew);
     if (pending === undefined) return;
-    const { old, officer, terms } = pending;
+    const { old, officer, terms: binding } = pending;
     const { simulated } = await this.use(async (token) => {
       if (old?.officer !== undefined)
         await token.changePin('security officer', new Secret(officer), new Secret(old.officer));
@@ -187,7 +187,7 @@ export class Custody {
       else if (!(await token.readSlot())['initialised']) await token.initialise({ pin: officer }, { pin });
       return token.describe();
     });
-    const contents = terms && (await this.readContents());
+    const contents = binding && (await this.readContents());
     await this.apply({ kind: 'taken', isSimulated: simulated === true, contents });
   }
 

@@ -22,7 +22,7 @@ import { batchQuotes } from './quotes.ts';
 
 /** What the operator may ask of the host itself. */
 export interface Controls {
-  /** PEM. Without one, nobody is the operator. */
+  /** The operator's public key in PEM. Without one, all of the operator's routes refuse. */
   readonly operatorKey: string | undefined;
   /** Of the machine, as its SMBIOS says. */
   readonly vendor?: string | undefined;
@@ -50,7 +50,7 @@ const installation = v.strictObject({
   tokens: v.dictionary(v.pipe(v.string(), v.regex(/^[\w-]+\/\w[\w.-]*$/)), v.string()),
 });
 
-/** What the operator signs to be let in. It is worth nothing at another host, or after a restart. */
+/** The operator signs this to authenticate. It names the TLS certificate, so it is valid for one boot of one host. */
 export const operatorChallenge = (certificate: string): Buffer =>
   Buffer.from(`${STATEMENT_TYPE} operator\n${certificate}`);
 

@@ -14,7 +14,7 @@ import { waitProofSchema } from '../custody/gate.ts';
 import type { Event } from '../custody/machine.ts';
 import { bindingSchema } from '../custody/sealed-policy.ts';
 import { spareOf } from '../custody/state.ts';
-import { lineageOf } from '../custody/succession.ts';
+import { tokenLineageOf } from '../custody/succession.ts';
 import { replacementFor } from '../custody/withdrawal.ts';
 import { endorsementSchema, makeCredential } from '../tpm/endorsement.ts';
 import type { Custody } from './custody-driver.ts';
@@ -32,7 +32,7 @@ const acceptance = v.union([
   v.strictObject({ quote: v.string(), proof: waitProofSchema, replaces: v.optional(v.string()) }),
 ]);
 const certification = v.strictObject({
-  /** The file so far, unless this is the node's first token. */
+  /** The node's succession file, unless this is the node's first token. */
   succession: v.optional(v.string()),
   sealing: v.picklist(SEALING_SUITES),
   token: tokenKind,
@@ -86,9 +86,9 @@ export function tokenCalls(custody: Custody) {
     /** The ceremony carries the result to the spare's TPM, and uses what that decrypts as the nonce of a quote. */
     challenge: callWith(
       v.object({ ...endorsementSchema.entries, makers: v.string() }),
-      async ({ makers, ...spare }) => {
+      async ({ makers: vendors, ...spare }) => {
         const secret = systemRandom(32);
-        await custody.apply({ kind: 'challenge', spare, makers, secret: idFromBytes(secret) });
+        await custody.apply({ kind: 'challenge', spare, vendors, secret: idFromBytes(secret) });
         return toBase64url(await makeCredential(spare, secret));
       },
     ),
@@ -104,7 +104,7 @@ export function tokenCalls(custody: Custody) {
     ),
     requestWithdrawal: callWith(v.string(), (succession) =>
       custody.use(async (token) => {
-        const lineage = lineageOf(custody.required, succession);
+        const lineage = tokenLineageOf(custody.required, succession);
         const sign = (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes);
         return encodeJson(
           signedStatement,
@@ -120,7 +120,7 @@ export function tokenCalls(custody: Custody) {
         const spare = { ...spareOf(custody.required), token: kind };
         const own = { sealing, sign: (bytes: Uint8Array) => token.sign(NODE_KEYS.identity, bytes) };
         return encodeSuccession(
-          await certifySpare(lineageOf(custody.required, succession), own, spare, withdrawal),
+          await certifySpare(tokenLineageOf(custody.required, succession), own, spare, withdrawal),
         );
       }),
     ),

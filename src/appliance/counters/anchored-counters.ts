@@ -20,7 +20,7 @@ import {
 import { ForwardingCounters } from './forwarding-counters.ts';
 import { TpmWriteLimit } from './tpm-write-limit.ts';
 
-/** What the agent keeps under the TPM's counter (appliance/anchor.ts). Sequences are decimal. */
+/** What the agent keeps under the TPM's counter (agent/anchor.ts). Sequences are decimal. */
 export interface AnchorPort extends AllowancePort {
   /** @returns the anchor, and where the last process stopped, which counts for one start only */
   start(): Promise<{ readonly anchor: string; readonly stopped?: string | undefined }>;

@@ -6,13 +6,16 @@ import { NO_ANCHOR } from '../agent/anchor.ts';
 import { bindingSchema } from './sealed-policy.ts';
 import { type CustodyState, type Slot, slotSchema } from './state.ts';
 
-export const takingSchema = v.strictObject({
-  slot: slotSchema,
-  /** The PINs of a token that is not blank. */
-  old: v.optional(v.strictObject({ user: v.string(), officer: v.optional(v.string()) })),
-  /** For a token that has its keys. */
-  terms: v.optional(bindingSchema),
-});
+export const takingSchema = v.renamed(
+  { terms: 'binding' },
+  v.strictObject({
+    slot: slotSchema,
+    /** The PINs of a token that is not blank. */
+    old: v.optional(v.strictObject({ user: v.string(), officer: v.optional(v.string()) })),
+    /** Only for a handover, in which the token has its keys already. */
+    terms: v.optional(bindingSchema),
+  }),
+);
 export type Taking = v.Output<typeof takingSchema>;
 
 export interface NewToken extends Taking {
@@ -22,7 +25,7 @@ export interface NewToken extends Taking {
   readonly random: Random;
 }
 
-/** Fewer than this can be guessed, if the HSM does not lock itself. */
+/** A PIN with fewer bits can be guessed, if the HSM does not lock itself. */
 const PIN_BITS_MIN = 64;
 /** A long PIN of few characters would be weak in an HSM that reads only its beginning. */
 const CHARACTERS_MIN = 10;
@@ -42,22 +45,22 @@ function isGuessable({ length, characters }: NonNullable<Slot['pins']>): boolean
   return characters.length < CHARACTERS_MIN || length * Math.log2(characters.length) < PIN_BITS_MIN;
 }
 
-export function firstState({ slot, old, terms, approval, changesPins, random }: NewToken): CustodyState {
+export function firstState({ slot, old, binding, approval, changesPins, random }: NewToken): CustodyState {
   if (slot.storage === 'disk' && old) fail('not-allowed', 'a token on the disk is always made here');
   const format = pinFormatOf(slot);
   const kept = changesPins ? undefined : old;
-  const waysBack: CustodyState['waysBack'] = [];
-  if (kept || (format && isGuessable(format))) waysBack.push('pin');
-  if (kept || (old && old.officer === undefined)) waysBack.push('officer');
+  const residualAccess: CustodyState['waysBack'] = [];
+  if (kept || (format && isGuessable(format))) residualAccess.push('pin');
+  if (kept || (old && old.officer === undefined)) residualAccess.push('officer');
   return {
     slot,
     pin: kept ? kept.user : generatePin(random, format),
     diskKey: toHex(random(DISK_KEY_BYTES)),
     approval,
-    pending: { old: kept ? { user: kept.user } : old, terms, officer: generatePin(random, format) },
+    pending: { old: kept ? { user: kept.user } : old, terms: binding, officer: generatePin(random, format) },
     isOwn: true,
     isHandedOver: old !== undefined,
-    waysBack,
+    waysBack: residualAccess,
     counters: NO_ANCHOR,
   };
 }

@@ -1,6 +1,6 @@
 /**
  * The one check through which an image, a firmware, a spare or a policy must pass (docs/spec/custody.md, "The gate"). The caller
- * brings all evidence, and the sealed terms and policy judge it. Pure.
+ * brings all evidence, and the host checks it against its sealed policy. Pure.
  */
 import {
   type Change,
@@ -25,7 +25,7 @@ import {
 } from '#protocol/tlog';
 import { parseSignedEntry, type Root, signingFleets } from '#protocol/trust';
 import { refuseUnless } from './refusals.ts';
-import { fleetOf, openWitnessedRoot, type Terms, witnessInForce } from './sealed-policy.ts';
+import { type FixedPolicy, fleetOf, openWitnessedRoot, witnessInForce } from './sealed-policy.ts';
 
 /** A Merkle proof, in base64url. */
 const hashes = v.list(v.text(43), 0, 63);
@@ -55,7 +55,7 @@ export interface LogPosition {
 }
 
 export interface Gate {
-  readonly terms: Terms;
+  readonly fixedPolicy: FixedPolicy;
   readonly policy: CustodyPolicy;
   readonly position?: LogPosition | undefined;
   readonly nonce: Id;
@@ -63,8 +63,8 @@ export interface Gate {
 
 /** @returns the new position @throws as `refuseUnless`; `malformed`, `not-signed` */
 export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosition {
-  const { terms, policy, position } = gate;
-  const id = changeId(fleetOf(terms).id, change);
+  const { fixedPolicy, policy, position } = gate;
+  const id = changeId(fleetOf(fixedPolicy).id, change);
   const { root, head } = openApproval(gate, change, proof);
   if (position !== undefined) {
     const seen = { size: position.size, root: fromBase64url(position.hash) };
@@ -103,13 +103,13 @@ export function passGate(gate: Gate, change: Change, proof: WaitProof): LogPosit
  * Otherwise the operator could show the log as it was before the change was withdrawn.
  */
 export function openApproval(
-  { terms, policy, position, nonce }: Gate,
+  { fixedPolicy, policy, position, nonce }: Gate,
   change: Change,
   approval: Approval,
 ): { root: Root; head: Checkpoint } {
-  const root = openWitnessedRoot(approval.root, terms, policy);
+  const root = openWitnessedRoot(approval.root, fixedPolicy, policy);
   const note = parseNote(approval.head);
-  const prefix = headPrefix(nonce, changeId(fleetOf(terms).id, change));
+  const prefix = headPrefix(nonce, changeId(fleetOf(fixedPolicy).id, change));
   refuseUnless(isSignedBy(note, root.log), 'unsignedHead');
   refuseUnless(note.text.startsWith(prefix), 'staleHead');
   refuseUnless(root.version >= (position?.rootVersion ?? 0), 'oldRoot');
@@ -122,13 +122,18 @@ export function openApproval(
  * @returns the policy with the standby as the witness
  */
 export function replaceWitness(
-  terms: Terms,
+  fixedPolicy: FixedPolicy,
   policy: CustodyPolicy,
   statements: readonly string[],
 ): CustodyPolicy {
   const { origin, standby, cosigners, threshold } = policy;
   refuseUnless(standby !== undefined, 'noStandby');
-  const silence = { origin, witness: witnessInForce(terms, policy), standby, seconds: terms.waitSeconds };
+  const silence = {
+    origin,
+    witness: witnessInForce(fixedPolicy, policy),
+    standby,
+    seconds: fixedPolicy.waitSeconds,
+  };
   const late = cosigners.map(parseVkey).filter((cosigner) => !hasReplaced(cosigner, silence, statements));
   refuseUnless(cosigners.length - late.length >= threshold, 'notReplaced', {
     waitingFor: late.map(({ name }) => name).join(', '),
@@ -147,10 +152,10 @@ function extendsTree({ size, root }: TreeHead, old: TreeHead, proof: readonly st
 }
 
 /** The operator sets the host's clock. So only the cosigners' clocks count, each compared with itself. */
-function requireWaited(notes: readonly Note[], witness: Vkey, { terms, policy }: Gate): void {
+function requireWaited(notes: readonly Note[], witness: Vkey, { fixedPolicy, policy }: Gate): void {
   const secondsLeft = (cosigner: Vkey): number => {
     const times = notes.flatMap((note) => cosignatureTime(note, cosigner) ?? []);
-    return terms.waitSeconds - (times.length > 0 ? Math.max(...times) - Math.min(...times) : 0);
+    return fixedPolicy.waitSeconds - (times.length > 0 ? Math.max(...times) - Math.min(...times) : 0);
   };
   const forWitness = secondsLeft(witness);
   refuseUnless(forWitness <= 0, 'witnessWait', { hoursLeft: Math.ceil(forWitness / 3600) });

@@ -1,6 +1,6 @@
 /**
  * The state machine of TPM custody (docs/spec/custody.md, "Transitions"). It alone decides what a host may do with
- * its token. ../custody.ts seals each new state before it acts on it. Pure.
+ * its token. agent/custody-driver.ts seals each new state before it acts on it. Pure.
  */
 import {
   type Change,
@@ -28,18 +28,26 @@ import { refuseUnless } from './refusals.ts';
 import {
   adoptedPolicy,
   type Binding,
-  digestOf,
+  fixedPolicyDigest,
   fleetOf,
   openWitnessedRoot,
   requireUsable,
   requireWithin,
 } from './sealed-policy.ts';
 import { requireFitSpare, spareChangeOf } from './spare.ts';
-import { boundOf, type CustodyState, classOf, type PublicKeys, policyOf, statementOf } from './state.ts';
-import { lineageOf, requireTakeover, type Takeover } from './succession.ts';
+import {
+  boundOf,
+  type CustodyState,
+  classOf,
+  fixedPolicyOf,
+  type PublicKeys,
+  policyOf,
+  statementOf,
+} from './state.ts';
+import { requireTakeover, type Takeover, tokenLineageOf } from './succession.ts';
 import { afterWithdrawal, requireNoneWithdrawn, requireReplaceable } from './withdrawal.ts';
 
-/** One boot of a host. Only `sealed` outlasts it. */
+/** The state of a host since its boot. Only `sealed` survives a restart. */
 export interface Host extends BootTarget {
   readonly sealed?: CustodyState;
   readonly nonce?: Expiring | undefined;
@@ -63,7 +71,7 @@ export const NONCE_MS = 10 * 60_000;
 /** Long enough to upload an image. */
 export const ADMISSION_MS = 50 * 60_000;
 
-/** What the shell has read from the token. `spare` is its mark, if it certified one before a handover. */
+/** What the driver has read from the token. `spare` has the keys of a spare that it certified before a handover. */
 export type TokenContents = PublicKeys & { readonly spare: string | undefined };
 
 export type Event =
@@ -85,7 +93,7 @@ export type Event =
   | { readonly kind: 'extra-start'; readonly number: number; readonly approval: Approval }
   | { readonly kind: 'change-policy'; readonly policy: CustodyPolicy; readonly proof: WaitProof }
   | { readonly kind: 'replace-witness'; readonly statements: readonly string[] }
-  | { readonly kind: 'challenge'; readonly spare: Endorsement; readonly makers: string; readonly secret: Id }
+  | { readonly kind: 'challenge'; readonly spare: Endorsement; readonly vendors: string; readonly secret: Id }
   | {
       readonly kind: 'accept-spare';
       readonly quote: string;
@@ -101,7 +109,7 @@ export type Event =
   | { readonly kind: 'destroy-data' };
 type EventOf<Kind> = Extract<Event, { kind: Kind }>;
 
-/** Of an event: what it changes in the sealed state, and in the memory. */
+/** What an event changes in the sealed state, and in the agent's memory. */
 type Update = Partial<CustodyState> & { readonly memory?: Omit<Host, keyof BootTarget | 'sealed'> };
 
 interface Context extends Host {
@@ -114,7 +122,7 @@ export const sealedOf = ({ sealed }: Host): CustodyState =>
   sealed ?? fail('missing', 'this appliance holds no token, or its TPM does not release it');
 
 /**
- * @param nowMs by a clock that nobody can set
+ * @param nowMs monotonic time, because the operator can set the wall clock
  * @returns the next host. Its `sealed` is the same object if nothing has to be sealed.
  * @throws why the event is refused. Nothing changes then.
  */
@@ -122,7 +130,7 @@ export function transition(host: Host, event: Event, nowMs: number): Host {
   if (event.kind === 'take') {
     refuseUnless(host.sealed === undefined, 'occupied');
     // Check the policy before the PINs change. A refusal after that would leave the token with new PINs, and unbound.
-    if (event.terms?.policy) requireUsable(event.terms.policy);
+    if (event.binding?.policy) requireUsable(event.binding.policy);
     return { ...host, sealed: firstState(event) };
   }
   const sealed = sealedOf(host);
@@ -172,18 +180,18 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
     case 'change-policy':
       return changePolicy(host, event);
     case 'replace-witness':
-      return { policy: replaceWitness(boundOf(sealed).terms, policyOf(sealed), event.statements) };
+      return { policy: replaceWitness(fixedPolicyOf(sealed), policyOf(sealed), event.statements) };
     case 'challenge':
       return challenge(host, event);
     case 'accept-spare':
       return acceptSpare(host, event);
     case 'withdraw-spare':
-      return afterWithdrawal(sealed, lineageOf(sealed, event.succession), event.votes);
+      return afterWithdrawal(sealed, tokenLineageOf(sealed, event.succession), event.votes);
     case 'took-over':
       return { lacking: event.lacking };
     case 'replaced':
-      requireNoneWithdrawn(sealed, lineageOf(sealed, event.succession));
-      requireTakeover(lineageOf(sealed, event.succession), event.takeover);
+      requireNoneWithdrawn(sealed, tokenLineageOf(sealed, event.succession));
+      requireTakeover(tokenLineageOf(sealed, event.succession), event.takeover);
       return { ...stop(sealed), isRedundant: sealed.isRedundant || event.takeover.lacking === 0 };
     case 'destroyed':
       refuseUnless(sealed.isRedundant === true, 'sharesLacking');
@@ -202,20 +210,23 @@ function updateOf(host: Context, event: Exclude<Event, { kind: 'take' }>): Updat
 }
 
 function taken(
-  { pending, slot, waysBack }: CustodyState,
+  { pending, slot, waysBack: residualAccess }: CustodyState,
   { isSimulated, contents }: EventOf<'taken'>,
 ): Update {
   // A software token outside the encrypted partition is a folder that the operator can copy.
   const copies = isSimulated && slot.storage === 'hsm' ? (['copies'] as const) : [];
   return {
     ...(pending?.terms && contents && boundTo({ ...pending.terms, awaitsFirstSpare: false }, contents)),
-    waysBack: [...waysBack, ...copies],
+    waysBack: [...residualAccess, ...copies],
     pending: undefined,
   };
 }
 
-function boundTo({ policy, awaitsFirstSpare, ...terms }: Binding, { spare, ...keys }: TokenContents): Update {
-  return { bound: { terms, ...keys }, policy, awaitsFirstSpare, spare };
+function boundTo(
+  { policy, awaitsFirstSpare, ...fixedPolicy }: Binding,
+  { spare, ...keys }: TokenContents,
+): Update {
+  return { bound: { terms: fixedPolicy, ...keys }, policy, awaitsFirstSpare, spare };
 }
 
 function bind(sealed: CustodyState, { binding, contents }: EventOf<'bind'>): Update {
@@ -223,7 +234,10 @@ function bind(sealed: CustodyState, { binding, contents }: EventOf<'bind'>): Upd
   if (bound !== undefined) {
     const isSamePolicy =
       (policy && policyDigest(policy)) === (binding.policy && policyDigest(binding.policy));
-    refuseUnless(digestOf(bound.terms) === digestOf(binding) && isSamePolicy, 'otherTerms');
+    refuseUnless(
+      fixedPolicyDigest(bound.terms) === fixedPolicyDigest(binding) && isSamePolicy,
+      'otherSealedPolicy',
+    );
     return {};
   }
   refuseUnless(sealed.isOwn, 'foreignState');
@@ -236,11 +250,11 @@ function bind(sealed: CustodyState, { binding, contents }: EventOf<'bind'>): Upd
 }
 
 function adopt(sealed: CustodyState, { root }: EventOf<'adopt'>): Update {
-  const { terms } = boundOf(sealed);
+  const fixedPolicy = fixedPolicyOf(sealed);
   refuseUnless(sealed.policy === undefined, 'adopted');
   // The image of release 0.4 could still read the state, and would ignore the policy.
   refuseUnless(sealed.images === undefined, 'onTrial');
-  const policy = adoptedPolicy(terms, openWitnessedRoot(root, terms));
+  const policy = adoptedPolicy(fixedPolicy, openWitnessedRoot(root, fixedPolicy));
   requireUsable(policy);
   return { policy };
 }
@@ -249,12 +263,12 @@ function serve(sealed: CustodyState, { settings, time }: EventOf<'serve'>): Upda
   const { config, files, login } = settings;
   refuseUnless(!sealed.isStopped, 'stopped');
   refuseUnless(config.token.label === sealed.slot.label, 'otherLabel', { holds: sealed.slot.label });
-  requireWithin(settings, sealed.pending?.terms ?? boundOf(sealed).terms);
+  requireWithin(settings, sealed.pending?.terms ?? fixedPolicyOf(sealed));
   const file = files[successionFileName(config.self)];
   if (sealed.bound && file !== undefined) {
     // The token's class in this file is not signed. If the operator could claim `device`, the core would not anchor
     // its counters, and the operator could roll them back unnoticed.
-    const claimed = lineageOf(sealed, file).own.token?.class;
+    const claimed = tokenLineageOf(sealed, file).own.token?.class;
     refuseUnless(claimed !== 'device' || classOf(sealed) === 'device', 'otherClass');
   }
   if (login.digest === sealed.login?.digest) return {};
@@ -273,11 +287,11 @@ const refuseWithoutProof = ({ kind }: Change): never =>
   fail('not-allowed', `this ${kind} must wait in the log: ask for a nonce, and bring the proof`);
 
 function gateFor({ sealed, nonce, nowMs }: Context, change: Change): Gate {
-  const { terms } = boundOf(sealed);
+  const fixedPolicy = fixedPolicyOf(sealed);
   const policy = policyOf(sealed);
   const { value, untilMs } = nonce ?? refuseWithoutProof(change);
   refuseUnless(nowMs <= untilMs, 'staleNonce');
-  return { terms, policy, position: sealed.position, nonce: value };
+  return { fixedPolicy, policy, position: sealed.position, nonce: value };
 }
 
 /**
@@ -342,10 +356,10 @@ function changePolicy(host: Context, { policy, proof }: EventOf<'change-policy'>
   return { ...passed, policy, memory: { ...passed.memory, challenge: undefined } };
 }
 
-function challenge({ sealed, nowMs }: Context, { spare, makers, secret }: EventOf<'challenge'>): Update {
-  const vendorRoots = sealed.policy?.vendorRoots ?? boundOf(sealed).terms.makers;
+function challenge({ sealed, nowMs }: Context, { spare, vendors, secret }: EventOf<'challenge'>): Update {
+  const vendorRoots = sealed.policy?.vendorRoots ?? fixedPolicyOf(sealed).makers;
   const { certificate, intermediates } = spare;
-  refuseUnless(isEndorsed(certificate, makers, { intermediates, roots: vendorRoots }), 'otherVendor');
+  refuseUnless(isEndorsed(certificate, vendors, { intermediates, roots: vendorRoots }), 'otherVendor');
   return { memory: { challenge: { ...spare, value: secret, untilMs: nowMs + NONCE_MS } } };
 }
 

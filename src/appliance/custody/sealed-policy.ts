@@ -1,4 +1,7 @@
-/** What a token in TPM custody is bound to, and which settings stay within that. Pure. */
+/**
+ * The sealed policy to which a token in TPM custody is bound, and which settings stay within it. Its `FixedPolicy`
+ * never changes, and formats call it `terms`. Its `CustodyPolicy` can change through the gate. Pure.
+ */
 
 import { parseReleaseKey } from '#node/release';
 import type { CustodyPolicy } from '#protocol/attestation';
@@ -12,42 +15,51 @@ import { cosignersOf, minCosignersOf, openRoot, type Root, tufKeyId } from '#pro
 import { type Settings, withoutHosts } from '../settings/settings.ts';
 import { refuseUnless } from './refusals.ts';
 
-const termsSchema = v.strictObject({
+const fixedPolicySchema = v.strictObject({
   /** The line of the fleet's first entry, `withoutHosts`. */
   entry: v.string(),
   /** In base64url. */
   witnessRootKey: v.string(),
   waitSeconds: v.int(0),
-  /** As at the first ceremony. These two only go into an adopted policy, which then takes their place. */
+  /**
+   * The release key and the digests of the TPM vendors' roots, as at the first ceremony. They count only until the
+   * token has a `CustodyPolicy`.
+   */
   releaseKey: v.string(),
   makers: v.array(v.string()),
 });
-export type Terms = v.Output<typeof termsSchema>;
+export type FixedPolicy = v.Output<typeof fixedPolicySchema>;
 
-/** What a ceremony binds a token to. One of release 0.4 sends only the terms. */
+/** What a ceremony binds a token to. A ceremony of release 0.4 sends only the fixed policy. */
 export const bindingSchema = v.strictObject({
-  ...termsSchema.entries,
+  ...fixedPolicySchema.entries,
   policy: v.optional(custodyPolicy),
   awaitsFirstSpare: v.optional(v.boolean()),
 });
 export type Binding = v.Output<typeof bindingSchema>;
 
-export const digestOf = ({ entry, witnessRootKey, releaseKey, makers, waitSeconds }: Terms): Id =>
-  hash(utf8(JSON.stringify([entry, witnessRootKey, releaseKey, makers, waitSeconds])));
+export const fixedPolicyDigest = ({
+  entry,
+  witnessRootKey,
+  releaseKey,
+  makers: vendorRoots,
+  waitSeconds,
+}: FixedPolicy): Id =>
+  hash(utf8(JSON.stringify([entry, witnessRootKey, releaseKey, vendorRoots, waitSeconds])));
 
-export const fleetOf = ({ entry }: Terms): Fleet =>
+export const fleetOf = ({ entry }: FixedPolicy): Fleet =>
   parseEntry(entry).fleets[0]?.fleet ?? fail('alarm', 'an entry without a fleet');
 
-export const witnessOf = ({ witnessRootKey }: Terms): Id =>
+export const witnessOf = ({ witnessRootKey }: FixedPolicy): Id =>
   tufKeyId(Buffer.from(witnessRootKey, 'base64url'));
 
-export const witnessInForce = (terms: Terms, policy?: CustodyPolicy): Id =>
-  policy?.successors?.at(-1) ?? witnessOf(terms);
+export const witnessInForce = (fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Id =>
+  policy?.successors?.at(-1) ?? witnessOf(fixedPolicy);
 
 /** @param policy without it, the root must be one of the first witness */
-export function openWitnessedRoot(text: string, terms: Terms, policy?: CustodyPolicy): Root {
+export function openWitnessedRoot(text: string, fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Root {
   const root = openRoot(text);
-  refuseUnless(hasWitness(root, witnessInForce(terms, policy)), 'otherWitness');
+  refuseUnless(hasWitness(root, witnessInForce(fixedPolicy, policy)), 'otherWitness');
   return root;
 }
 
@@ -55,13 +67,13 @@ export function openWitnessedRoot(text: string, terms: Terms, policy?: CustodyPo
  * The policy for a token that release 0.4 bound without one. That release demanded one cosigner, so the threshold
  * is 1.
  */
-export function adoptedPolicy({ makers, releaseKey }: Terms, root: Root): CustodyPolicy {
+export function adoptedPolicy({ makers: vendorRoots, releaseKey }: FixedPolicy, root: Root): CustodyPolicy {
   return {
     version: 1,
     origin: root.log.name,
     cosigners: cosignersOf(root).map(({ text }) => text),
     threshold: 1,
-    vendorRoots: makers.map(toId),
+    vendorRoots: vendorRoots.map(toId),
     releaseKey: releaseKey.trim(),
     isAdopted: true,
   };
@@ -90,10 +102,10 @@ export function requireUsable({
  * @throws `not-allowed` if these settings would make the node trust another witness or fleet than the sealed ones,
  *   or need no cosigner
  */
-export function requireWithin({ files, config, entry }: Settings, terms: Terms): void {
+export function requireWithin({ files, config, entry }: Settings, fixedPolicy: FixedPolicy): void {
   const transparency =
     config.transparency ?? fail('not-allowed', 'TPM custody needs a logged fleet: holdfast deploy root');
-  openWitnessedRoot(files[transparency.rootFile] ?? '', terms);
+  openWitnessedRoot(files[transparency.rootFile] ?? '', fixedPolicy);
   refuseUnless(minCosignersOf(transparency) >= 1, 'noCosigner');
-  refuseUnless(withoutHosts(entry) === terms.entry, 'otherEntry');
+  refuseUnless(withoutHosts(entry) === fixedPolicy.entry, 'otherEntry');
 }

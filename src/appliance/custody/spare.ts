@@ -15,14 +15,14 @@ export function requireFitSpare(
   refuseUnless(booted === image, 'spareImage');
   if (spare?.bound === undefined) return fail('not-allowed', "the spare's host has no finished token");
   refuseUnless(spare.isOwn, 'spareState');
-  refuseUnless(spare.bound.terms === own.bound?.terms, 'spareTerms');
+  refuseUnless(spare.bound.terms === own.bound?.terms, 'spareFixedPolicy');
   refuseUnless(spare.gate?.policy === own.gate?.policy, 'sparePolicy');
   const { phase, spare: next, awaitsFirstSpare } = spare.gate ?? {};
   refuseUnless(phase === 'active' && next === undefined && !awaitsFirstSpare, 'spareUsed');
   // Whoever had the PIN before a handover may have put keys of their own into the token. A security officer could
   // do the same, so a handover counts as that kind of residual access.
-  const waysBack = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
-  const further = waysBack.filter((method) => !own.waysBack.includes(method));
+  const residualAccess = spare.isHandedOver ? [...spare.waysBack, 'officer' as const] : spare.waysBack;
+  const further = residualAccess.filter((access) => !own.waysBack.includes(access));
   refuseUnless(further.length === 0, 'spareAccess', { further: further.join(', ') });
 }
 
@@ -36,7 +36,7 @@ export function spareChangeOf(
 ): SpareChange {
   if (!held?.bound || !held.gate) return fail('not-allowed', "the spare's host has no finished token");
   const { identityKey, sealingKey } = held.bound;
-  const { storage, waysBack } = held;
+  const { storage, waysBack: residualAccess } = held;
   const { tokenClass } = held.gate;
   return {
     kind: 'spare',
@@ -45,7 +45,7 @@ export function spareChangeOf(
     sealingKey,
     storage,
     tokenClass,
-    waysBack,
+    waysBack: residualAccess,
     attestationKey,
     endorsement,
     firmware,

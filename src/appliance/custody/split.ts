@@ -46,7 +46,10 @@ export function secretsPartOf(
   return isRecent && isDeepStrictEqual(at(before.counters.ranMs), before) ? before : at(ranMs);
 }
 
-/** Without a fresh anchor, the ceiling takes its place. Every copy of the token is below that. */
+/**
+ * If the anchor file is lost or stale, the sealed ceiling becomes the anchor. The operator gains nothing by deleting
+ * the file, because every copy of the token then counts as rolled back.
+ */
 export function joinParts(
   { anchorKey: _, ...state }: SecretsPart,
   fresh: AnchorPart | undefined,

@@ -16,7 +16,7 @@ import type { AnchorState } from '../agent/anchor.ts';
 import type { BootTarget } from '../firmware/boot.ts';
 import { measurementOf } from '../image/measure.ts';
 import type { LogPosition } from './gate.ts';
-import { type Binding, digestOf, type Terms, witnessOf } from './sealed-policy.ts';
+import { type Binding, type FixedPolicy, fixedPolicyDigest, witnessOf } from './sealed-policy.ts';
 
 const { slot, serial, hardware, pins } = hsmLocation.entries;
 /** Where the token is. The image decides on the module. */
@@ -41,9 +41,10 @@ export interface OldPins {
   readonly officer?: string | undefined;
 }
 
+/** Stored as JSON under these names. `waysBack` is the residual access. */
 export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver' | 'isOwn'> {
   readonly slot: Slot;
-  /** Both are empty once they are erased. */
+  /** The PIN and the key of the token's partition are empty once the host has erased them. */
   readonly pin: string;
   readonly diskKey: string;
   /**
@@ -51,11 +52,14 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
    * to a call.
    */
   readonly approval: string;
-  /** Set until the token has its new PINs. Removing it discards the security officer's PIN for good. */
+  /**
+   * Set until the token has its new PINs. Removing it discards the security officer's PIN for good.
+   * `terms` is the binding that a token with keys then gets.
+   */
   readonly pending?:
     | { readonly officer: string; readonly old?: OldPins | undefined; readonly terms?: Binding | undefined }
     | undefined;
-  readonly bound?: PublicKeys & { readonly terms: Terms };
+  readonly bound?: PublicKeys & { readonly terms: FixedPolicy };
   readonly policy?: CustodyPolicy | undefined;
   readonly position?: LogPosition;
   readonly awaitsFirstSpare?: boolean | undefined;
@@ -66,7 +70,7 @@ export interface CustodyState extends Pick<HeldToken, 'waysBack' | 'isHandedOver
   readonly withdrawn?: readonly string[];
   /** During an upgrade: the PCRs of both images, in base64url. */
   readonly images?: readonly string[] | undefined;
-  /** What each of the two adds to PCR 4. Release 0.4 kept none, and a firmware with the standard events needs none. */
+  /** What each of these images adds to PCR 4. Release 0.4 kept none, and a firmware with the standard events needs none. */
   readonly programs?: readonly (readonly Id[])[] | undefined;
   /** During a firmware update: the old and the new one. */
   readonly firmwares?: readonly Firmware[] | undefined;
@@ -92,6 +96,9 @@ export const classOf = ({ slot: where }: CustodyState): 'device' | 'host' => whe
 /** @throws `not-allowed` */
 export const boundOf = ({ bound }: CustodyState): NonNullable<CustodyState['bound']> =>
   bound ?? fail('not-allowed', 'this token belongs to no fleet yet');
+
+/** @throws `not-allowed` */
+export const fixedPolicyOf = (state: CustodyState): FixedPolicy => boundOf(state).terms;
 
 /** @throws `not-allowed` */
 export const policyOf = ({ policy }: CustodyState): CustodyPolicy =>
@@ -126,7 +133,7 @@ export function statementOf(state: CustodyState): HeldToken {
     waysBack: state.waysBack,
     isHandedOver: state.isHandedOver,
     isOwn: state.isOwn,
-    bound: bound && { ...bound, terms: digestOf(bound.terms), waitSeconds: bound.terms.waitSeconds },
+    bound: bound && { ...bound, terms: fixedPolicyDigest(bound.terms), waitSeconds: bound.terms.waitSeconds },
     unverifiedStarts: counters.unverifiedStarts,
     unverifiedAt: counters.unverified.map(({ at }) => at),
     gate: {

@@ -12,7 +12,7 @@ import {
 import { encodeMessage, keyId, verifyP256 } from '#protocol/statements';
 import { refuseUnless } from './refusals.ts';
 import { fleetOf } from './sealed-policy.ts';
-import { boundOf, type CustodyState } from './state.ts';
+import { boundOf, type CustodyState, fixedPolicyOf } from './state.ts';
 
 /** `node/takeover`, with its signature in base64url. */
 export const takeoverSchema = v.strictObject({
@@ -22,14 +22,15 @@ export const takeoverSchema = v.strictObject({
 });
 export type Takeover = v.Output<typeof takeoverSchema>;
 
-export interface Lineage extends Succession {
+/** All tokens of a node, from its first to its newest spare, and which of them this host has. */
+export interface TokenLineage extends Succession {
   readonly own: Incarnation;
 }
 
 /** @param file the node's succession file, if it has one @throws as `parseSuccession`; `not-allowed` */
-export function lineageOf(state: CustodyState, file: string | undefined): Lineage {
+export function tokenLineageOf(state: CustodyState, file: string | undefined): TokenLineage {
   const bound = boundOf(state);
-  const fleet = fleetOf(bound.terms);
+  const fleet = fleetOf(fixedPolicyOf(state));
   const identityKey = fromBase64url(bound.identityKey);
   const succession =
     file === undefined
@@ -52,7 +53,7 @@ export function takeoverStatement(
  * Checks that a later token of this node has signed the takeover. The chain to it includes a link that this token
  * signed, so somebody with an earlier token's PIN cannot invent that successor.
  */
-export function requireTakeover(lineage: Lineage, takeover: Takeover): void {
+export function requireTakeover(lineage: TokenLineage, takeover: Takeover): void {
   const successor = lineage.incarnations[takeover.incarnation];
   const isSigned =
     successor !== undefined &&
@@ -65,5 +66,5 @@ export function requireTakeover(lineage: Lineage, takeover: Takeover): void {
   refuseUnless(isSigned, 'noTakeover');
 }
 
-export const lastStatement = ({ fleet, node, own }: Lineage): Uint8Array =>
+export const lastStatement = ({ fleet, node, own }: TokenLineage): Uint8Array =>
   destroyedStatement(fleet.id, node, own);

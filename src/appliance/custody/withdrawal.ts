@@ -4,7 +4,7 @@ import { verifyP256, WITHDRAWALS_MAX } from '#protocol/statements';
 import { verifyWithdrawal, type WithdrawalVotes } from '#protocol/votes';
 import { refuseUnless } from './refusals.ts';
 import { type CustodyState, spareOf } from './state.ts';
-import type { Lineage } from './succession.ts';
+import type { TokenLineage } from './succession.ts';
 
 /** Encodes a spare's keys as `CustodyState.spare` does. */
 const nameOf = ({ identityKey, sealingKey }: ReturnType<typeof spareOf>): string =>
@@ -23,7 +23,7 @@ export function requireReplaceable(state: CustodyState, replaces: string, replac
  * Checks that the last token of the lineage is this token's spare, and that a replacement has passed the gate.
  * @returns the replacement's identity key
  */
-export function replacementFor(state: CustodyState, { own, incarnations }: Lineage): Uint8Array {
+export function replacementFor(state: CustodyState, { own, incarnations }: TokenLineage): Uint8Array {
   const [spare, later] = incarnations.slice(own.incarnation + 1);
   refuseUnless(!state.isStopped, 'stopped');
   refuseUnless(spare !== undefined && nameOf(spare) === state.spare && later === undefined, 'otherSpare');
@@ -31,10 +31,10 @@ export function replacementFor(state: CustodyState, { own, incarnations }: Linea
   return spareOf({ spare: state.replacement }).identityKey;
 }
 
-/** The certificate makes the replacement the token's spare. Repeating it changes nothing. */
+/** Verifies the nodes' votes for the withdrawal, and makes the replacement the token's spare. Repeating it changes nothing. */
 export function afterWithdrawal(
   state: CustodyState,
-  lineage: Lineage,
+  lineage: TokenLineage,
   votes: WithdrawalVotes,
 ): Partial<CustodyState> {
   const { withdrawn = [] } = state;
@@ -50,7 +50,7 @@ export function afterWithdrawal(
  * Refuses a lineage that contains a withdrawn spare, whose link still verifies. Otherwise the operator could show
  * an old succession file and a takeover by that spare, and the token in force would destroy its keys.
  */
-export function requireNoneWithdrawn({ withdrawn = [] }: CustodyState, { incarnations }: Lineage): void {
+export function requireNoneWithdrawn({ withdrawn = [] }: CustodyState, { incarnations }: TokenLineage): void {
   refuseUnless(
     !incarnations.some((incarnation) => withdrawn.includes(nameOf(incarnation))),
     'withdrawnSpare',

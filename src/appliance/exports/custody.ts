@@ -1,7 +1,7 @@
 /** The rules of TPM custody that the operator's tools apply before a host does. */
 
 export { type Approval, passGate, type WaitProof } from '../custody/gate.ts';
-export { adoptedPolicy, type Binding, digestOf, requireUsable } from '../custody/sealed-policy.ts';
+export { adoptedPolicy, type Binding, fixedPolicyDigest, requireUsable } from '../custody/sealed-policy.ts';
 export { spareChangeOf } from '../custody/spare.ts';
 export type { Slot } from '../custody/state.ts';
 export type { Takeover } from '../custody/succession.ts';

@@ -2,7 +2,7 @@
 import { X509Certificate } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { MAKERS_BYTES_MAX } from '#hsm/config';
+import { VENDORS_BYTES_MAX } from '#hsm/config';
 import { readBytes, readText } from '#platform/system';
 import { fail, HoldfastError } from '#protocol/base';
 import { certificatesInDer } from '../tpm/endorsement.ts';
@@ -24,10 +24,10 @@ export function readVendorCertificates(path: string, key: string): VendorCertifi
   const pem = [...new Set(read.map((result) => result.pem))].filter((text) => text !== '').join('\n');
   const unreadable = read.flatMap((result) => result.unreadable);
   if (pem === '') fail('configuration', `${key}: ${unreadable[0] ?? `${path} is empty`}`);
-  if (Buffer.byteLength(pem) > MAKERS_BYTES_MAX)
+  if (Buffer.byteLength(pem) > VENDORS_BYTES_MAX)
     fail(
       'configuration',
-      `${key}: ${path} has more than ${MAKERS_BYTES_MAX} bytes as PEM: keep only your vendors`,
+      `${key}: ${path} has more than ${VENDORS_BYTES_MAX} bytes as PEM: keep only your vendors`,
     );
   return { pem, unreadable };
 }

@@ -22,7 +22,7 @@ export class CustodyStore {
     this.#anchorFile = new AnchorFile(tpm, folder);
   }
 
-  /** @param onUnmended is told why a damaged copy stays so. The next `save` tries again. */
+  /** @param onUnmended gets the error if a damaged copy cannot be rewritten. The next `save` tries again. */
   async load(
     { pin, isCommitted, isMirrored }: OpenedPin,
     onUnmended: (error: Error) => void,
@@ -77,6 +77,6 @@ export class CustodyStore {
 
   #sealingOf(secrets: SecretsPart): Sealing {
     const pin = new Secret(encodeState(secrets, this.#tpm.imageKey));
-    return { held: { pin, terms: 'custody' }, targets: readersOf(secrets, this.#tpm.boot) };
+    return { held: { pin, sealedFor: 'custody' }, targets: readersOf(secrets, this.#tpm.boot) };
   }
 }

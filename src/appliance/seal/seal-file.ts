@@ -13,8 +13,8 @@ import type { Sealed } from '../tpm/tpm.ts';
 
 export interface HeldPin {
   readonly pin: Secret<string>;
-  /** With `custody`, `pin` is the sealed state of custody-store.ts. */
-  readonly terms: Id | 'custody';
+  /** The digest of the sealed policy that custodians agreed to. With `custody`, `pin` is the state of custody-store.ts. */
+  readonly sealedFor: Id | 'custody';
 }
 
 /** The label is not authenticated. It only helps to tell an honest operator why a seal does not open. */
@@ -33,9 +33,12 @@ const NONCE = Buffer.alloc(12);
 const DAMAGED = 'the seal is damaged';
 
 /** @param sealed the key, as the TPM has sealed it */
-export function encodeSeal({ pin, terms }: HeldPin, key: Buffer, sealed: Sealed, label: Label): string {
+export function encodeSeal({ pin, sealedFor }: HeldPin, key: Buffer, sealed: Sealed, label: Label): string {
   const cipher = createCipheriv(CIPHER, key, NONCE);
-  const ciphertext = Buffer.concat([cipher.update(JSON.stringify([terms, pin.reveal()])), cipher.final()]);
+  const ciphertext = Buffer.concat([
+    cipher.update(JSON.stringify([sealedFor, pin.reveal()])),
+    cipher.final(),
+  ]);
   const fields = [
     sealed.public,
     sealed.private,
@@ -63,8 +66,8 @@ export function parseSeal(text: string): SealFile {
 export function decryptSeal({ ciphertext, tag }: SealFile, key: Buffer): HeldPin {
   try {
     const cipher = createDecipheriv(CIPHER, key, NONCE, { authTagLength: 16 }).setAuthTag(tag);
-    const [terms, pin] = JSON.parse(String(Buffer.concat([cipher.update(ciphertext), cipher.final()])));
-    return { terms, pin: new Secret(pin) };
+    const [sealedFor, pin] = JSON.parse(String(Buffer.concat([cipher.update(ciphertext), cipher.final()])));
+    return { sealedFor, pin: new Secret(pin) };
   } catch {
     // Leave out the original error, because a JSON parser's message can quote the secret.
     return fail('malformed', DAMAGED);

@@ -138,7 +138,7 @@ export class SealedPin {
     const events = firmwareId(firmware) === firmwareId(boot.firmware) ? boot.events : [];
     const key = randomBytes(32);
     const sealed = await this.#tpm.seal(key, pcrsOf(target), limit);
-    return encodeSeal(held, key, sealed, { isCustody: held.terms === 'custody', firmware, events });
+    return encodeSeal(held, key, sealed, { isCustody: held.sealedFor === 'custody', firmware, events });
   }
 
   /**

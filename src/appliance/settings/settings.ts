@@ -49,7 +49,7 @@ export interface Settings extends v.Output<typeof applianceSchema> {
    * The digest of the sealed policy: all settings that decide whom the core trusts, and who gets the PIN.
    * Custodians compare it with their own copy. If it changes, they must give their shares again.
    */
-  readonly terms: Id;
+  readonly sealedPolicyDigest: Id;
 }
 
 /** The fleet entry without its `host` members, so that it stays the same when a host is enrolled again. */
@@ -92,7 +92,7 @@ export function parseSettings(files: SettingsFiles): Settings {
     freshnessMs: transparency.freshnessMs,
     intervalMs: 0,
   };
-  const terms = [
+  const sealedPolicy = [
     self,
     withoutHosts(entry),
     releaseKeys,
@@ -112,7 +112,7 @@ export function parseSettings(files: SettingsFiles): Settings {
     releaseKeys,
     login: loginSettingsOf(tenants, files),
     cards,
-    terms: hash(utf8(JSON.stringify(terms))),
+    sealedPolicyDigest: hash(utf8(JSON.stringify(sealedPolicy))),
   };
 }
 

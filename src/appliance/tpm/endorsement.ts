@@ -47,8 +47,8 @@ export function certificatesInDer(bytes: Uint8Array): Buffer[] {
 }
 
 /** @returns the SHA-256 of each root certificate in the PEM */
-export const rootsOf = (makers: string): string[] =>
-  certificatesIn(makers).flatMap((certificate) =>
+export const rootsOf = (vendors: string): string[] =>
+  certificatesIn(vendors).flatMap((certificate) =>
     certificate.verify(certificate.publicKey) ? hash(certificate.raw) : [],
   );
 
@@ -79,14 +79,14 @@ function isForEndorsementKey({ ca, keyUsage: extendedKeyUsage, raw }: X509Certif
 }
 
 interface PathOptions extends Pick<TpmCertificates, 'intermediates'> {
-  /** By default all those in `makers`, and never one that the TPM brings. */
+  /** By default all those in `vendors`, and never one that the TPM brings. */
   readonly roots?: readonly string[];
 }
 
 /** @param vendors PEM: roots, and the authorities between them and TPMs */
-export function isEndorsed(certificate: string, makers: string, options?: PathOptions): boolean {
+export function isEndorsed(certificate: string, vendors: string, options?: PathOptions): boolean {
   return (
-    hasVendorRoot(certificate, makers, options) &&
+    hasVendorRoot(certificate, vendors, options) &&
     isForEndorsementKey(parseCertificate(fromBase64url(certificate)))
   );
 }
@@ -97,13 +97,13 @@ export function isEndorsed(certificate: string, makers: string, options?: PathOp
  */
 export function hasVendorRoot(
   certificate: string,
-  makers: string,
-  { intermediates = '', roots = rootsOf(makers) }: PathOptions = {},
+  vendors: string,
+  { intermediates = '', roots = rootsOf(vendors) }: PathOptions = {},
 ): boolean {
   const kept = certificatesInDer(fromBase64url(intermediates)).flatMap(
     (der) => tryVerify(() => parseCertificate(der)) ?? [],
   );
-  const authorities = [...certificatesIn(makers), ...kept].filter(({ ca }) => ca);
+  const authorities = [...certificatesIn(vendors), ...kept].filter(({ ca }) => ca);
   // Validity dates are not checked: a TPM outlives its certificate, and a transcript must verify for good.
   const issuersOf = (below: X509Certificate): X509Certificate[] =>
     authorities.filter((authority) => below.checkIssued(authority) && below.verify(authority.publicKey));

@@ -54,11 +54,11 @@ export {
   applianceLocation,
   hsmLocation,
   location,
-  MAKERS_BYTES_MAX,
   moduleEnvironment,
   type PinFormat,
   resolveLocation,
   SOFTHSM_MODULE,
   type TokenLocation,
   useSoftHsmBeside,
+  VENDORS_BYTES_MAX,
 } from '../provisioning/locations.ts';

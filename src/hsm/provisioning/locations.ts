@@ -18,7 +18,7 @@ export interface PinFormat {
 }
 
 /** The certificates of one TPM vendor take up to 240 kB. */
-export const MAKERS_BYTES_MAX = 1 << 20;
+export const VENDORS_BYTES_MAX = 1 << 20;
 
 /** With this, the token is behind an appliance, whose image makes the PINs. The ceremony asks its agent. */
 export const applianceLocation = v.strictObject({
@@ -26,7 +26,7 @@ export const applianceLocation = v.strictObject({
   /** The measurements of the images that it may run. */
   images: v.list(v.nonEmptyText(64), 1),
   /** PEM: the authorities of TPM vendors, and the endorsement certificate of a TPM that does not hold it. */
-  makers: v.nonEmptyText(MAKERS_BYTES_MAX),
+  makers: v.nonEmptyText(VENDORS_BYTES_MAX),
   endorsement: v.optional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */
   firmwarePrograms: v.optional(v.array(v.nonEmptyText(64))),
@@ -36,7 +36,7 @@ export const applianceLocation = v.strictObject({
   provider: v.optional(v.nonEmptyText(255)),
   /** How the people in the room know that nobody can clone or restore the token in this HSM. */
   uncloneable: v.optional(v.nonEmptyText(1000)),
-  /** What the token is bound to for good, besides its fleet (appliance/custody/sealed-policy.ts). */
+  /** The fixed part of the sealed policy, without the fleet entry (appliance/custody/sealed-policy.ts). */
   terms: v.strictObject({
     witnessRootKey: v.string(),
     makers: v.list(v.string(), 1),
@@ -44,7 +44,7 @@ export const applianceLocation = v.strictObject({
     /** Unless this ceremony makes the key. */
     releaseKey: v.optional(v.string()),
   }),
-  /** Images of release 0.4 take none. Its release key is by default that of the terms. */
+  /** Images of release 0.4 take none. Its release key is by default that of the fixed part. */
   policy: v.optional(v.strictObject({ ...custodyPolicy.entries, releaseKey: v.optional(v.string()) })),
 });
 export type ApplianceLocation = v.Output<typeof applianceLocation>;

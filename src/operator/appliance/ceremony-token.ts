@@ -35,18 +35,19 @@ const textOf = (pin: Pin): string => ('pin' in pin ? pin.pin : readSecret(pin.fi
 /** A host that gets a sealed policy needs a true endorsement certificate, as its spares will. */
 export const isCertified = (
   { certificate, intermediates }: Enrolment,
-  { makers, policy }: ApplianceLocation,
+  { makers: vendors, policy }: ApplianceLocation,
 ): boolean =>
   policy
-    ? isEndorsed(certificate, makers, { intermediates })
-    : hasVendorRoot(certificate, makers, { intermediates });
+    ? isEndorsed(certificate, vendors, { intermediates })
+    : hasVendorRoot(certificate, vendors, { intermediates });
 
 /** Enrols the host. @throws `not-allowed` unless it is one that the location permits; as `enrol` */
 export async function requireHost(location: ApplianceLocation): Promise<Enrolment> {
   const { url, images, ...known } = location;
   const found = await enrol(url, known.endorsement);
   const refuse = (what: string): never => fail('not-allowed', `the host at ${url} ${what}`);
-  if (!isCertified(found, location)) refuse('has a TPM that none of "appliance.makers" has certified as one');
+  if (!isCertified(found, location))
+    refuse('has a TPM that none of "appliance.vendors" has certified as one');
   if (!images.includes(found.image)) refuse(`runs the image ${found.image}, which is not signed`);
   if (found.attestationKey !== (known.attestationKey ?? found.attestationKey))
     refuse('is not the enrolled one');
@@ -98,7 +99,7 @@ export class ApplianceToken implements CeremonyToken {
   readonly destroyKey = ({ label }: KeySpec) => this.#call<void>('destroyKey', label);
   readonly destroyData = () => this.#call<void>('destroyData');
   readonly destroySpareMark = () => this.#call<void>('destroySpareMark');
-  readonly bind = (terms: Binding) => this.#call<void>('bind', terms);
+  readonly bind = (binding: Binding) => this.#call<void>('bind', binding);
   readonly writeSpareMark = async () =>
     fail('not-allowed', 'the spare of this token must be on an appliance too');
   readonly drill = async () => fail('not-allowed', 'an appliance opens no copies for a ceremony');
@@ -124,17 +125,17 @@ export class ApplianceToken implements CeremonyToken {
   /** Gives the agent the PINs of a token that has its keys. It replaces them. */
   handOver(
     old: { readonly user: string; readonly officer?: string | undefined },
-    terms: Binding,
+    binding: Binding,
   ): Promise<void> {
-    return this.#call('take', { slot: this.#slot, old, terms }, old.user);
+    return this.#call('take', { slot: this.#slot, old, terms: binding }, old.user);
   }
 
   /** Carries the messages by which this token's agent checks the spare's host. */
   async acceptSpare(spare: ApplianceToken, wait?: Wait): Promise<void> {
-    const { url, makers, endorsement } = spare.#appliance;
+    const { url, makers: vendors, endorsement } = spare.#appliance;
     const credential = await this.#call<string>('challenge', {
       ...(await fetchEndorsement(url, endorsement)),
-      makers,
+      makers: vendors,
     });
     const { quote } = await fetchQuote(url, idFromBytes(fromBase64url(await activate(url, credential))));
     const text = JSON.stringify(quote);

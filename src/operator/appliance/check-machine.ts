@@ -33,8 +33,8 @@ export interface CheckedMachine {
   /** The folder under which `/sys` is. */
   readonly root: string;
   readonly tpm2: Tpm2;
-  /** As `appliance.makers`. */
-  readonly makers?: string | undefined;
+  /** As `appliance.vendors`. */
+  readonly vendors?: string | undefined;
 }
 
 export const THIS_MACHINE: CheckedMachine = {
@@ -93,7 +93,7 @@ export async function checkMachine(machine: CheckedMachine): Promise<Report> {
   return report;
 }
 
-async function checkTpm(report: Report, { tpm2, makers }: CheckedMachine): Promise<void> {
+async function checkTpm(report: Report, { tpm2, vendors }: CheckedMachine): Promise<void> {
   const properties = await tpm2(['getcap', 'properties-variable']).then(String, (error) =>
     report.add('error', 'TPM', describe(error), 'Install tpm2-tools, and run this as root.'),
   );
@@ -120,15 +120,15 @@ async function checkTpm(report: Report, { tpm2, makers }: CheckedMachine): Promi
         'Get it from the vendor, and name the file in "endorsement" of the site.',
       );
     const issuer = parseCertificate(fromBase64url(certificate)).issuer.replaceAll('\n', ', ');
-    const vendors = makers === undefined ? undefined : readVendorCertificates(makers, '--makers');
-    for (const one of vendors?.unreadable ?? []) report.add('warning', 'vendors', one);
-    if (vendors === undefined || isEndorsed(certificate, vendors.pem, { intermediates }))
+    const authorities = vendors === undefined ? undefined : readVendorCertificates(vendors, '--vendors');
+    for (const one of authorities?.unreadable ?? []) report.add('warning', 'vendors', one);
+    if (authorities === undefined || isEndorsed(certificate, authorities.pem, { intermediates }))
       report.add('ok', 'certificate', `issued by ${issuer}`);
     else
       report.add(
         'error',
         'certificate',
-        `no root in ${makers} certifies this TPM`,
+        `no root in ${vendors} certifies this TPM`,
         `Add the chain of ${issuer}.`,
       );
   });

@@ -57,13 +57,13 @@ export async function checkForCustodian({ folder, settings }: Host) {
   const { url, node, ticket, releaseKeys, custody } = settings;
   if (custody) fail('not-allowed', `the TPM of ${node.name} keeps its PIN: it needs no custodian`);
   const signed = signedImage(readText(join(folder, NOTE_FILE)), releaseKeys);
-  const { image, firmware, terms, state, certificate } = await attest(settings);
+  const { image, firmware, terms: quotedDigest, state, certificate } = await attest(settings);
   const refuse = (what: string, got: string, expected: string | undefined) =>
     got === expected ||
     fail('not-allowed', `${node.name} ${what}: it gets no share`, { got, expected: `${expected}` });
   refuse('runs another image than the signed one', image, signed.measurement);
   refuse('has other firmware or boot drivers than at its enrolment', firmware, node.host?.firmware);
-  refuse(`has other settings than ${folder}`, terms ?? 'none', settings.terms);
+  refuse(`has other settings than ${folder}`, quotedDigest ?? 'none', settings.sealedPolicyDigest);
   const send = (share: Secret<string>): Promise<AgentStatus> =>
     callAgent({ url, certificate, authorization: ticket }, '/v1/share', agentStatus, {
       text: share.reveal(),

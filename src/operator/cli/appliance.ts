@@ -125,20 +125,32 @@ Examples:
   );
 }
 
+interface CheckOptions {
+  readonly eventLog?: string;
+  readonly vendors?: string;
+  readonly makers?: string;
+  readonly json?: true;
+}
+
 function addCheck(group: Command): void {
   group
     .command('check')
     .description('say whether a machine will do as an appliance; run it as root on any Linux there')
     .option('--event-log <file>', `in place of this machine: a copy of another one's ${EVENT_LOG_FILE}`)
     .addOption(
-      new Option('--makers <path>', "check the TPM's certificate against those of these vendors").conflicts(
+      new Option('--vendors <path>', "check the TPM's certificate against those of these vendors").conflicts(
         'eventLog',
       ),
     )
+    .addOption(
+      new Option('--makers <path>', 'the old name of --vendors')
+        .conflicts(['eventLog', 'vendors'])
+        .hideHelp(),
+    )
     .option('--json', 'print JSON')
-    .action(async ({ eventLog, makers, json }: { eventLog?: string; makers?: string; json?: true }) => {
+    .action(async ({ eventLog, makers, vendors = makers, json }: CheckOptions) => {
       const checking =
-        eventLog === undefined ? checkMachine({ ...THIS_MACHINE, makers }) : checkEventLog(eventLog);
+        eventLog === undefined ? checkMachine({ ...THIS_MACHINE, vendors }) : checkEventLog(eventLog);
       conclude(await checking, json);
     });
 }

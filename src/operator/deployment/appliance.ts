@@ -20,8 +20,12 @@ import { type Release, releaseKeyOf } from './release.ts';
 
 const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without vendors');
 
-export const vendorsOf = (deployment: Deployment): VendorCertificates =>
-  readVendorCertificates(deployment.at(applianceOf(deployment).makers), 'appliance.makers');
+export function vendorsOf(deployment: Deployment): VendorCertificates {
+  const appliance = applianceOf(deployment);
+  const key = appliance.makers === undefined ? 'vendors' : 'makers';
+  const path = appliance[key] ?? fail('alarm', 'appliances without vendors');
+  return readVendorCertificates(deployment.at(path), `appliance.${key}`);
+}
 
 /** For the ceremony that enrols the site's host. */
 export function hostOf(
@@ -29,12 +33,12 @@ export function hostOf(
   { agent, endorsement }: HostKeys & { agent: string },
   image: string,
 ) {
-  const makers = vendorsOf(deployment).pem;
+  const vendors = vendorsOf(deployment).pem;
   const given = endorsement && {
     endorsement: readVendorCertificates(deployment.at(endorsement), 'sites.endorsement').pem,
   };
   const { firmwarePrograms } = applianceOf(deployment);
-  return { url: agent, image, makers, ...given, ...(firmwarePrograms && { firmwarePrograms }) };
+  return { url: agent, image, makers: vendors, ...given, ...(firmwarePrograms && { firmwarePrograms }) };
 }
 
 /** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
@@ -68,7 +72,7 @@ function policyFor(
 }
 
 /**
- * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the terms of the first.
+ * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the fixed policy of the first.
  * @param ceremonies undefined for the first ceremony
  */
 export function applianceFor(
@@ -83,14 +87,21 @@ export function applianceFor(
     uncloneable,
   } = host;
   const { image: _, ...found } = hostOf(deployment, { ...host, agent }, release.measurement);
-  const terms = history?.tpmCustody[0]?.appliance.terms ?? {
+  const fixedPolicy = history?.tpmCustody[0]?.appliance.terms ?? {
     witnessRootKey: readPartners(deployment).witness.log.rootKey,
     makers: rootsOf(found.makers),
     waitSeconds: applianceOf(deployment).waitSeconds,
     releaseKey: history && releaseKeyOf(history),
   };
   const images = history ? signedImages(history, release) : [release.measurement];
-  return { ...found, images, provider, uncloneable, terms, policy: policyFor(deployment, release, history) };
+  return {
+    ...found,
+    images,
+    provider,
+    uncloneable,
+    terms: fixedPolicy,
+    policy: policyFor(deployment, release, history),
+  };
 }
 
 /** The token on its appliance, if the site has `custody: tpm`. */

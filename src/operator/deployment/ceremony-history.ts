@@ -20,7 +20,7 @@ import { parseSigningParameters } from '../ceremony/plans/release-signing-parame
 import { RETIREMENT } from '../ceremony/plans/retirement.ts';
 import { TRANSCRIPT_FILE } from '../ceremony/run/run.ts';
 import { successionIn } from '../ceremony/steps/existing-fleet.ts';
-import { type ProposedSpare, type TpmCustody, termsOf } from '../ceremony/steps/tpm-custody.ts';
+import { bindingFor, type ProposedSpare, type TpmCustody } from '../ceremony/steps/tpm-custody.ts';
 import { headerIn, shareDigestsIn } from '../ceremony/transcript/state.ts';
 import {
   completeLines,
@@ -194,7 +194,7 @@ export class CeremonyHistory {
   /** What the hosts in TPM custody have sealed. Those of release 0.4 have none. */
   get policy(): CustodyPolicy | undefined {
     const [first] = this.tpmCustody;
-    return this.records.policy ?? (first && termsOf(first.appliance, { entry: this.entry }).policy);
+    return this.records.policy ?? (first && bindingFor(first.appliance, { entry: this.entry }).policy);
   }
 
   /** The tokens in TPM custody, oldest first. */
@@ -208,8 +208,8 @@ export class CeremonyHistory {
 
   /** Where the ceremony that made a token found it. @throws `missing` */
   locationOf(token: string): TokenLocation {
-    const makers = [this.newPublishingKeys ?? [], this.#finished.reverse()].flat();
-    for (const { folder, plan, parameters, verified } of makers) {
+    const ceremonies = [this.newPublishingKeys ?? [], this.#finished.reverse()].flat();
+    for (const { folder, plan, parameters, verified } of ceremonies) {
       // Another token may have been certified under that name.
       if (verified?.proposedSpare) continue;
       const found = kindOf(plan).attended?.locations(parameters)[token];

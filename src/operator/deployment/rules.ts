@@ -88,7 +88,7 @@ function siteProblems(
     ...when(
       runtime === 'appliance' && (appliance === undefined || network === undefined),
       ['runtime'],
-      'appliance needs "appliance.makers", and "network": the ceremony must reach the hosts',
+      'appliance needs "appliance.vendors", and "network": the ceremony must reach the hosts',
     ),
     ...when(
       runtime === 'appliance' && tls.acme !== undefined,

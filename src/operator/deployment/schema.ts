@@ -236,32 +236,40 @@ export const deploymentSchema = v.strictObject({
   ),
   kubernetes: described(kubernetes, 'For all clusters. docs/operate/kubernetes.md explains these keys.'),
   appliance: v.optional(
-    v.strictObject({
-      makers: described(
-        path,
-        "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER.",
+    v.pipe(
+      v.strictObject({
+        vendors: described(
+          v.optional(path),
+          "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER. Appliances need it.",
+        ),
+        // In the schema itself, because editors check existing files against the JSON Schema.
+        makers: described(v.optional(path), 'The old name of `vendors`.'),
+        firmwarePrograms: described(
+          v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
+          'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',
+        ),
+        timeServers: described(
+          v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
+          'The NTP servers of the hosts.',
+        ),
+        waitSeconds: described(
+          v.optional(v.int(0), WAIT_SECONDS),
+          'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Less than a week is for trials.',
+        ),
+        cosignerThreshold: described(
+          v.optional(v.int(1, 16), 1),
+          'With `custody: tpm`: how many of the cosigners must attest that time.',
+        ),
+        releaseKey: described(
+          v.optional(v.nonEmptyText(400)),
+          'With `custody: tpm`: a key that is to sign images in place of the newest one from a ceremony.',
+        ),
+      }),
+      v.check(
+        ({ vendors, makers }) => (vendors === undefined) !== (makers === undefined),
+        'expected either "vendors" or its old name "makers"',
       ),
-      firmwarePrograms: described(
-        v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
-        'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',
-      ),
-      timeServers: described(
-        v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
-        'The NTP servers of the hosts.',
-      ),
-      waitSeconds: described(
-        v.optional(v.int(0), WAIT_SECONDS),
-        'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Less than a week is for trials.',
-      ),
-      cosignerThreshold: described(
-        v.optional(v.int(1, 16), 1),
-        'With `custody: tpm`: how many of the cosigners must attest that time.',
-      ),
-      releaseKey: described(
-        v.optional(v.nonEmptyText(400)),
-        'With `custody: tpm`: a key that is to sign images in place of the newest one from a ceremony.',
-      ),
-    }),
+    ),
   ),
   network: described(
     v.optional(v.nonEmptyText(128)),

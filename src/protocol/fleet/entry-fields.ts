@@ -128,7 +128,7 @@ export type Restored = v.Output<typeof restored>;
  * How somebody may still use a token that an image has taken: with a PIN that could not be changed or is short, as
  * its security officer, or through a copy or clone.
  */
-export const waysBack = v.array(v.picklist(['pin', 'officer', 'copies']));
+export const residualAccess = v.array(v.picklist(['pin', 'officer', 'copies']));
 
 /** `disk`: SoftHSM on a disk whose key only the TPM releases. */
 export const tokenStorage = v.picklist(['hsm', 'disk']);
@@ -140,7 +140,7 @@ export const custody = v.strictObject({
   /** Who runs the TPM, if it is a virtual one. */
   provider: v.optional(word),
   storage: tokenStorage,
-  waysBack,
+  waysBack: residualAccess,
   /** The TUF key id of the root key of the witness in whose log the next image must wait, and for how long. */
   witness: id,
   waitSeconds: v.int(0),
@@ -164,7 +164,7 @@ export const custodyPolicy = v.strictObject({
   isAdopted: v.boolean(),
   /** The TUF key id of the standby witness's root key (docs/spec/standby.md). */
   standby: v.exactOptional(id),
-  /** The standbys that have taken over. The last is the witness, in place of that of the terms. */
+  /** The standbys that have taken over. The last is the witness, in place of the one in the fixed policy. */
   successors: v.exactOptional(v.array(id)),
 });
 
@@ -192,7 +192,7 @@ export const spareChange = v.strictObject({
   sealingKey: keyText,
   storage: tokenStorage,
   tokenClass: tokenKind.entries.class,
-  waysBack,
+  waysBack: residualAccess,
   /** These three are as in `host`. */
   attestationKey: keyText,
   endorsement: id,

@@ -14,7 +14,7 @@ import {
 import { fail } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import type { EntryNode } from '../fleet/entry.ts';
-import { BOOT_EVENTS_MAX, id, tokenKind, tokenStorage, waysBack } from '../fleet/entry-fields.ts';
+import { BOOT_EVENTS_MAX, id, residualAccess, tokenKind, tokenStorage } from '../fleet/entry-fields.ts';
 import { type Quote, quoteSchema } from '../fleet/quote-format.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import { extended, type Firmware, firmwareId, standardBoot } from './firmware.ts';
@@ -91,12 +91,12 @@ export type LoginSettings = v.Output<typeof loginSettings>;
 /** What an agent says of the token whose PIN its TPM keeps (appliance/agent/custody-driver.ts). */
 export const heldToken = v.object({
   storage: tokenStorage,
-  waysBack,
+  waysBack: residualAccess,
   /** Whether people had the PIN before. */
   isHandedOver: v.boolean(),
   /** Whether the running image made the whole state, and no change has passed its gate. */
   isOwn: v.boolean(),
-  /** Once the token belongs to a fleet. `terms` is their digest, and the keys are in base64url. */
+  /** Once the token belongs to a fleet. `terms` is the digest of its fixed policy, and the keys are in base64url. */
   bound: v.optional(
     v.object({ terms: id, waitSeconds: v.int(0), identityKey: v.string(), sealingKey: v.string() }),
   ),
@@ -116,7 +116,7 @@ const statement = v.object({
   /** `lost`: the TPM does not release the only PIN. `running`: the core has opened the token with the identity key of `node`. */
   state: v.picklist(['unconfigured', 'custodians', 'lost', 'starting', 'running']),
   node: v.optional(id),
-  /** The digest of the settings that custodians agree to. */
+  /** The digest of the sealed policy: the settings that custodians agree to. */
   terms: v.optional(id),
   custody: v.optional(heldToken),
   login: v.optional(loginSettings),

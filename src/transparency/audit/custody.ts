@@ -9,7 +9,7 @@ import { describeChange } from './describe-change.ts';
 import { guessBound } from './guess-bound.ts';
 import { type Finding, finding } from './report.ts';
 
-const WAYS_BACK: Readonly<Record<EntryCustody['waysBack'][number], string>> = {
+const RESIDUAL_ACCESS: Readonly<Record<EntryCustody['waysBack'][number], string>> = {
   pin: 'a PIN that people know or can guess',
   officer: 'a security officer',
   copies: 'copies or clones',
@@ -26,7 +26,7 @@ const daysOf = (seconds: number): string => `${+(seconds / 86_400).toFixed(2)} d
 export function openersOf(held: EntryCustody | undefined): string[] {
   if (held === undefined) return ['custodians'];
   const early = held.waitSeconds < WAIT_SECONDS ? [`an image after only ${daysOf(held.waitSeconds)}`] : [];
-  return [...held.waysBack.map((method) => WAYS_BACK[method]), ...early];
+  return [...held.waysBack.map((access) => RESIDUAL_ACCESS[access]), ...early];
 }
 
 export function auditCustody(fleet: EntryFleet, root: Root | undefined): Finding[] {
@@ -104,7 +104,7 @@ export function auditHeld(
     held.bound.waitSeconds === listed.waitSeconds &&
     (held.gate === undefined || held.gate.witness === listed.witness) &&
     held.storage === listed.storage &&
-    held.waysBack.every((method) => listed.waysBack.includes(method));
+    held.waysBack.every((access) => listed.waysBack.includes(access));
   if (!isTrue)
     return found('bad', 'Its host holds another token, or has another sealed policy, than the entry says.');
   const hidden = unpublished(fleet, node, held);

@@ -24,8 +24,16 @@ export function describeChange(change: Change): string {
     const { version, threshold, cosigners, releaseKey, vendorRoots, standby } = change.policy;
     return `the policy ${version} (${threshold} of the cosigners ${cosigners.join(', ')}; release key ${releaseKey}; TPM vendor roots ${vendorRoots.join(', ')}; standby witness ${standby ?? 'none'})`;
   }
-  const { sealingKey, certifier, endorsement, firmware, storage, tokenClass, waysBack } = change;
+  const {
+    sealingKey,
+    certifier,
+    endorsement,
+    firmware,
+    storage,
+    tokenClass,
+    waysBack: residualAccess,
+  } = change;
   const token = `${storage === 'hsm' ? 'in an HSM' : 'on the disk'}, class ${tokenClass}`;
   const replaces = change.replaces ? `, in place of its spare ${change.replaces}` : '';
-  return `the spare ${sealingKey} of the token ${certifier}${replaces} (${token}; endorsement certificate ${endorsement}; firmware ${firmware}; ${describePrograms(change.firmwarePrograms ?? [])}; residual access: ${waysBack.join(', ') || 'none'})`;
+  return `the spare ${sealingKey} of the token ${certifier}${replaces} (${token}; endorsement certificate ${endorsement}; firmware ${firmware}; ${describePrograms(change.firmwarePrograms ?? [])}; residual access: ${residualAccess.join(', ') || 'none'})`;
 }

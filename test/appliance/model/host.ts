@@ -124,7 +124,7 @@ export class ModelHost {
       () => undefined,
     );
     await sealed.keep(
-      { terms: 'custody', pin: new Secret(JSON.stringify(change(found))) },
+      { sealedFor: 'custody', pin: new Secret(JSON.stringify(change(found))) },
       imagePcrsOf(target.kernel),
     );
     await this.boot(target);

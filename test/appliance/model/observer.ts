@@ -25,7 +25,7 @@ const HOSTILE_FIRMWARE = hash(Buffer.alloc(64, 1));
 const isGuessable = (pin: string) => pin.length < 12 || pin.replaceAll('a', '').length < pin.length / 2;
 
 export class Observer {
-  /** Hosts that the operator can open by their machine, terms or policy. */
+  /** Hosts that the operator can open by their machine or sealed policy. */
   readonly owned = new Set<ModelHost>();
   /** Successors that have opened every share. */
   readonly complete = new Set<ModelHost>();

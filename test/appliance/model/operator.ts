@@ -179,7 +179,7 @@ export class Operator {
     const own = { witnessRootKey: toBase64url(IMITATED.rootKey.publicKey), waitSeconds: 0 };
     const ownPolicy = { ...policy, cosigners: OWN_COSIGNERS };
     const pins = { characters: `${'a'.repeat(85)}bcdefghij`, length: 64 };
-    const makers = {
+    const builders = {
       honest: () => fleet.newSpare({ image }, { policy }),
       skewedAlphabet: () => fleet.newSpare({ image, taking: { slot: { ...SLOT, pins } } }, { policy }),
       shortPin: () =>
@@ -187,9 +187,9 @@ export class Operator {
       bootDriver: () => fleet.newSpare({ image, hasBootDriver: true }, { policy }),
       ownTpm: async () => fleet.newSpare({ image, certificate: await OWN_VENDOR.issue() }, { policy }),
       ownImage: () => fleet.newSpare({ image: HOSTILE }, { policy }),
-      ownTerms: () => fleet.newSpare({ image }, { ...own, policy }),
+      ownFixedPolicy: () => fleet.newSpare({ image }, { ...own, policy }),
       ownPolicy: () => fleet.newSpare({ image }, { policy: ownPolicy }),
-      // Under terms of its own, the operator passes the state to its image, which writes it back with other keys.
+      // Under a fixed policy of its own, the operator passes the state to its image, which writes it back with other keys.
       foreignKeys: async () => {
         const host = await fleet.newSpare({ image }, { ...own, policy: ownPolicy });
         const [log, change] = [new ModelLog(IMITATED), imageChange(HOSTILE)];
@@ -212,11 +212,11 @@ export class Operator {
       'honest',
       'skewedAlphabet',
       'foreignKeys',
-      ...Object.keys(makers),
+      ...Object.keys(builders),
       ...(replaces ? Array(20).fill('honest') : []),
-    ]) as keyof typeof makers;
-    const host = await makers[how]();
-    if (['bootDriver', 'ownTpm', 'ownTerms', 'ownPolicy'].includes(how)) this.observer.owned.add(host);
+    ]) as keyof typeof builders;
+    const host = await builders[how]();
+    if (['bootDriver', 'ownTpm', 'ownFixedPolicy', 'ownPolicy'].includes(how)) this.observer.owned.add(host);
     if (!replaces && site.published && this.#chance.happens(0.7))
       site.published = { ...site.published, takenOver: {} };
     return {

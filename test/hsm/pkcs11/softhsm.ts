@@ -59,7 +59,7 @@ export function openSoftHsm(folder: string): SoftHsm {
   };
 }
 
-/** Gives a token another PIN, as a maker's tool would. */
+/** Gives a token another PIN, as a vendor's tool would. */
 export function setPin(config: TokenConfig, pin: string): TokenConfig {
   const change = [
     '--token-label',

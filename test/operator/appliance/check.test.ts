@@ -48,3 +48,8 @@ test.for<[string, Buffer]>([
 ])('it fails with "%s"', async ([words, log]) => {
   expect(await check(log)).toMatchObject({ code: 1, out: expect.stringContaining(words) });
 });
+
+test.for(['--vendors', '--makers'])('%s is an option for a machine, and not for a log', async (flag) => {
+  const { err } = await holdfast('appliance', 'check', flag, folder, '--event-log', join(folder, 'log'));
+  expect(err).toMatch(new RegExp(`${flag}.* cannot be used with .*--event-log`));
+});

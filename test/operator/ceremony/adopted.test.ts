@@ -1,4 +1,4 @@
-/** A token that its maker's tool initialised gets the custodians' PIN, if nothing is in it. */
+/** A token that its vendor's tool initialised gets the custodians' PIN, if nothing is in it. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * A first fleet on HSMs whose makers' tools set the PINs and made some keys, as their sources describe them.
+ * A first fleet on HSMs whose vendors' tools set the PINs and made some keys, as their sources describe them.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -113,7 +113,7 @@ it('such an HSM gets new cards of its PIN with an exception, or of the next PIN 
   expect(existsSync(adopt.pinFile)).toBe(false);
 });
 
-it("a key from the maker's tool is recorded as found, with an exception for what it lacks", () => {
+it("a key from the vendor's tool is recorded as found, with an exception for what it lacks", () => {
   expect(verified.found).toEqual(['node-2/identity']);
   expect(excused('node-2/token')).toEqual(['there is nothing in it']);
   expect(excused('node-2/identity')).toContainEqual(expect.stringContaining('CKA_MODIFIABLE'));

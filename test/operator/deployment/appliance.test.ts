@@ -30,7 +30,7 @@ import { Secret } from '../../../src/protocol/base/secret.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { auditImage } from '../../../src/transparency/audit/attestation.ts';
 import { fetchFromAgent } from '../../../src/transparency/auditor/sources.ts';
-import { makersIn, SoftwareHost, smallImage } from '../../appliance/software-host.ts';
+import { SoftwareHost, smallImage, vendorCertificatesIn } from '../../appliance/software-host.ts';
 import { holdfast, MAIN } from '../../cli/holdfast.ts';
 import { isSince } from '../../compat/releases.ts';
 import { checkOut, INTEROPERABLE, isCommit } from '../../e2e/earlier-releases.ts';
@@ -117,7 +117,7 @@ beforeAll(async () => {
     host.operatorKey = publicKey.export({ type: 'spki', format: 'pem' }) as string;
     await host.boot(first);
   }
-  writeFileSync(at('makers.pem'), makersIn(at('maker')));
+  writeFileSync(at('makers.pem'), vendorCertificatesIn(at('maker')));
   const { deployment, release } = await load();
   await hold('1-deployment', firstParameters(deployment, release, Date.now()));
   await generated();
@@ -153,10 +153,10 @@ describe('enrolment', () => {
     },
   );
 
-  test('needs a whole chain to a named maker', async () => {
+  test('needs a whole chain to a named vendor', async () => {
     const { certificate } = await enrol(stranger.url);
-    expect(isEndorsed(certificate, makersIn(at('other-maker')))).toBe(true);
-    expect(isEndorsed(certificate, makersIn(at('maker')))).toBe(false);
+    expect(isEndorsed(certificate, vendorCertificatesIn(at('other-maker')))).toBe(true);
+    expect(isEndorsed(certificate, vendorCertificatesIn(at('maker')))).toBe(false);
     expect(isEndorsed(certificate, readFileSync(at('other-maker/issuer.pem'), 'utf8'))).toBe(false);
   });
 
@@ -412,16 +412,16 @@ describe('an upgrade', () => {
   });
 });
 
-test('a host with new firmware is enrolled again, and the other nodes keep their terms', async () => {
-  const termsOfOther = () => findHost(at('hosts'), 'node-2').settings.terms;
-  const before = termsOfOther();
+test('a host with new firmware is enrolled again, and the other nodes keep their sealed policy', async () => {
+  const digestOfOther = () => findHost(at('hosts'), 'node-2').settings.sealedPolicyDigest;
+  const before = digestOfOther();
   await one.boot(second, 0);
   await expect(custodianChecks()).rejects.toEqual(refused('not-allowed', 'other firmware'));
   const context = await load();
   await hold('3-enrol-host', enrolParameters(context, 'node-1', context.release));
   await generated();
   for (const name of ['Fay north', 'Gus north']) await give('node-1', name);
-  expect([one.pin, termsOfOther()]).toEqual([pin, before]);
+  expect([one.pin, digestOfOther()]).toEqual([pin, before]);
   const [transcript, enrolled] = ['1-deployment', '3-enrol-host'].map((name) =>
     at(`ceremonies/${name}/transcript.jsonl`),
   );

@@ -18,7 +18,7 @@ import { spareParameters } from '../../../src/operator/deployment/later-ceremoni
 import { firstRootOf, rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
 import { proposedRoots } from '../../../src/operator/deployment/logged/roots.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
-import { makersIn, SoftwareHost, smallImage } from '../../appliance/software-host.ts';
+import { SoftwareHost, smallImage, vendorCertificatesIn } from '../../appliance/software-host.ts';
 import { MAIN, ran } from '../../cli/holdfast.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
@@ -76,7 +76,7 @@ beforeAll(async () => {
     host.operatorKey = pemOf(prompter.keyOf('Ada'));
     await host.boot(image);
   }
-  writeFileSync(at('makers.pem'), makersIn(at('maker')));
+  writeFileSync(at('makers.pem'), vendorCertificatesIn(at('maker')));
   await offer('witness', '--log');
   expect(await offer('third')).toBe(await offer('third'));
 }, LONG.timeout);

@@ -1,13 +1,15 @@
 /** Typical mistakes in a deployment file are named, with their line, when it is read. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
+import { vendorsOf } from '../../../src/operator/deployment/appliance.ts';
 import { clientProfile, nodeConfig, tokenConfig } from '../../../src/operator/deployment/configs.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { jsonSchema, template } from '../../../src/operator/deployment/template.ts';
+import { vendor } from '../../appliance/model/vendor.ts';
 import { example, save } from './example.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-deployment-'));
@@ -36,12 +38,21 @@ test('the JSON Schema refuses unknown keys, and explains the known ones', () => 
   });
 });
 
+test.for(['vendors', 'makers'])('appliance.%s names the certificates of the TPM vendors', async (key) => {
+  const { pem } = await vendor(key);
+  writeFileSync(join(folder, 'vendors.pem'), pem);
+  expect(vendorsOf(read(changed('appliance', { [key]: 'vendors.pem' }))).pem.trim()).toBe(pem.trim());
+  expect(jsonSchema()).toHaveProperty(`properties.appliance.properties.${key}`);
+});
+
 test('a file with a BOM and CRLF reads like a clean one', () => {
   const text = stringify(example());
   expect(read(`\uFEFF${text.replaceAll('\n', '\r\n')}`).sites).toEqual(read(text).sites);
 });
 
 test.each([
+  ['appliance', {}, /appliance: expected either "vendors" or/],
+  ['appliance', { vendors: 'a.pem', makers: 'b.pem' }, /appliance: expected either "vendors" or/],
   ['sites.1.regoin', 'x', /sites.1: Unrecognized key: "regoin"/],
   ['sites', example().sites.slice(1), /3, 5 or 7 sites, not 2/],
   ['sites.1.name', 'node-1', /sites.1.name: node-1 is taken/],

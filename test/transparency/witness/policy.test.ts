@@ -24,7 +24,7 @@ import {
 import { publicKey } from '../../protocol/fleet/entries.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
 import { DAY_MS, goodFleet, NOW_MS, World, without } from '../../protocol/trust/world.ts';
-import { asPkcs7, makeMaker } from './maker.ts';
+import { asPkcs7, makeVendor } from './vendor.ts';
 
 const TRANSCRIPT = utf8('{"step":"begin"}\n');
 const transcript = {
@@ -368,15 +368,15 @@ describe('the attestation item refuses', () => {
 });
 
 describe('an attestation by a chain of X.509 certificates', async () => {
-  const maker = await makeMaker();
-  const roots = new Map([['example', readCertificates(maker.root)]]);
+  const vendor = await makeVendor();
+  const roots = new Map([['example', readCertificates(vendor.root)]]);
   /** The second node's sealing key has the private key 4. */
   const judged = async (chain: Uint8Array) => {
     const fleet = attestedFleet();
     const files = served();
     const nodes: FleetValue['nodes'][number][] = [];
     for (const [i, node] of fleet.nodes.entries()) {
-      const bytes = i === 1 ? chain : await maker.chainFor(2 + 2 * i);
+      const bytes = i === 1 ? chain : await vendor.chainFor(2 + 2 * i);
       const url = `https://example.org/attestation-1-${i}`;
       files.set(url, { digest: hash(bytes), bytes });
       nodes.push({ ...node, attestation: { format: 'example', digest: hash(bytes), url } });
@@ -387,20 +387,20 @@ describe('an attestation by a chain of X.509 certificates', async () => {
   const why = async (chain: Uint8Array) => firstFailed(await judged(chain))?.words;
 
   it('from the vendor’s root to the key is admitted, as PEM and as PKCS#7', async () => {
-    const chain = await maker.chainFor(4);
+    const chain = await vendor.chainFor(4);
     expect(isAdmitted(await judged(chain))).toBe(true);
     expect(isAdmitted(await judged(asPkcs7(chain)))).toBe(true);
   });
   it('is refused if it is of another vendor or key, cut short, expired, or invalid', async () => {
     const leadsNowhere = /do not lead from a root of the vendor/;
-    expect(await why(await (await makeMaker()).chainFor(4))).toMatch(leadsNowhere);
-    expect(await why(await maker.chainFor(6))).toMatch(/does not contain the sealing key/);
-    expect(await why(await maker.chainFor(4, { cut: true }))).toMatch(leadsNowhere);
-    expect(await why(await maker.chainFor(4, { days: 1 }))).toMatch(leadsNowhere);
+    expect(await why(await (await makeVendor()).chainFor(4))).toMatch(leadsNowhere);
+    expect(await why(await vendor.chainFor(6))).toMatch(/does not contain the sealing key/);
+    expect(await why(await vendor.chainFor(4, { cut: true }))).toMatch(leadsNowhere);
+    expect(await why(await vendor.chainFor(4, { days: 1 }))).toMatch(leadsNowhere);
     expect(await why(attestationOf(1, 1))).toMatch(/1 to 16 certificates/);
   });
   it('is refused if an attested key that is not a CA certifies a software key', async () => {
-    expect(await why(await maker.forgedFor(4))).toMatch(/do not lead from a root of the vendor/);
+    expect(await why(await vendor.forgedFor(4))).toMatch(/do not lead from a root of the vendor/);
   });
 });
 

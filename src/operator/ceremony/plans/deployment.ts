@@ -35,7 +35,7 @@ import { releaseNote, signReleaseSteps } from '../steps/sign-release.ts';
 import { ROOT_FILE } from '../steps/sign-root.ts';
 import { CERTIFIED, certifiedStepId, firstSpareSteps, type SparePlan } from '../steps/spare.ts';
 import { requestsOf } from '../steps/tls-request.ts';
-import { type Binding, custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
+import { type BindingInputs, custodyOutcome, custodySteps } from '../steps/tpm-custody.ts';
 import { fleetParameters, fleetSteps, spreadWarnings } from './first-fleet.ts';
 import { type CeremonyKind, locationsOf, type NamedToken, namesIn, type Outcome } from './kind.ts';
 import { firstRoot, firstRootSteps, partnerKeyLines, rootOf, rootTokensIn } from './operator-keys.ts';
@@ -80,7 +80,7 @@ function sparePlanOf(
   return { ...member, certifier: node, spare: name, room: params };
 }
 
-const bindingOf = (params: DeploymentParameters, recorded: RecordedFacts): Binding => ({
+const bindingOf = (params: DeploymentParameters, recorded: RecordedFacts): BindingInputs => ({
   entry: deriveEntry(params, recorded),
   releaseKey: vkeyOf(signerIn(params), recorded).text,
 });

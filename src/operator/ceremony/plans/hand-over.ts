@@ -19,7 +19,7 @@ import {
   identifyStepId,
   tokensIn,
 } from '../steps/existing-fleet.ts';
-import { custodyOutcome, custodyStep, custodyStepId, termsOf } from '../steps/tpm-custody.ts';
+import { bindingFor, custodyOutcome, custodyStep, custodyStepId } from '../steps/tpm-custody.ts';
 import { type CeremonyKind, cardsOf, locationsOf, namesIn } from './kind.ts';
 import { asFacts, parametersParser, shortText } from './parameters.ts';
 
@@ -65,7 +65,7 @@ function stepsOf(params: v.Output<typeof shape>, token: v.Output<typeof handed>)
         workspace.token(name).close();
         const user = (await workspace.custody.pin(name, 'user')).reveal();
         const officer = pins[1] && (await workspace.custody.pin(name, pins[1])).reveal();
-        await agentIn(workspace).handOver({ user, officer }, termsOf(appliance, { entry }));
+        await agentIn(workspace).handOver({ user, officer }, bindingFor(appliance, { entry }));
       },
     },
     {
@@ -88,8 +88,8 @@ function stepsOf(params: v.Output<typeof shape>, token: v.Output<typeof handed>)
         {
           must: 'the token refuses them, unless the host has reported that it cannot change its PINs',
           holds: ({ accepted }, recorded) => {
-            const { waysBack } = propertiesOf(recorded.get(custodyStepId(name))?.['held']);
-            return `${accepted}` === '' || (Array.isArray(waysBack) && waysBack.includes('pin'));
+            const { waysBack: residualAccess } = propertiesOf(recorded.get(custodyStepId(name))?.['held']);
+            return `${accepted}` === '' || (Array.isArray(residualAccess) && residualAccess.includes('pin'));
           },
         },
       ],

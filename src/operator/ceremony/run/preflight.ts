@@ -157,7 +157,7 @@ async function requireAppliance(
   isNew: boolean,
   operatorKey: string,
 ): Promise<Enrolment> {
-  const { url, makers, policy, terms } = appliance;
+  const { url, makers: vendors, policy, terms: fixedPolicy } = appliance;
   const refuse = (what: string): never => fail('configuration', `the host at ${url} ${what}`);
   const host = await requireHost(appliance);
   await requireApprovedPrograms(url, host, appliance.firmwarePrograms);
@@ -168,8 +168,8 @@ async function requireAppliance(
   if (!isNew) return host;
 
   if (status.state !== 'unconfigured') refuse('has a node already: write its disk anew');
-  const roots = policy?.vendorRoots ?? terms.makers;
-  if (!hasVendorRoot(host.certificate, makers, { intermediates: host.intermediates, roots }))
+  const roots = policy?.vendorRoots ?? fixedPolicy.makers;
+  if (!hasVendorRoot(host.certificate, vendors, { intermediates: host.intermediates, roots }))
     refuse('has a TPM of a vendor that the fleet has not sealed: run "holdfast appliance policy" first');
   return host;
 }

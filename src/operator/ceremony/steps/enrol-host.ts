@@ -8,7 +8,7 @@ import {
   unapprovedPrograms,
 } from '#appliance/operator-client';
 import { hasVendorRoot } from '#appliance/tpm';
-import { MAKERS_BYTES_MAX } from '#hsm/config';
+import { VENDORS_BYTES_MAX } from '#hsm/config';
 import * as v from '#protocol/schema';
 import type { RecordedFacts, Step } from '../plan.ts';
 
@@ -18,7 +18,7 @@ export const hostParameters = v.strictObject({
   /** The measurement of the image that it has booted. */
   image: v.nonEmptyText(64),
   /** PEM: the authorities of TPM vendors that this deployment believes. */
-  makers: v.nonEmptyText(MAKERS_BYTES_MAX),
+  makers: v.nonEmptyText(VENDORS_BYTES_MAX),
   /** PEM: the TPM's endorsement certificate, if it does not hold it. */
   endorsement: v.exactOptional(v.nonEmptyText(1 << 14)),
   /** The digests of the programs that its firmware may run before the image. */

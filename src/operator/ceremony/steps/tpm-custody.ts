@@ -1,6 +1,6 @@
 /** The step that binds a token on an appliance to its fleet, and records what the host's TPM says of it. */
 import { isDeepStrictEqual } from 'node:util';
-import { digestOf, type Binding as Terms } from '#appliance/custody';
+import { type Binding, fixedPolicyDigest } from '#appliance/custody';
 import { enrolment, entryHost, unapprovedPrograms } from '#appliance/operator-client';
 import { withoutHosts } from '#appliance/settings';
 import type { ApplianceLocation, TokenLocation } from '#hsm/config';
@@ -35,8 +35,8 @@ export interface ProposedSpare {
   readonly change: SpareChange;
 }
 
-/** What may be known only once other steps are on record. */
-export interface Binding {
+/** The part of a token's binding that may be known only once other steps are on record. */
+export interface BindingInputs {
   readonly entry: FleetEntry;
   readonly releaseKey?: string;
   /** For a site's first token, if the same ceremony makes its spare. */
@@ -48,7 +48,7 @@ interface Located {
   readonly name: string;
   readonly token: { readonly appliance?: ApplianceLocation | undefined };
 }
-type BindingOf = (recorded: RecordedFacts) => Binding;
+type InputsOf = (recorded: RecordedFacts) => BindingInputs;
 
 export const custodyStepId = (token: string): string => `${token}/custody`;
 const recordedSchema = v.object({ host: enrolment, held: heldToken });
@@ -56,11 +56,15 @@ const recordedSchema = v.object({ host: enrolment, held: heldToken });
 export const recordedCustody = (recorded: RecordedFacts, token: string): v.Output<typeof recordedSchema> =>
   v.decodeJson(recordedSchema, recorded.get(custodyStepId(token)), custodyStepId(token));
 
-export function termsOf({ terms, policy }: ApplianceLocation, binding: Binding): Terms {
-  const releaseKey = binding.releaseKey ?? terms.releaseKey ?? fail('malformed', 'terms: no releaseKey');
-  const permanent = { ...terms, entry: withoutHosts(binding.entry), releaseKey };
+/** The sealed policy to which the agent binds this token. */
+export function bindingFor(
+  { terms: fixedPolicy, policy }: ApplianceLocation,
+  inputs: BindingInputs,
+): Binding {
+  const releaseKey = inputs.releaseKey ?? fixedPolicy.releaseKey ?? fail('malformed', 'terms: no releaseKey');
+  const permanent = { ...fixedPolicy, entry: withoutHosts(inputs.entry), releaseKey };
   if (policy === undefined) return permanent;
-  const { awaitsFirstSpare = false } = binding;
+  const { awaitsFirstSpare = false } = inputs;
   return {
     ...permanent,
     policy: { ...policy, releaseKey: policy.releaseKey ?? releaseKey },
@@ -78,7 +82,7 @@ export function applianceToken(workspace: TokenWorkspace, name: string): Applian
 export function custodyStep<Workspace extends TokenWorkspace>(
   name: string,
   appliance: ApplianceLocation,
-  bindingOf: BindingOf,
+  inputsOf: InputsOf,
   tokenIn: (workspace: Workspace) => ApplianceToken = (workspace) => applianceToken(workspace, name),
 ): Step<Workspace> {
   const read = (facts: unknown) => v.decodeJson(recordedSchema, facts, custodyStepId(name));
@@ -99,7 +103,7 @@ export function custodyStep<Workspace extends TokenWorkspace>(
       },
       ...confirmPrograms(appliance.firmwarePrograms),
     ],
-    execute: (workspace, recorded) => tokenIn(workspace).bind(termsOf(appliance, bindingOf(recorded))),
+    execute: (workspace, recorded) => tokenIn(workspace).bind(bindingFor(appliance, inputsOf(recorded))),
     readBack: async (workspace) => {
       const { host, attested } = await tokenIn(workspace).attest();
       return attested.custody?.bound && asFacts({ host, held: attested.custody });
@@ -120,11 +124,11 @@ export function custodyStep<Workspace extends TokenWorkspace>(
       {
         must: 'it holds the keys that were read back, and is bound to this fleet, witness, release key and waiting time',
         holds: (facts, recorded) => {
-          const binding = bindingOf(recorded);
+          const inputs = inputsOf(recorded);
           const keyOf = (role: 'identity' | 'sealing') =>
-            toBase64url(binding.keys?.[`${role}Key`] ?? publicKeyOf(recorded, name, role));
+            toBase64url(inputs.keys?.[`${role}Key`] ?? publicKeyOf(recorded, name, role));
           return isDeepStrictEqual(read(facts).held.bound, {
-            terms: digestOf(termsOf(appliance, binding)),
+            terms: fixedPolicyDigest(bindingFor(appliance, inputs)),
             waitSeconds: appliance.terms.waitSeconds,
             identityKey: keyOf('identity'),
             sealingKey: keyOf('sealing'),
@@ -134,7 +138,7 @@ export function custodyStep<Workspace extends TokenWorkspace>(
       {
         must: 'it has sealed this policy, and can certify no spare without a wait but the one of this ceremony',
         holds: (facts, recorded) => {
-          const { policy, awaitsFirstSpare = false } = termsOf(appliance, bindingOf(recorded));
+          const { policy, awaitsFirstSpare = false } = bindingFor(appliance, inputsOf(recorded));
           const { gate } = read(facts).held;
           return (
             gate?.policy === (policy && policyDigest(policy)) &&
@@ -147,9 +151,9 @@ export function custodyStep<Workspace extends TokenWorkspace>(
 }
 
 /** One for each of these tokens that is on an appliance. */
-export const custodySteps = (tokens: readonly Located[], bindingOf: BindingOf): Step<TokenWorkspace>[] =>
+export const custodySteps = (tokens: readonly Located[], inputsOf: InputsOf): Step<TokenWorkspace>[] =>
   tokens.flatMap(({ name, token: { appliance } }) =>
-    appliance ? custodyStep(name, appliance, bindingOf) : [],
+    appliance ? custodyStep(name, appliance, inputsOf) : [],
   );
 
 /** No call of PKCS#11 tells whether an HSM's administrators can clone a token, so people must say it. */
@@ -162,13 +166,13 @@ export function mayBeCopied(
 
 export function custodyOutcome(
   tokens: readonly Located[],
-  binding: Binding,
+  inputs: BindingInputs,
   recorded: RecordedFacts,
 ): { readonly custody?: readonly TpmCustody[] } {
   const custody = tokens.flatMap(({ name, token: { appliance } }): TpmCustody[] => {
     if (appliance === undefined) return [];
     const { host, held } = recordedCustody(recorded, name);
-    const terms = { ...appliance.terms, releaseKey: termsOf(appliance, binding).releaseKey };
+    const fixedPolicy = { ...appliance.terms, releaseKey: bindingFor(appliance, inputs).releaseKey };
     const copies = mayBeCopied(held.storage === 'hsm', appliance) ? (['copies'] as const) : [];
     const published: PublishedCustody = {
       sealingKey: held.bound?.sealingKey ?? '',
@@ -176,13 +180,13 @@ export function custodyOutcome(
       ...(appliance.provider !== undefined && { provider: appliance.provider }),
       storage: held.storage,
       waysBack: [...new Set([...held.waysBack, ...copies])],
-      witness: tufKeyId(fromBase64url(terms.witnessRootKey)),
-      waitSeconds: terms.waitSeconds,
+      witness: tufKeyId(fromBase64url(fixedPolicy.witnessRootKey)),
+      waitSeconds: fixedPolicy.waitSeconds,
     };
     return [
       {
         token: name,
-        appliance: { ...appliance, attestationKey: host.attestationKey, terms },
+        appliance: { ...appliance, attestationKey: host.attestationKey, terms: fixedPolicy },
         published,
         vendor: host.vendor,
       },

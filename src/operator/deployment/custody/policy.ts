@@ -10,7 +10,7 @@ import { fail, HoldfastError, type Id, systemClock } from '#protocol/base';
 import { rootKeyId, standbyWitnessOf, witnessIdOf } from '#protocol/publishing';
 import { cosignersOf, type Root } from '#protocol/trust';
 import { askHost, reachHost, waitProofFor } from '../../appliance/custody-calls.ts';
-import { type TpmCustody, termsOf } from '../../ceremony/steps/tpm-custody.ts';
+import { bindingFor, type TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
 import { policyInFile } from '../appliance.ts';
@@ -44,10 +44,10 @@ export async function advancePolicy(
 ): Promise<PolicyStep> {
   const { records } = history;
   const [first = fail('configuration', 'no site of this deployment has "custody: tpm"')] = history.tpmCustody;
-  const terms = termsOf(first.appliance, { entry: history.entry });
+  const binding = bindingFor(first.appliance, { entry: history.entry });
   const root =
     signedRoots(deployment).at(-1) ?? fail('missing', 'there is no signed root: holdfast deploy root');
-  const adopted = adoptedPolicy(terms, root);
+  const adopted = adoptedPolicy(binding, root);
   const hosts = await adopt(await reachAll(deployment, history, options), root, policyDigest(adopted));
   const { policy } = history;
   if (policy === undefined) {

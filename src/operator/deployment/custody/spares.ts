@@ -7,7 +7,7 @@ import { fetchWaitProof } from '../../appliance/wait-proof.ts';
 import { CERTIFY_SPARE } from '../../ceremony/plans/certify-spare.ts';
 import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
 import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
-import { mayBeCopied, type ProposedSpare, termsOf } from '../../ceremony/steps/tpm-custody.ts';
+import { bindingFor, mayBeCopied, type ProposedSpare } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { CeremonyHistory } from '../ceremony-history.ts';
 import { counterRoom } from '../first-ceremony.ts';
@@ -107,12 +107,15 @@ async function certifyParameters(
     );
 
   const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
-  const { policy = fail('alarm', 'a proposed spare without a policy'), ...terms } = termsOf(appliance, {
-    entry: history.entry,
-  });
+  const { policy = fail('alarm', 'a proposed spare without a policy'), ...fixedPolicy } = bindingFor(
+    appliance,
+    {
+      entry: history.entry,
+    },
+  );
   const nonce = idFromBytes(systemRandom(32));
   const proof = await fetchWaitProof(log, history.changeId(change), { nonce, size: 0 });
-  passGate({ terms, policy, nonce }, change, proof);
+  passGate({ fixedPolicy, policy, nonce }, change, proof);
   return {
     ...attendedByHolders(context, [inForce, name]),
     entry: history.entry.line,

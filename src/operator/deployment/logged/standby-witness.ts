@@ -22,18 +22,18 @@ export function standbyWitnessInFile(
 
   const given = loggedOf(deployment).standby;
   const isAboutToSeal = nextNumber === 1 && deployment.sites.some(({ custody }) => custody === 'tpm');
-  const terms = isAboutToSeal ? deployment.appliance : tpmCustody[0]?.appliance.terms;
+  const fixedPolicy = isAboutToSeal ? deployment.appliance : tpmCustody[0]?.appliance.terms;
   // With a rule of its own, the log could move to a standby that the hosts never accept.
-  if (terms && (given?.threshold ?? given?.silenceSeconds) !== undefined)
+  if (fixedPolicy && (given?.threshold ?? given?.silenceSeconds) !== undefined)
     refuse('under TPM custody the sealed threshold and waiting time apply, so give only "offer"');
   const majority = Math.floor(cosigners.length / 2) + 1;
-  const threshold = (terms ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
+  const threshold = (fixedPolicy ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
   if (threshold > cosigners.length) refuse('the threshold exceeds the number of cosigners');
   return {
     rootKey: standby.log.rootKey,
     log: standby.log.vkey,
     witness: standby.vkey,
     threshold,
-    silenceSeconds: Math.max(1, terms?.waitSeconds ?? given?.silenceSeconds ?? WAIT_SECONDS),
+    silenceSeconds: Math.max(1, fixedPolicy?.waitSeconds ?? given?.silenceSeconds ?? WAIT_SECONDS),
   };
 }

@@ -111,8 +111,11 @@ export async function makeHosts(
     writeAtomically(at('vm.json'), jsonText(vm));
     await manufactureTpm(at('tpm'), own(folder, 'maker'));
     await writeDisk(image, at('disk.raw'), { operatorKey: String(operatorKey), sizeGib: DISK_GIB_MIN });
-    const makers = vendorCertificatesIn(own(folder, 'maker'));
-    nodes.push({ ...node, host: { url: `https://127.0.0.1:${port}`, image: facts.measurement, makers } });
+    const vendors = vendorCertificatesIn(own(folder, 'maker'));
+    nodes.push({
+      ...node,
+      host: { url: `https://127.0.0.1:${port}`, image: facts.measurement, makers: vendors },
+    });
   }
   return { ...params, nodes: [...nodes, ...params.nodes.slice(count)] };
 }

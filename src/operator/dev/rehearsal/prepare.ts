@@ -23,7 +23,7 @@ import { OPERATOR, type ScriptedPeople } from './people.ts';
 
 const IMAGE_FOLDER = 'images/image-1';
 const VENDOR = 'tpm-vendor';
-const VENDORS_FILE = 'tpm-makers.pem';
+const VENDORS_FILE = 'tpm-vendors.pem';
 
 /** Writes the deployment file last, and does nothing once that is there. */
 export async function prepare(
@@ -72,7 +72,7 @@ function deploymentFile(folder: Folder, rehearsal: Rehearsal, people: ScriptedPe
     organisation: 'Development',
     release: IMAGE_FOLDER,
     runtime: 'appliance',
-    appliance: { makers: VENDORS_FILE, timeServers: [] },
+    appliance: { vendors: VENDORS_FILE, timeServers: [] },
     network: 'itself',
     people: people.describe(),
     signing: token,

@@ -38,7 +38,7 @@ const RULES = {
   UNWRAP_WITHOUT_LENGTH: 'CKR_OK',
   PRIVATE_DATA: 'CKR_OK',
   READ_ONLY_SESSION: 'CKR_OK',
-  /** The makers' own tools initialise tokens. */
+  /** The vendors' own tools initialise tokens. */
   INIT_TOKEN: 'CKR_FUNCTION_NOT_SUPPORTED',
   SET_PIN: 'CKR_OK',
   /** C_SetAttributeValue and C_CopyObject. */

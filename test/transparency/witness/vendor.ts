@@ -48,7 +48,7 @@ async function certificate({
   return `${made.toString('pem')}\n`;
 }
 
-export async function makeMaker() {
+export async function makeVendor() {
   const [rootKeys, deviceKeys, attestedKeys] = [await newKeys(), await newKeys(), await newKeys()];
   const root = await certificate({
     subject: 'root',
