@@ -18,11 +18,12 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect, type PeerCertificate } from 'node:tls';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { P11 } from '../../src/hsm/pkcs11/binding/constants.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
-import type { ConfigFile } from '../../src/node/core/config/config.ts';
+import { type ConfigFile, readConfig } from '../../src/node/core/config/config.ts';
+import { startCore } from '../../src/node/core/main.ts';
 import { anchorOf } from '../../src/node/server/peers/trust.ts';
 import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
@@ -93,6 +94,23 @@ test('a node opens a session for each of its tokenSessions, and one each for TLS
   const refused = limitedTo(6);
   expect(await refused.end()).toBeGreaterThan(0);
   expect(refused.output).toContain('refused to open more sessions (a node needs `tokenSessions` plus two)');
+});
+
+describe('a core in TPM custody never runs with unguarded counters', () => {
+  const environment = { HOLDFAST_ANCHOR: join(folder, 'no-agent') };
+
+  test('if its agent does not answer', async () => {
+    const node = changed(() => ({}), { environment });
+    expect(await node.end()).toBeGreaterThan(0);
+    expect(node.output).toContain('no-agent');
+  });
+
+  test('if its caller has not loaded the appliance', async () => {
+    vi.stubEnv('HOLDFAST_ANCHOR', environment.HOLDFAST_ANCHOR);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const starting = startCore(readConfig(first.config), AbortSignal.abort(), { heal: false });
+    await expect(starting).rejects.toThrow('HOLDFAST_ANCHOR names an agent');
+  });
 });
 
 describe('a node refuses to start, naming the configuration key,', () => {
