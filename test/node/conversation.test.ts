@@ -21,7 +21,7 @@ const never = new AbortController().signal;
 
 /** Members that answer as given. It keeps what they were taught. */
 function floorOf(answers: Record<Id, (ask: StatementRequest, signal: AbortSignal) => Promise<Reply>>) {
-  const silent: Id[] = [];
+  const unreachable: Id[] = [];
   const taught: Id[] = [];
   const floor: MemberAccess = {
     clock: Date.now,
@@ -32,9 +32,9 @@ function floorOf(answers: Record<Id, (ask: StatementRequest, signal: AbortSignal
     sync: async (node) => void taught.push(node),
     learn: async () => 0,
     heard: () => undefined,
-    unreachable: (node) => void silent.push(node),
+    unreachable: (node) => void unreachable.push(node),
   };
-  return { floor, silent, taught };
+  return { floor, unreachable, taught };
 }
 
 const expecting = (enough: number, slot?: Id) => ({ enough, counts: () => true, slot });
@@ -43,7 +43,7 @@ const patience = (limitMs: number, lingerMs = 0) => ({ startMs: Date.now(), limi
 describe('a conversation with the members', () => {
   test('takes the answers that come, and gives up on a hanging member after the limit', async () => {
     const signals: AbortSignal[] = [];
-    const { floor, silent } = floorOf({
+    const { floor, unreachable } = floorOf({
       [a]: async () => says('a'),
       [b]: () => Promise.reject(new Error('no route')),
       [c]: (_, signal) => {
@@ -60,7 +60,7 @@ describe('a conversation with the members', () => {
     );
     expect(said.map(({ node }) => node)).toEqual([a]);
     expect(refused).toEqual([]);
-    expect(silent).toEqual([b]);
+    expect(unreachable).toEqual([b]);
     const aborted = () => signals.map((signal) => signal.aborted);
     expect(aborted(), 'a late answer keeps its connection').toEqual([false]);
     await vi.waitFor(() => expect(aborted(), 'but nothing goes on for long').toEqual([true]), 3_000);

@@ -126,7 +126,7 @@ test('a core copies its older shares for its new spare, which is current once a 
   at.cut(0);
   await makeSpare(0);
   await vi.waitFor(async () => expect(await copiesAt(0, people['early']!)).toHaveLength(1), WAIT);
-  await counted({ silent: [at.idOf(0)], spares: [{ hasSpare: true, lacking: 1 }, {}, {}] });
+  await counted({ unreachable: [at.idOf(0)], spares: [{ hasSpare: true, lacking: 1 }, {}, {}] });
   at.join(0);
   const none = { hasSpare: false, lacking: 1 };
   await counted({ spares: [{ incarnation: 0, hasSpare: true, lacking: 0 }, none, none] });

@@ -79,7 +79,7 @@ describe('counted inventories', () => {
             all.map((holdings, i) => member(i, holdings)),
             page,
           );
-          expect(counted).toMatchObject({ ...expected(all), nodes: all.length, silent: [] });
+          expect(counted).toMatchObject({ ...expected(all), nodes: all.length, unreachable: [] });
         },
       ),
     );
@@ -102,7 +102,7 @@ describe('counted inventories', () => {
       [member(0, holdings), member(1, holdings, 1), member(2, holdings)],
       2,
     );
-    expect(counted).toMatchObject({ slots: [0, 0, 4, 0], silent: [idOf(1)] });
+    expect(counted).toMatchObject({ slots: [0, 0, 4, 0], unreachable: [idOf(1)] });
   });
 
   test('leave no rejection unhandled if a page that was read ahead is never needed', async () => {
@@ -112,13 +112,13 @@ describe('counted inventories', () => {
     const counted = await countShares(FLEET, [member(0, holdings, 0), member(1, holdings, 1)], 2);
     await setImmediate();
     process.off('unhandledRejection', unhandled);
-    expect(counted.silent).toEqual([idOf(0), idOf(1)]);
+    expect(counted.unreachable).toEqual([idOf(0), idOf(1)]);
     expect(unhandled).not.toHaveBeenCalled();
   });
 
   test('end even if a member repeats itself for ever', async () => {
     const stuck = { node: idOf(9), page: async () => ({ holdings: [], next: idOf(5) }) };
-    expect(await countShares(FLEET, [member(0, []), stuck], 1)).toMatchObject({ silent: [idOf(9)] });
+    expect(await countShares(FLEET, [member(0, []), stuck], 1)).toMatchObject({ unreachable: [idOf(9)] });
   });
 });
 
@@ -136,13 +136,13 @@ test('a spare lacks nothing only if another node has a copy of the generation in
   const fleets = names.flatMap((a) => names.flatMap((b) => names.map((c) => [a, b, c])));
   // A quorum has generation 2.
   for (const fleet of fleets.filter((all) => all.filter((one) => /^c/.test(one)).length >= 2))
-    for (let silent = 0; silent < 8; silent += 1) {
-      const answers = (node: number) => (silent & (1 << node)) === 0;
+    for (let unreachable = 0; unreachable < 8; unreachable += 1) {
+      const answers = (node: number) => (unreachable & (1 << node)) === 0;
       const members = fleet.map((name, node) => member(node, states[name] ?? [], answers(node) ? 9 : 0));
       const { spares } = await countShares(FLEET, members, undefined, sites);
       const isCurrent = spares?.find(({ node }) => node === idOf(0))?.lacking === 0;
       const isCopied = [1, 2].some((node) => answers(node) && fleet[node] === 'copied');
-      if (isCurrent || silent === 0) expect(isCurrent, `${fleet} ${silent}`).toBe(isCopied);
+      if (isCurrent || unreachable === 0) expect(isCurrent, `${fleet} ${unreachable}`).toBe(isCopied);
     }
 });
 
@@ -205,9 +205,12 @@ describe('the inventories of three nodes', () => {
     fleet.cut(2);
     const bob = await Person.of(fleet, 'bob');
     await bob.deposit('135790', secret);
-    expect(await fleet.service(0).shares()).toMatchObject({ slots: [0, 0, 2, 0], silent: [fleet.idOf(2)] });
+    expect(await fleet.service(0).shares()).toMatchObject({
+      slots: [0, 0, 2, 0],
+      unreachable: [fleet.idOf(2)],
+    });
     fleet.join(2);
-    const whole = { slots: [0, 0, 0, 2], erased: 0, deleted: 0, silent: [], threshold: 2 };
+    const whole = { slots: [0, 0, 0, 2], erased: 0, deleted: 0, unreachable: [], threshold: 2 };
     await vi.waitFor(async () => expect(await fleet.service(0).shares()).toMatchObject(whole), 20_000);
     const got = await bob.recover('135790');
     if (got.kind !== 'opened') return expect.fail(got.kind);

@@ -74,7 +74,7 @@ export class TestOperator {
   readonly served = new Map<string, string>();
   /** How often each node signed. */
   readonly signatures = new Map<string, number>();
-  readonly silent = new Set<string>();
+  readonly unreachable = new Set<string>();
   #checkpoint: Note | undefined;
 
   get context(): OperatorContext {
@@ -205,7 +205,7 @@ export class TestOperator {
   }
 
   #reach(url: string): void {
-    if (this.silent.has(url)) throw new HoldfastError('unreachable', `${url} cannot be reached`);
+    if (this.unreachable.has(url)) throw new HoldfastError('unreachable', `${url} cannot be reached`);
   }
 
   /** The log's checkpoint with everybody's cosignature but the operator's. */

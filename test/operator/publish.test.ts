@@ -34,7 +34,7 @@ describe('publish', () => {
       size: 1,
       admitted: true,
       serving: ['node-1', 'node-2', 'node-3'],
-      silent: [],
+      unreachable: [],
     });
     expect(trusted().fleet.fleet.id).toBe(fleetOf(0));
     expect(new Set(at.served.values())).toEqual(new Set([at.state.bundle]));
@@ -92,7 +92,7 @@ describe('publish', () => {
       admitted: false,
     });
     // The nodes of the retired fleet are gone, and need not sign.
-    for (const { url } of at.fleets[0]!.nodes) at.silent.add(url);
+    for (const { url } of at.fleets[0]!.nodes) at.unreachable.add(url);
     await publish(at.context, { change: { fleet: fleetOf(0), to: 'retired' } });
     expect(states()).toEqual(['retired', 'active']);
     await expect(
@@ -102,13 +102,13 @@ describe('publish', () => {
 
   test('needs every node: it names a silent one, and does not ask the others again', async () => {
     const [, second] = at.fleets[0]!.nodes;
-    at.silent.add(second!.url);
+    at.unreachable.add(second!.url);
     await expect(publish(at.context)).rejects.toMatchObject({
       code: 'unreachable',
       message: expect.stringContaining('node-2'),
     });
     expect(at.world.leaves).toEqual([]);
-    at.silent.clear();
+    at.unreachable.clear();
     await publish(at.context);
     expect([...at.signatures.values()]).toEqual([1, 1, 1]);
   });
@@ -116,7 +116,7 @@ describe('publish', () => {
   test('continues without a lost node while it is unavailable, and with it when it is back', async () => {
     await publish(at.context);
     const [, , lost] = at.fleets[0]!.nodes;
-    at.silent.add(lost!.url);
+    at.unreachable.add(lost!.url);
     await expect(publish(at.context, { renew: true })).rejects.toMatchObject({
       message: expect.stringContaining('--without node-3'),
     });
@@ -130,7 +130,7 @@ describe('publish', () => {
     await publish(at.context, { renew: true });
     expect(absent()).toEqual([{ node: lost!.id, signed: first }]);
     expect(await refresh(at.context)).toMatchObject({ sequence: 3 });
-    at.silent.clear();
+    at.unreachable.clear();
     await publish(at.context, { counting: [lost!.id as Id] });
     expect([absent(), trusted().entry.sequence]).toEqual([undefined, 4]);
   });
@@ -159,7 +159,7 @@ describe('publish', () => {
     at.fleets = [planned(), planned(3, 101)];
     await publish(at.context);
     const lost = at.fleets[0]!.nodes.map(({ id }) => id as Id);
-    for (const { url } of at.fleets[0]!.nodes) at.silent.add(url);
+    for (const { url } of at.fleets[0]!.nodes) at.unreachable.add(url);
     await expect(publish(at.context, { renew: true, without: lost })).rejects.toMatchObject({
       code: 'configuration',
     });
@@ -177,12 +177,12 @@ describe('publish', () => {
 
   test('reaches a fleet through one of its nodes, and reports the others', async () => {
     await publish(at.context);
-    for (const { url } of at.fleets[0]!.nodes.slice(1)) at.silent.add(url);
+    for (const { url } of at.fleets[0]!.nodes.slice(1)) at.unreachable.add(url);
     expect(await refresh(at.context)).toMatchObject({
       serving: ['node-1'],
-      silent: [{ node: 'node-2' }, { node: 'node-3' }],
+      unreachable: [{ node: 'node-2' }, { node: 'node-3' }],
     });
-    at.silent.add(at.fleets[0]!.nodes[0]!.url);
+    at.unreachable.add(at.fleets[0]!.nodes[0]!.url);
     await expect(refresh(at.context)).rejects.toMatchObject({ code: 'unreachable' });
   });
 
@@ -243,9 +243,9 @@ describe("an operator's command that is interrupted", () => {
   }, 600_000);
 
   test('before the log has the entry drops its old draft if the operator now wants something else', async () => {
-    at.silent.add(at.fleets[0]!.nodes[0]!.url);
+    at.unreachable.add(at.fleets[0]!.nodes[0]!.url);
     await expect(publish(at.context)).rejects.toMatchObject({ code: 'unreachable' });
-    at.silent.clear();
+    at.unreachable.clear();
     at.fleets = [...at.fleets, planned(3, 101)];
     await publish(at.context);
     expect(trusted().entry.fleets).toHaveLength(2);

@@ -46,7 +46,7 @@ test('a log that shows another entry, or is rolled back, is refused, also while 
   at.shown = {};
   await at.signCheckpoint(1);
   await expect(recoverState(at.context, [])).rejects.toThrow('does not contain a tree');
-  for (const { url } of at.fleets[0]!.nodes.slice(1)) at.silent.add(url);
+  for (const { url } of at.fleets[0]!.nodes.slice(1)) at.unreachable.add(url);
   await expect(recoverState(at.context, [])).rejects.toMatchObject({ code: 'no-quorum' });
 });
 

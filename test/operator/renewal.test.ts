@@ -76,13 +76,13 @@ test('refresh renews the entry if it needs no people, but publishes no change an
   at.fleets = [{ ...planned(), weight: 5 }];
   expect(await refreshAfter(20)).toMatchObject({ sequence: 1, warnings: [] });
   at.fleets = [planned()];
-  at.silent.add(planned().nodes[1]!.url);
+  at.unreachable.add(planned().nodes[1]!.url);
   expect(await refreshAfter(20)).toMatchObject({
     sequence: 1,
     warnings: expect.arrayContaining([expect.stringMatching(/not renewed: node-2/)]),
   });
   trusted();
-  at.silent.clear();
+  at.unreachable.clear();
   expect(await refreshAfter(7)).toMatchObject({ sequence: 2, admitted: true, warnings: [] });
 });
 

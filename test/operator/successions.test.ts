@@ -108,11 +108,11 @@ test('old tokens of a minority that are not proven destroyed are only noted', as
 
 test('a lost successor is absent until the next one takes over', async () => {
   await publishWith([ceremony(0, 2)]);
-  at.silent.add(fleet.nodes[0]!.url);
+  at.unreachable.add(fleet.nodes[0]!.url);
   await publishWith([ceremony(0, 2)], [idOf(0)]);
   expect(finding('nodes')).toMatchObject({ result: 'noted', evidence: { absent: 'node-1' } });
   await expect(publishWith([ceremony(0, 2)], [idOf(1)])).rejects.toThrow(/fewer nodes of an active fleet/);
-  at.silent.clear();
+  at.unreachable.clear();
   await publishWith([ceremony(0, 3)]);
   expect(finding('nodes')).toMatchObject({ result: 'good' });
 });

@@ -21,7 +21,7 @@ import { Clocks } from './clocks.ts';
 import type { SigningKey } from './cryptography.ts';
 import { Disk, storePort } from './disk.ts';
 import { Life } from './life.ts';
-import { peersPort, SILENT } from './peers.ts';
+import { peersPort, UNREACHABLE } from './peers.ts';
 import type { Simulation } from './simulation.ts';
 import { Token, tokenPort } from './token.ts';
 import { watched } from './watch.ts';
@@ -275,7 +275,7 @@ export class Node {
       (what === 'task-failed' &&
         !/second successor|was withdrawn|its allowance|counts no guess/.test(String(fields['why']))) ||
       what === 'peer-runs-other-code' ||
-      (what === 'peer-unreachable' && fields['why'] !== SILENT);
+      (what === 'peer-unreachable' && fields['why'] !== UNREACHABLE);
     if (unexpected) world.fail(new Error(`${this.name}: ${what} ${JSON.stringify(fields)}`));
   };
 }

@@ -8,7 +8,7 @@ import type { AnswerTo, LetterKind, LetterOf } from './network.ts';
 import type { Node } from './node.ts';
 import type { Simulation } from './simulation.ts';
 
-export const SILENT = 'out of reach';
+export const UNREACHABLE = 'out of reach';
 
 export function peersPort({ network, nodeOf, machines }: Simulation, node: Node): PeersPort {
   return {
@@ -18,12 +18,12 @@ export function peersPort({ network, nodeOf, machines }: Simulation, node: Node)
         letter: LetterOf<K>,
       ): Promise<Exclude<AnswerTo<K>, HoldfastError>> =>
         new Promise((resolve, reject) => {
-          const silent = () => reject(new Error(SILENT));
-          if (signal.aborted || node.isCutOff) return silent();
-          signal.addEventListener('abort', silent, { once: true });
+          const unreachable = () => reject(new Error(UNREACHABLE));
+          if (signal.aborted || node.isCutOff) return unreachable();
+          signal.addEventListener('abort', unreachable, { once: true });
           network.send(node, to, letter, (said) => {
-            signal.removeEventListener('abort', silent);
-            if (said === undefined) silent();
+            signal.removeEventListener('abort', unreachable);
+            if (said === undefined) unreachable();
             else if (said instanceof HoldfastError) reject(said);
             else resolve(said as Exclude<AnswerTo<K>, HoldfastError>);
           });
@@ -34,12 +34,12 @@ export function peersPort({ network, nodeOf, machines }: Simulation, node: Node)
         events: (ask) => send({ kind: 'events', ask }),
         teach: async (proof) => void (await send({ kind: 'teach', proof })),
         proofOf: async (slot) => {
-          if (!machines.asksBeforeLock) throw new Error(SILENT);
+          if (!machines.asksBeforeLock) throw new Error(UNREACHABLE);
           return (await send({ kind: 'proof', slot })).proof;
         },
         changes: (after, limit) => send({ kind: 'changes', after, limit }),
         counters: (hello, page) => send({ kind: 'counters', hello, page }),
-        inventory: () => Promise.reject(new Error(SILENT)),
+        inventory: () => Promise.reject(new Error(UNREACHABLE)),
       } satisfies MemberPort;
     },
   };

@@ -43,7 +43,7 @@ export function printAccount(account: AccountStatus, profile: Profile, home: Dev
     recoveryCode,
     passkeys,
     nodes,
-    silent,
+    unreachable,
     waiting,
     history,
   } = account;
@@ -90,7 +90,7 @@ export function printAccount(account: AccountStatus, profile: Profile, home: Dev
         Math.max(0, node.tried - node.cleared - (guessesSkipped?.count ?? 0)),
         noteOn(node),
       ]),
-      ...silent.map((node) => [node, '', 'did not answer']),
+      ...unreachable.map((node) => [node, '', 'did not answer']),
     ].map((row) => row.map((cell) => ({ text: String(cell) }))),
   );
   if (history.length === 0) return;

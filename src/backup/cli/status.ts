@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { systemClock, withOldMethodName } from '#protocol/base';
+import { renameMembers } from '#protocol/schema';
 import { type BackupLogEntry, loadBackupLog } from '../device/backups/backup-log.ts';
 import { describeGaps, describeSeconds, shortRecipient } from '../device/format.ts';
 import type { BackupIndex } from '../device/state.ts';
@@ -33,7 +34,7 @@ export function status(): Command {
     const isReplaced = profile.backup !== undefined && (await warnIfReplaced(home, say));
     if (common.json)
       printJson({
-        ...account,
+        ...renameMembers({ unreachable: 'silent' }, account),
         ...(isReplaced && { keyReplaced: true }),
         backups,
         ...key64,

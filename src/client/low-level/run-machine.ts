@@ -182,7 +182,7 @@ async function readVersion1(
   return { version1 };
 }
 
-/** Skips a feed that does not parse. Its node then counts as silent. */
+/** Skips a feed that does not parse. Its node then counts as unreachable. */
 async function parseFeedOf({
   node,
   events: text,

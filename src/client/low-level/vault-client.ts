@@ -231,7 +231,7 @@ export class VaultClient {
    * Asks how long the person must wait before the next guess.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey; only a passcode has a wait
    * @returns milliseconds; 0 if a guess is allowed now or the nodes do not say
-   * @throws nothing if the nodes are silent or refuse: the result is then 0
+   * @throws nothing if the nodes are unreachable or refuse: the result is then 0
    * @example
    * const waitMs = await client.wait(PASSCODE);
    * if (waitMs > 0) showWait(Math.ceil(waitMs / 1000));

@@ -202,7 +202,7 @@ export class FleetHttp {
 
 /**
  * Returns the refusal that explains why no node answered, if there is one. A single node does not decide
- * that: one with a wrong clock refuses good access tokens, but that is not why the others are silent.
+ * that: one with a wrong clock refuses good access tokens, but that is not why the others are unreachable.
  */
 function commonCause(
   refusals: readonly HoldfastError[],

@@ -21,7 +21,7 @@ export interface Held extends Slot {
   readonly isSettled: boolean;
 }
 
-/** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in a silent fleet */
+/** @throws `not-allowed` if the nodes do not know this slot; `no-quorum` also if it may be in an unreachable fleet */
 export async function read(account: Account, method: RecoveryMethodId): Promise<Held> {
   const slot = await readRecord(account, method);
   if (slot.reports.length === 0)

@@ -149,7 +149,7 @@ export class NodeService implements ServicePort, ServerPort {
   seekLock(place: SlotAddress): Promise<readonly Signed[] | undefined> {
     const { fleet, verify, clock, machines = { coordinateLock } } = this.#dependencies;
     const { peerLimitMs } = this.#timing;
-    // A silent member uses up half of the time here, and then `peerLimitMs` at each member, because each asks
+    // An unreachable member uses up half of the time here, and then `peerLimitMs` at each member, because each asks
     // the others before it states a lock. The statements must still arrive after that.
     const timeouts = { startMs: clock(), lingerMs: peerLimitMs / 4, limitMs: 3 * peerLimitMs };
     return runConversation(

@@ -8,7 +8,7 @@ import { type Endpoint, pageUrl, readPage } from './node-pages.ts';
 const COUNT_MS = 15 * 60_000;
 
 const number = v.int(0);
-const counts = v.object({
+const countsJson = v.object({
   nodes: number,
   threshold: number,
   slots: v.array(number),
@@ -29,6 +29,7 @@ const counts = v.object({
     ),
   ),
 });
+const counts = v.renamed({ silent: 'unreachable' }, countsJson);
 export type Counts = v.Output<typeof counts>;
 
 /** Asks one node after the other, until one answers: each counts for the whole fleet. */

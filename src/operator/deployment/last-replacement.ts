@@ -25,7 +25,7 @@ export async function whyMaybeUnfinished(
   const urls = (await reachableListeners(metrics)).map((url) => new URL('/shares', url).href);
   const counts = await fetchCounts(urls).catch(() => undefined);
   const site = counts?.spares?.find(({ node }) => node === succession.node);
-  if (site === undefined && counts?.silent.length) return 'too few nodes answer';
+  if (site === undefined && counts?.unreachable.length) return 'too few nodes answer';
   if (site === undefined) return 'no metrics listener of this fleet answers (--metrics names one)';
   const successor = succession.steps.length - 1;
   if (site.incarnation !== successor || !site.hasSpare) return 'its successor has not taken over yet';

@@ -67,9 +67,9 @@ export async function listenersOf(
   const found = new Map(given);
   for (const { site, endpoint, metrics, whyNoTls } of sites) {
     const subject = `metrics of ${site.name}`;
-    const isSilent = metrics !== undefined && !reachable.includes(metrics);
-    if (isSilent) report.add('warning', subject, `${metrics} does not answer from here`);
-    if (endpoint === undefined || (isSilent && endpoint === metrics))
+    const isUnreachable = metrics !== undefined && !reachable.includes(metrics);
+    if (isUnreachable) report.add('warning', subject, `${metrics} does not answer from here`);
+    if (endpoint === undefined || (isUnreachable && endpoint === metrics))
       report.add('warning', subject, `not asked: ${whyNoTls}`);
     else found.set(site.name, endpoint);
   }

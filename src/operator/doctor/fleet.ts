@@ -126,13 +126,13 @@ async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: 
 }
 
 function reportNode(report: Report, name: string, node: NodeState): void {
-  const { ready, silent, troubles = [], membership, metricsFault } = node;
+  const { ready, silent: whyUnreachable, troubles = [], membership, metricsFault } = node;
   // Metrics have a finding of their own, and catching up is no fault.
   const problem = stateProblem({ ...node, metricsFault: undefined, behind: 0 });
   const why = [
-    ...(silent === undefined ? [] : [silent || 'it does not answer']),
+    ...(whyUnreachable === undefined ? [] : [whyUnreachable || 'it does not answer']),
     ...troubles,
-    ...(problem === undefined || silent !== undefined
+    ...(problem === undefined || whyUnreachable !== undefined
       ? []
       : [problem === membership ? `its membership is ${membership}` : problem]),
   ];
@@ -192,7 +192,7 @@ async function checkSpares(
   const counts = await report.check('spares', () => fetchCounts(metrics));
   if (counts === undefined) return;
   // Such a count leaves out the spares that it cannot vouch for.
-  if (2 * counts.silent.length >= counts.nodes)
+  if (2 * counts.unreachable.length >= counts.nodes)
     report.add('warning', 'spares', 'too few nodes answer to count their shares', 'Start the other nodes.');
   else if (counts.spares === undefined) spareDuty(report, 'SITE', 'none');
   for (const { name, hasSpare, lacking } of counts.spares ?? [])

@@ -22,7 +22,8 @@ export interface ProviderOptions {
 
 const SUBJECT = 'login provider';
 const UNTRUSTED = /UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|SELF_SIGNED/;
-const SILENT = /^(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|EHOSTUNREACH|ETIMEDOUT|ABORT_ERR|.*TIMEOUT)$/;
+const UNREACHABLE =
+  /^(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ENETUNREACH|EHOSTUNREACH|ETIMEDOUT|ABORT_ERR|.*TIMEOUT)$/;
 
 export async function checkProvider(
   report: Report,
@@ -57,8 +58,8 @@ export async function checkProvider(
     const why = `${issuer}: ${keys.trouble() ?? describe(error)}`;
     if (codes.some((code) => UNTRUSTED.test(code)))
       return report.add('error', SUBJECT, `${why}. Name the authority of its certificate in caFile`);
-    const isSilent = mayBeOffline && codes.some((code) => SILENT.test(code));
-    return isSilent
+    const isUnreachable = mayBeOffline && codes.some((code) => UNREACHABLE.test(code));
+    return isUnreachable
       ? report.add('warning', SUBJECT, `${why}. Run holdfast doctor where the provider can be reached`)
       : report.add('error', SUBJECT, why);
   }

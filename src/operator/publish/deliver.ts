@@ -11,7 +11,7 @@ import type { OperatorContext } from './context.ts';
 export interface DeliveryResult {
   /** Names of the nodes that serve it now. */
   readonly serving: readonly string[];
-  readonly silent: readonly { readonly node: string; readonly why: string }[];
+  readonly unreachable: readonly { readonly node: string; readonly why: string }[];
 }
 
 /** @throws the refusal of a node, if no node of a fleet serves the bundle */
@@ -20,7 +20,7 @@ export async function deliver(
   { entry, line }: Bundle,
 ): Promise<DeliveryResult> {
   const serving: string[] = [];
-  const silent: { node: string; why: string }[] = [];
+  const unreachable: { node: string; why: string }[] = [];
   for (const listed of signingFleets(parseSignedEntry(entry).entry)) {
     const { fleet, nodes: fleetNodes } = listed;
     const results = await Promise.allSettled(fleetNodes.map(({ url }) => nodes.offer(url, line)));
@@ -30,7 +30,7 @@ export async function deliver(
       if (end.status === 'fulfilled') serving.push(node);
       else {
         refused.push(end.reason);
-        silent.push({ node, why: end.reason instanceof Error ? end.reason.message : 'unknown' });
+        unreachable.push({ node, why: end.reason instanceof Error ? end.reason.message : 'unknown' });
       }
     }
     const [first] = refused;
@@ -45,7 +45,7 @@ export async function deliver(
   }
   report({
     step: 'deliver',
-    message: `${serving.length} of ${serving.length + silent.length} nodes serve the bundle`,
+    message: `${serving.length} of ${serving.length + unreachable.length} nodes serve the bundle`,
   });
-  return { serving, silent };
+  return { serving, unreachable };
 }

@@ -6,7 +6,7 @@ import { type OverviewListenerOptions, startOverviewListener } from './listener.
 import { FleetMonitor, type MonitorOptions } from './monitor.ts';
 
 const POLL_MS = 15_000;
-/** A node that takes longer counts as silent. */
+/** A node that takes longer counts as unreachable. */
 const ANSWER_MS = 5_000;
 const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 

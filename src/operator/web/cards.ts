@@ -43,8 +43,8 @@ function nodesCard({ nodes }: Overview): HTMLElement {
 }
 
 function stateOf(node: NodeOverview): HTMLElement {
-  const { silent, behind = 0, membership = 'unknown' } = node;
-  if (silent !== undefined) return badge('bad', 'silent');
+  const { silent: whyUnreachable, behind = 0, membership = 'unknown' } = node;
+  if (whyUnreachable !== undefined) return badge('bad', 'silent');
   if (isVoting(node)) return behind > 0 ? badge('info', 'catches up') : badge('good', 'votes');
   return badge(
     membership === 'starting' ? 'warn' : 'bad',

@@ -77,10 +77,10 @@ const STOPS_SERVICE: readonly string[] = ['shares-lost', 'deaf', 'disk-full'];
 const OF_DATES: readonly string[] = ['certificate-expired', 'certificate-ends', 'bundle-old'];
 
 function troubleAlerts(nodes: readonly NodeOverview[]): readonly Alert[] {
-  const silent = nodes
+  const unreachable = nodes
     .filter((node) => node.silent !== undefined)
     .map(({ name }) => `peer-unreachable: ${name}:`);
-  const isUnreported = (trouble: string) => !silent.some((known) => trouble.startsWith(known));
+  const isUnreported = (trouble: string) => !unreachable.some((known) => trouble.startsWith(known));
   return nodes.flatMap(({ name, troubles = [] }) =>
     troubles.filter(isUnreported).flatMap((trouble): Alert[] => {
       const kind = troubleName(trouble);

@@ -24,6 +24,14 @@ export function renamed<I, J extends object, const N extends Names>(
   );
 }
 
+/**
+ * Gives members the names of a format that has no schema, such as the output of a command.
+ * @param names the format's name for each name in the program that differs
+ */
+export function renameMembers<T extends object, const N extends Names>(names: N, value: T): Renamed<T, N> {
+  return rename(value, new Map(Object.entries(names))) as Renamed<T, N>;
+}
+
 /** Keeps the order of the members. */
 function rename(value: object, names: ReadonlyMap<string, string>): object {
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [names.get(name) ?? name, member]));

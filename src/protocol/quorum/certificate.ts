@@ -63,7 +63,7 @@ export function verifyNodeStatement<T extends MessageType>(
   return message;
 }
 
-/** Verifies a statement of one certain member. Returns undefined if it fails: the member counts as silent. */
+/** Verifies a statement of one certain member. Returns undefined if it fails: the member counts as unreachable. */
 export function tryVerifyFrom<T extends MessageType>(
   type: T,
   signed: Signed,

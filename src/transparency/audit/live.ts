@@ -43,7 +43,7 @@ type Live = Message<'node/live'>;
  * @param entry a verified fleet entry
  * @param options how to fetch, make nonces and verify, and whether unmeasured code is accepted
  * @returns one finding for each node, also for those that do not answer, and a second one for an appliance
- * @throws nothing: a silent node or a wrong answer gives a finding
+ * @throws nothing: an unreachable node or a wrong answer gives a finding
  * @example
  * const findings = await auditLive(entry, { fetchText, random, verify: verifyP256, allowSimulated: false });
  */

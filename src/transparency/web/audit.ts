@@ -10,7 +10,7 @@ import { type LogSource, readLeaves } from '../audit/log-source.ts';
 import { type Finding, finding, type Result } from '../audit/report.ts';
 import { auditPublication } from '../evidence/audit.ts';
 import { isDevelopment, LIST_FILE } from '../evidence/publication.ts';
-import { isSilent, NEED_MEMORY } from './sentences.ts';
+import { isUnreachable, NEED_MEMORY } from './sentences.ts';
 import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
 
 export interface AuditInput {
@@ -86,11 +86,11 @@ export async function runAudit({
  */
 function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly Finding[] {
   const live = findings.filter(({ name }) => name.startsWith('live '));
-  const answers = live.filter((found) => !isSilent(found)).length;
+  const answers = live.filter((found) => !isUnreachable(found)).length;
   const needed = entry.fleets.find(({ state }) => state === 'active')?.fleet.quorum ?? live.length;
   // A browser gets the quote of an appliance only from its node.
   const isDown = ({ name }: Finding) =>
-    live.some((found) => isSilent(found) && found.name === name.replace(/^image /, 'live '));
+    live.some((found) => isUnreachable(found) && found.name === name.replace(/^image /, 'live '));
   const judged = (result: Result, message: string) =>
     findings.map((found) =>
       isDown(found) && found.result === 'unknown'

@@ -6,7 +6,7 @@ import { safetyNumber } from '#protocol/fingerprints';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { changesBetween } from '../audit/changes.ts';
 import type { Finding } from '../audit/report.ts';
-import { isSilent } from './sentences.ts';
+import { isUnreachable } from './sentences.ts';
 
 /** One that is retiring is shown where there is no other. */
 export const mainFleet = ({ fleets }: FleetEntry): EntryFleet | undefined =>
@@ -17,7 +17,7 @@ const count = (n: number, singular: string): string => `${n} ${n === 1 ? singula
 /** @param reachedAny if none was reached, the cause is probably not at the nodes */
 function answerOf(live: Finding | undefined, reachedAny: boolean): HTMLElement {
   if (live === undefined || !reachedAny) return badge('info', 'not checked');
-  if (isSilent(live)) return badge('warn', 'no answer');
+  if (isUnreachable(live)) return badge('warn', 'no answer');
   return live.result === 'bad' ? badge('bad', 'wrong answer') : badge('good', 'answers');
 }
 
@@ -32,7 +32,7 @@ export function nodesCard({ fleet, nodes }: EntryFleet, findings: readonly Findi
   const operators = new Set(nodes.map(({ operator }) => operator)).size;
   const isSpread = findings.some(({ name, result }) => name === 'spread' && result === 'good');
   const runBy = isSpread ? `, run by ${count(operators, 'organisation')}` : '';
-  const reachedAny = findings.some((finding) => finding.name.startsWith('live ') && !isSilent(finding));
+  const reachedAny = findings.some((finding) => finding.name.startsWith('live ') && !isUnreachable(finding));
   const hasAppliances = nodes.some(({ host }) => host !== undefined);
   const rows = nodes.map(({ name, region, operator }) => [
     name,

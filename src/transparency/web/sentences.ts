@@ -24,7 +24,7 @@ export const TONES: Readonly<Record<Result, Tone>> = {
 };
 
 /** Whether this is the finding of a node that gave no answer. */
-export const isSilent = ({ name, evidence }: Finding): boolean =>
+export const isUnreachable = ({ name, evidence }: Finding): boolean =>
   name.startsWith('live ') && 'why' in evidence;
 
 /** Whether the finding says that a fleet protects nothing, and that this was allowed. */

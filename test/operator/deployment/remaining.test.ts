@@ -15,7 +15,7 @@ test('a count needs a quorum and every node that is not excused, and is the high
   const site = fc.record({ left: fc.nat(5), fault, isExcused: fc.boolean() });
   const law = fc.property(fc.array(site, { minLength: nodes.length, maxLength: nodes.length }), (sites) => {
     const answers = sites.flatMap(({ left, fault }, i) => {
-      const silent = fault === 'alone' ? nodes.toSpliced(i, 1).map(({ id }) => id) : [];
+      const unreachable = fault === 'alone' ? nodes.toSpliced(i, 1).map(({ id }) => id) : [];
       const counts = {
         nodes: nodes.length,
         threshold: 2,
@@ -23,7 +23,7 @@ test('a count needs a quorum and every node that is not excused, and is the high
         moved: 1,
         erased: 0,
         deleted: 0,
-        silent,
+        unreachable,
       };
       const answer = {
         node: fault === 'stranger' ? NO_ID : nodes[i]!.id,
@@ -64,7 +64,15 @@ test('a key that arrives before the nodes stop, or a serving fleet that stops co
 
 test('a count that misses a node holds only if that node is excused', () => {
   const { id: missed, name } = nodes[0]!;
-  const counts = { nodes: 3, threshold: 2, slots: [0], moved: 1, erased: 0, deleted: 0, silent: [missed] };
+  const counts = {
+    nodes: 3,
+    threshold: 2,
+    slots: [0],
+    moved: 1,
+    erased: 0,
+    deleted: 0,
+    unreachable: [missed],
+  };
   const answers = nodes.map(({ id }) => ({ node: id, votes: true, isPending: false, counts }));
   expect(() => remainingOf(listed, answers, [])).toThrow('does not hear all others');
   expect(remainingOf(listed, answers, [name]).left).toBe(0);

@@ -44,7 +44,7 @@ export interface AccountStatus extends GuessCounts, Pick<VaultStatus, 'fromSnaps
     readonly voting: boolean;
   }[];
   /** Names of the nodes that did not answer. */
-  readonly silent: readonly string[];
+  readonly unreachable: readonly string[];
   /** What is announced, and not active yet. */
   readonly waiting: readonly PendingChange[];
   /** The newest first. */
@@ -111,12 +111,20 @@ function describePasscode(
       .filter(({ signer }) => signer === id)
       .map(({ generation, tried, cleared, voting }) => ({ node: name, generation, tried, cleared, voting })),
   );
-  const silent = fleet.nodes
+  const unreachable = fleet.nodes
     .filter(({ id }) => !reports.some(({ signer }) => signer === id))
     .map(({ name }) => name);
   const generation = registration?.generation ?? 0;
   if (guesses === undefined) {
-    return { registered: false, generation, guessesLeft: 0, guessesUsed: 0, locked: false, nodes, silent };
+    return {
+      registered: false,
+      generation,
+      guessesLeft: 0,
+      guessesUsed: 0,
+      locked: false,
+      nodes,
+      unreachable,
+    };
   }
   const { lockAwaits, waitMs, ...counts } = guesses;
   const allowedAt = new Date(systemClock() + waitMs).toISOString();
@@ -129,7 +137,7 @@ function describePasscode(
     locked,
     ...(lockAwaits && { lockAwaits }),
     nodes,
-    silent,
+    unreachable,
   };
 }
 

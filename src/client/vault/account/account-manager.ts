@@ -92,7 +92,7 @@ export class AccountManager {
   /**
    * Asks what retiring fleets still have, so that the person types a passcode only if there is something to move.
    * @returns what is left there, and which recovery methods give the key for `Vault.move`
-   * @throws `no-quorum` also if a retiring fleet is silent; `not-allowed` if no fleet takes registrations
+   * @throws `no-quorum` also if a retiring fleet is unreachable; `not-allowed` if no fleet takes registrations
    * @example
    * const shouldMove = (await vault.account.planMove()).unlockWith.length > 0;
    */
@@ -119,7 +119,7 @@ export class AccountManager {
    * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
    * @param owner only its public key is needed
    * @returns true if a slot in any fleet names it, or has lost its record
-   * @throws `no-quorum` if any fleet is silent
+   * @throws `no-quorum` if any fleet is unreachable
    * @example
    * const mustKeep = await vault.account.usesOwner(ownerOf(new Secret(key)));
    */

@@ -29,7 +29,7 @@ export async function planMove(account: Account): Promise<MovePlan> {
   };
 }
 
-/** A fleet that is silent, or has lost a record, is never taken for empty. */
+/** A fleet that is unreachable, or has lost a record, is never taken for empty. */
 async function requireMethods({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
   return (await client.activeMethods()).map((method) => ({ ...method, fleet: fleet.id }));
 }

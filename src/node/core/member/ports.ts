@@ -67,7 +67,7 @@ export interface ShareCounts {
   /** Slots whose owners moved to another fleet. */
   readonly moved: number;
   /** Nodes whose inventory could not be read. Their shares are not counted. */
-  readonly silent: readonly Id[];
+  readonly unreachable: readonly Id[];
   /** Slots whose record the counting node lacks, or has only in an older state than its token. */
   readonly lostRecords?: number;
   /** For each node, if any has ever had a spare. */

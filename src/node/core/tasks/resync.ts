@@ -30,7 +30,7 @@ import { RepairProgress } from './repair-progress.ts';
  * For how many turns to wait for further lists once there are enough: each one takes influence from a liar.
  * A peer that is at work gets longer than one that does not answer.
  */
-const PATIENCE = { atWork: 40, silent: 2 };
+const PATIENCE = { atWork: 40, unreachable: 2 };
 const AT_WORK: readonly Obstacle[] = ['preparing', 'catching-up'];
 const TRIES_PER_PAGE = 3;
 const SLOTS_AT_ONCE = 64;
@@ -89,7 +89,7 @@ export class Resync {
     if (first.length < weakQuorum(fleet) || !this.#driver.merged) return false;
     const isAtWork = [...this.obstacles.values()].some((why) => AT_WORK.includes(why));
     request.waited += 1;
-    if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'silent'])
+    if (first.length < others.length && request.waited <= PATIENCE[isAtWork ? 'atWork' : 'unreachable'])
       return false;
     const merge = new ListMerge(fleet, first);
     const { isReturning, missedEntry } = this.#driver.absence;

@@ -1,6 +1,6 @@
 /**
  * Runs a coordinator's conversation (quorum/coordinator) over the network. An error from a member counts as
- * its refusal, and a member that cannot be reached as silent. All calls end soon after the conversation.
+ * its refusal, and a member that cannot be reached as unreachable. All calls end soon after the conversation.
  */
 
 import { assert, type Clock, HoldfastError, type Id } from '#protocol/base';
@@ -38,7 +38,7 @@ export interface MemberAccess {
  */
 const LATE_MS = 1_000;
 
-/** @param stop ends the conversation early; members that have not answered count as silent */
+/** @param stop ends the conversation early; members that have not answered count as unreachable */
 export async function runConversation<T>(
   members: MemberAccess,
   machine: CoordinatorMachine<T>,

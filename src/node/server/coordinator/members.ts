@@ -41,7 +41,7 @@ export class FleetMembers implements MemberAccess {
 
   readonly #heardMs = new Map<Id, number>();
   /** Members that are out of reach, and why. The log gets each only once. */
-  readonly #silent = new Map<Id, string>();
+  readonly #unreachable = new Map<Id, string>();
 
   constructor(dependencies: ServerDependencies, peers: PeersPort) {
     this.clock = dependencies.clock;
@@ -63,7 +63,7 @@ export class FleetMembers implements MemberAccess {
 
   heard(node: Id): void {
     this.#heardMs.set(node, this.clock());
-    this.#silent.delete(node);
+    this.#unreachable.delete(node);
   }
 
   heardMs(node: Id): number | undefined {
@@ -72,13 +72,13 @@ export class FleetMembers implements MemberAccess {
 
   /** Why a member is out of reach; undefined if it answered the last call. */
   silence(node: Id): string | undefined {
-    return this.#silent.get(node);
+    return this.#unreachable.get(node);
   }
 
   unreachable(node: Id, error: unknown): void {
-    const isNew = !this.#silent.has(node);
+    const isNew = !this.#unreachable.has(node);
     const why = messageOf(error);
-    this.#silent.set(node, why);
+    this.#unreachable.set(node, why);
     if (isNew) this.#dependencies.logEvent('peer-unreachable', { peer: node, why });
   }
 
@@ -88,7 +88,7 @@ export class FleetMembers implements MemberAccess {
       const waitForOthers = () => new Promise<void>((resolve) => void this.timer(OTHERS_LINGER_MS, resolve));
       // Somebody is waiting. Once one member has answered, one that hangs must not delay the rest.
       const first = Promise.any(
-        calls.map(async (call) => (await call) || Promise.reject(new Error('silent'))),
+        calls.map(async (call) => (await call) || Promise.reject(new Error('unreachable'))),
       );
       await Promise.race([Promise.all(calls), first.then(waitForOthers).catch(() => undefined)]);
       return;
@@ -116,7 +116,7 @@ export class FleetMembers implements MemberAccess {
       if (proof !== undefined) await this.#dependencies.core.member.teach(proof);
       return true;
     } catch (error) {
-      // If the proof does not verify, the member counts as silent too.
+      // If the proof does not verify, the member counts as unreachable too.
       this.#failed(node, slot, error);
       return false;
     }

@@ -20,6 +20,7 @@ import { type Answer, HEALTH_PAGE, metricsPage, type Page } from '#platform/serv
 import type { SignedHttpMessage } from '#platform/system';
 import { HoldfastError, type Id, LruCache } from '#protocol/base';
 import { withOldMembershipName } from '#protocol/registration';
+import { renameMembers } from '#protocol/schema';
 import { parseBundle, parseRoot, parseSignedEntry } from '#protocol/trust';
 import type { Repair } from '../../core/tasks/repair-progress.ts';
 import { meterSnapshotJob, meterSnapshots } from '../fleet-snapshots/ages.ts';
@@ -209,7 +210,10 @@ export function operatorPages(
     // A count would slow the repair, and be out of date when that ends.
     if (repairs === undefined) durability.refresh();
   };
-  const shares = { type, text: async () => JSON.stringify(await durability.count()) };
+  const shares = {
+    type,
+    text: async () => JSON.stringify(renameMembers({ unreachable: 'silent' }, await durability.count())),
+  };
   const behind = async (): Promise<string> => {
     const { peers } = await vault.health();
     return JSON.stringify(peers.map((peer) => ({ name: nameOf(peer.node), changes: peer.behind })));

@@ -33,11 +33,11 @@ export async function countShares(
   sites: readonly Omit<SpareCount, 'lacking'>[] = [],
 ): Promise<ShareCounts> {
   const liarsMax = inventories.length - quorum;
-  const silent: Id[] = [];
+  const unreachable: Id[] = [];
   for (;;) {
-    const answering = inventories.filter(({ node }) => !silent.includes(node));
+    const answering = inventories.filter(({ node }) => !unreachable.includes(node));
     const spares = sites.map((site) => ({ ...site, lacking: 0 }));
-    const onLive = (generations: Generations) => countLacking(spares, generations, silent.length === 0);
+    const onLive = (generations: Generations) => countLacking(spares, generations, unreachable.length === 0);
     const { counts, failed } = await countOnce(answering, inventories.length, liarsMax, page, onLive);
     // With fewer answers, there may be slots that none of these members knows.
     const known = spares.filter(
@@ -48,10 +48,10 @@ export async function countShares(
         nodes: inventories.length,
         threshold,
         ...counts,
-        silent,
+        unreachable,
         ...(known.length > 0 && { spares: known }),
       };
-    silent.push(failed);
+    unreachable.push(failed);
   }
 }
 

@@ -32,11 +32,11 @@ export function withChecklist<Workspace>(
   const position = steps.findIndex(({ id }) => id === list.before);
   const isInTime = items.every(({ step }) => step.execute === undefined || steps.indexOf(step) >= position);
   assert(position >= 0 && isInTime, `${list.id} must come before what it permits`);
-  const silent = steps.map((step) => (isListed(step) ? { ...step, confirm: [] } : step));
+  const unprompted = steps.map((step) => (isListed(step) ? { ...step, confirm: [] } : step));
   return [
-    ...silent.slice(0, position),
+    ...unprompted.slice(0, position),
     checklistStep(list, items),
-    ...silent.slice(position).map((step) => ({ ...step, dependsOn: [list.id, ...step.dependsOn] })),
+    ...unprompted.slice(position).map((step) => ({ ...step, dependsOn: [list.id, ...step.dependsOn] })),
   ];
 }
 

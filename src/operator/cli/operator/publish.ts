@@ -10,6 +10,7 @@ import { print, printJson, say, stderrLogger } from '#platform/output';
 import { readConfiguration } from '#platform/system';
 import { proposalsSchema } from '#protocol/attestation';
 import { fail, type Id } from '#protocol/base';
+import { renameMembers } from '#protocol/schema';
 import { readOperatorConfig } from '../../config.ts';
 import type { OperatorContext, Progress } from '../../publish/context.ts';
 import { type ContextDependencies, withContext } from '../../publish/open-context.ts';
@@ -171,13 +172,14 @@ export async function runPublishing(
     withContext(config, { report, logger: stderrLogger(), releasePin }, work),
   );
   for (const warning of published.warnings) say(`warning: ${warning}`);
-  if (json) return printJson(published);
-  const { sequence, entry, bundle, size, admitted, serving, silent, validUntil } = published;
+  if (json) return printJson(renameMembers({ unreachable: 'silent' }, published));
+  const { sequence, entry, bundle, size, admitted, serving, unreachable, validUntil } = published;
   print(`${admitted ? 'Published' : 'Handed out again:'} entry ${sequence} of ${size}: ${entry}`);
   print(`Bundle:  ${bundle}`);
   print(`Valid until ${validUntil}`);
   print(`Served by ${serving.join(', ')}`);
-  for (const { node, why } of silent) say(`note: ${node} will get the bundle from the other nodes: ${why}`);
+  for (const { node, why } of unreachable)
+    say(`note: ${node} will get the bundle from the other nodes: ${why}`);
 }
 
 /**

@@ -6,6 +6,7 @@ import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, printJson, printTable } from '#platform/output';
 import { REMEDIES } from '#protocol/base';
+import { renameMembers } from '#protocol/schema';
 import { type Counts, fetchCounts } from '../../clients/shares.ts';
 import { requireLayout } from '../../local/layout.ts';
 import { folderOption } from '../dev/options.ts';
@@ -33,7 +34,7 @@ export function shares(): Command {
           ? requireLayout(resolve(dir)).nodes.flatMap((node) => node.metrics ?? [])
           : [metrics];
       const counted = await fetchCounts(listeners.map((url) => new URL('/shares', url).href));
-      if (json) printJson(counted);
+      if (json) printJson(renameMembers({ unreachable: 'silent' }, counted));
       else {
         show(counted);
         if (counted.spares) showSpares(counted.spares);
@@ -42,7 +43,7 @@ export function shares(): Command {
     .addHelpText('after', '\nExample:\n  holdfast operator shares --metrics http://127.0.0.1:9464');
 }
 
-function show({ nodes, threshold, slots, erased, deleted, moved, silent, lostRecords }: Counts): void {
+function show({ nodes, threshold, slots, erased, deleted, moved, unreachable, lostRecords }: Counts): void {
   const rows = slots.map((count, held) => ({ held, count })).reverse();
   printTable(
     ['SHARES', 'BACKUP KEYS', ''],
@@ -56,12 +57,12 @@ function show({ nodes, threshold, slots, erased, deleted, moved, silent, lostRec
     `Locked and erased: ${erased}. Deleted by their owners: ${deleted}. Moved to another fleet: ${moved}.`,
   );
   const left = slots.reduce((sum, count) => sum + count, 0);
-  if (left === 0 && silent.length === 0 && !lostRecords && moved > 0)
+  if (left === 0 && unreachable.length === 0 && !lostRecords && moved > 0)
     print('No backup key is left here: once it is retired, this fleet may be destroyed.');
   else if (moved > 0) print(`Still here: ${left}. Do not destroy this fleet before they have moved.`);
   if (lostRecords)
     print(`Records that the counting node has lost: ${lostRecords}. ${REMEDIES['records-lost']}`);
-  if (silent.length > 0) print(`Not counted, because they did not answer: ${silent.join(', ')}`);
+  if (unreachable.length > 0) print(`Not counted, because they did not answer: ${unreachable.join(', ')}`);
 }
 
 function showSpares(spares: NonNullable<Counts['spares']>): void {

@@ -60,7 +60,7 @@ export async function readmitHosts(
   return { started, proposed, leftOut };
 }
 
-/** @returns undefined if the host waits for nothing @throws if it is silent, or needs other help */
+/** @returns undefined if the host waits for nothing @throws if it is unreachable, or needs other help */
 async function extraStartFor({ published }: TpmCustody): Promise<ExtraStart | undefined> {
   const { allowances = [], custody } = await fetchStatus(published.host.url);
   if (custody === undefined) return fail('missing', 'its host cannot open the token');

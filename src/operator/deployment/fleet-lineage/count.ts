@@ -92,7 +92,7 @@ export const readySites = ({ deployment }: Folder): Promise<string[]> =>
 export const runningSites = ({ deployment }: Folder): Promise<string[]> =>
   sitesWhere(deployment, async (name) => (await runningEntry(deployment, name)) !== undefined);
 
-/** The sites that do not show the fleets and states of this lineage, also the silent ones. */
+/** The sites that do not show the fleets and states of this lineage, also the unreachable ones. */
 export function outdatedSites(folder: Folder): Promise<string[]> {
   const { deployment } = folder;
   if (isPinned(deployment)) {

@@ -32,11 +32,11 @@ export function remainingOf(
   const needed = nodes.filter(({ name }) => !excused.includes(name));
   const faultOf = (answer: Answer | undefined): string | undefined => {
     if (answer === undefined) return 'does not answer';
-    const { silent, lostRecords } = answer.counts;
+    const { unreachable, lostRecords } = answer.counts;
     if (!answer.votes || answer.isPending) return 'does not vote';
     if (lostRecords) return `has lost ${lostRecords} records`;
     const hearsEnough =
-      nodes.length - silent.length >= fleet.quorum && !needed.some(({ id }) => silent.includes(id));
+      nodes.length - unreachable.length >= fleet.quorum && !needed.some(({ id }) => unreachable.includes(id));
     return hearsEnough ? undefined : 'does not hear all others';
   };
   const answerOf = (id: Id) => answers.find(({ node }) => node === id);

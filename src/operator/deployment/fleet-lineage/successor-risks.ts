@@ -12,7 +12,7 @@ export async function successorRisks({ later }: FleetLineage): Promise<string[]>
 async function risksOf(folder: Folder): Promise<string[]> {
   const risks: string[] = [];
   const listeners = await listenersOf(folder);
-  // A count fails if a node is silent or has lost records.
+  // A count fails if a node is unreachable or has lost records.
   await countRemaining(folder, listeners, []).catch((error) => {
     if (!(error instanceof HoldfastError)) throw error;
     risks.push(error.message);
