@@ -18,7 +18,7 @@ async function learn(client: typeof current, entry: current.FleetEntry): Promise
   return client.learnFleet({
     root: world.roots[0]!,
     urls: ['https://node.example.org'],
-    policy: { minCosigners: 1, allowSimulated: false },
+    policy: { thirdParties: 1, allowSimulated: false },
     known: client.memoryKnown(),
     purpose: { kind: 'register' },
     fetch: async () => new Response(line),

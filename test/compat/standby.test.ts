@@ -38,7 +38,11 @@ test.for(RELEASES)(
       join(checkOut(commit), 'src', FOLDERS[version] ?? 'protocol/trust', 'verify.ts'),
     );
     const verify = (line: string, options = {}) => {
-      const { checks, seenAfter } = verifyBundle(line, world.options({ roots: first.text, ...options }));
+      const policy = { thirdParties: 1, allowSimulated: false };
+      const { checks, seenAfter } = verifyBundle(
+        line,
+        world.options({ roots: first.text, policy, ...options }),
+      );
       return { failed: checks.filter(({ result }) => result !== 'passed'), seen: seenAfter };
     };
     const { failed, seen } = verify(before.line);

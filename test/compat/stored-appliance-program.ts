@@ -45,7 +45,7 @@ async function deploymentOf(image: string) {
   const deployment = readDeployment(save(resolve(), file));
   return {
     deployment,
-    history: new CeremonyHistory(deployment),
+    ceremonies: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };

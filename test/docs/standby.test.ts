@@ -44,7 +44,7 @@ async function load() {
   const deployment = readDeployment(save(folder, file));
   return {
     deployment,
-    history: new CeremonyHistory(deployment),
+    ceremonies: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };
@@ -55,18 +55,18 @@ async function signRoot(logged: object = {}): Promise<boolean> {
   Object.assign(file.logged, logged);
   const context = await load();
   const wanted = await rootCeremony(context, false, Date.now());
-  const ceremony = at(`ceremonies/${context.history.nextNumber}-${wanted?.kind}`);
+  const ceremony = at(`ceremonies/${context.ceremonies.nextNumber}-${wanted?.kind}`);
   if (wanted) await runCeremony({ ...wanted, folder: ceremony, prompter, shares: [at('ceremonies')] });
-  const { deployment, history, release } = await load();
-  await writeOperatorSecrets(deployment, history);
-  generate(deployment, history, release);
+  const { deployment, ceremonies, release } = await load();
+  await writeOperatorSecrets(deployment, ceremonies);
+  generate(deployment, ceremonies, release);
   return wanted !== undefined;
 }
 
 async function diagnosis(): Promise<string> {
-  const { deployment, history } = await load();
+  const { deployment, ceremonies } = await load();
   const lines: string[] = [];
-  await checkStandbyWitness({ add: (...line) => void lines.push(line.join(' ')) }, deployment, history);
+  await checkStandbyWitness({ add: (...line) => void lines.push(line.join(' ')) }, deployment, ceremonies);
   return lines.join('\n');
 }
 

@@ -54,7 +54,7 @@ async function restore(secrets: { readonly passcode: string } = { passcode: PIN 
   const letter = ran.code === 0 ? readFileSync(join(to, 'letter.txt'), 'utf8') : undefined;
   return { ...ran, tookMs: performance.now() - beganMs, letter };
 }
-const status = () => alice.json<AccountStatus>(['status']);
+const status = () => alice.json<AccountStatus & { silent: string[] }>(['status']);
 /** A status waits for a quorum, and only briefly for the others. */
 const soon = { timeout: 120_000, interval: 1000 };
 /** The last line is the error. The lines before it report progress. */

@@ -47,7 +47,7 @@ afterEach(async () => {
 }, BUSY_MS);
 afterAll(() => fleet?.down());
 
-const status = () => alice.json<AccountStatus>(['status']);
+const status = () => alice.json<AccountStatus & { silent: string[] }>(['status']);
 const triedMost = (nodes: AccountStatus['nodes']) => Math.max(...nodes.map(({ tried }) => tried));
 
 /** The number of the last guess on which a node has voted. */

@@ -54,7 +54,7 @@ export function custodyCalls(custody: Custody, anchor: Anchor) {
       await custody.apply({ kind: 'extra-start', ...given });
       await anchor.grant(given.number);
     }),
-    /** Tests that this token can open a snapshot. Only counts and the receipt leave the token's process. */
+    /** Tests that this token can open a fleet snapshot. Only counts and the receipt leave the token's process. */
     drill: callWith(
       v.strictObject({ lines: v.array(v.string()), isFirst: v.boolean() }),
       ({ lines, isFirst }) => custody.use((token) => token.drillSnapshot(lines, isFirst)),

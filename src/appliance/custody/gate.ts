@@ -119,7 +119,7 @@ export function openApproval(
 /**
  * The operator controls a host's network, and could make the witness look unreachable. So the host believes only
  * the sealed cosigners that the witness is gone.
- * @returns the policy with the standby as the witness
+ * @returns the policy with the standby witness as the witness
  */
 export function replaceWitness(
   fixedPolicy: FixedPolicy,

@@ -47,10 +47,10 @@ export function status(): Command {
   });
 }
 
-function showBackups(backups: BackupIndex['last'], history: readonly BackupLogEntry[]): void {
+function showBackups(backups: BackupIndex['last'], backupLog: readonly BackupLogEntry[]): void {
   for (const one of backups) {
     print(describeBackup(one, systemClock()));
-    const last = history.findLast(({ folder, target }) => folder === one.folder && target === one.target);
+    const last = backupLog.findLast(({ folder, target }) => folder === one.folder && target === one.target);
     const gaps = last && describeGaps(last.leftOut, last.changed);
     if (gaps) print(`  ${gaps}. To see which files: holdfast check ${plainPath(one.target)}`);
   }

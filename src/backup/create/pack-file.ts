@@ -52,7 +52,7 @@ interface OpenFile {
   readonly fd: number;
   readonly path: string;
   readonly attributes?: WalkEntryWithAttributes['attributes'];
-  /** For a snapshot, the file whose owner, permissions and time it gets. */
+  /** For a database snapshot, the file whose owner, permissions and time it gets. */
   readonly original?: BigIntStats;
 }
 

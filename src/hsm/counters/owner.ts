@@ -42,7 +42,7 @@ const ownersIn = (found: readonly Found[]): Found[] =>
  * Replaces any other owner.
  * @returns `found`: all objects, read when no other process could write any more
  * @throws `alarm` if this process was the owner and was replaced. (Otherwise a node that reconnects would
- *   take the token from the standby that now owns its store.)
+ *   take the token from the standby host that now owns its store.)
  */
 export function takeOwnership(
   storage: TokenStorage,

@@ -125,7 +125,7 @@ export class RemoteToken {
     return this.#call('drill', this.#slot, pin, file).finally(() => this.close());
   }
 
-  /** Drills with a snapshot, some lines at a time, as `DrillFeed`. */
+  /** Drills with a fleet snapshot, some lines at a time, as `DrillFeed`. */
   async drillSnapshot(lines: readonly string[], isFirst: boolean): Promise<SnapshotDrill | undefined> {
     if (isFirst) {
       this.close();

@@ -180,7 +180,7 @@ async function preflight(
 ): Promise<void> {
   checkCertificate(config);
   checkServerFiles(config);
-  // A standby's addresses may be at the other host still.
+  // A standby host's addresses may be at the other host still.
   if (!options.standby)
     await checkAddresses([config.public, config.peer, isListening ? undefined : config.metrics]);
   if (config.database) await waitForDatabase(config.database, options);

@@ -41,13 +41,13 @@ const FIRMWARE_DONE: Readonly<Record<FirmwareStep, string>> = {
 /** Runs `work`, and then writes the generated files again, which the next entry is made from. */
 async function onDeployment<T>(
   { key, file }: Options,
-  work: (deployment: Deployment, history: CeremonyHistory, signer: Signer) => Promise<T>,
+  work: (deployment: Deployment, ceremonies: CeremonyHistory, signer: Signer) => Promise<T>,
 ): Promise<T> {
   const deployment = readDeployment(file);
-  const history = new CeremonyHistory(deployment);
+  const ceremonies = new CeremonyHistory(deployment);
   const release = await readRelease(deployment);
-  const result = await work(deployment, history, await openKeyAtTerminal(key));
-  generate(deployment, history, release);
+  const result = await work(deployment, ceremonies, await openKeyAtTerminal(key));
+  generate(deployment, ceremonies, release);
   return result;
 }
 
@@ -63,10 +63,10 @@ export function custodyCommands(): Command[] {
   )
     .option('--without <tokens...>', 'leave out the hosts of these tokens, such as a dead spare')
     .action(async ({ without = [], ...options }: Options & { without?: string[] }) => {
-      const step = await onDeployment(options, (deployment, history, signer) => {
+      const step = await onDeployment(options, (deployment, ceremonies, signer) => {
         if (deployment.appliance)
           for (const one of vendorsOf(deployment).unreadable) say(`warning: left out: ${one}`);
-        return advancePolicy(deployment, history, { signer, without });
+        return advancePolicy(deployment, ceremonies, { signer, without });
       });
       print(DONE[step]);
     });
@@ -75,8 +75,8 @@ export function custodyCommands(): Command[] {
     .option('--agent <url>', "where its host's agent is now (default: where it was)")
     .option('--stop', 'if its successor lacks shares: stop it for good all the same')
     .action(async (token: string, options: Options & { agent?: string; stop?: true }) => {
-      await onDeployment(options, (deployment, history, signer) =>
-        retireHost(deployment, history, token, { ...options, signer }),
+      await onDeployment(options, (deployment, ceremonies, signer) =>
+        retireHost(deployment, ceremonies, token, { ...options, signer }),
       );
       print(`The host of ${token} has destroyed its keys. To make its proof public: ${PUBLISH}`);
     });
@@ -89,8 +89,8 @@ export function custodyCommands(): Command[] {
     .option('--without-spare', 'go on although the site has no spare')
     .addOption(new Option('--cancel', 'give the update up').conflicts('like'))
     .action(async (token: string, options: Options & Omit<FirmwareOptions, 'signer' | 'say'>) => {
-      const step = await onDeployment(options, (deployment, history, signer) =>
-        advanceFirmware(deployment, history, token, { ...options, signer, say }),
+      const step = await onDeployment(options, (deployment, ceremonies, signer) =>
+        advanceFirmware(deployment, ceremonies, token, { ...options, signer, say }),
       );
       print(FIRMWARE_DONE[step]);
     });
@@ -122,10 +122,10 @@ export function custodyCommands(): Command[] {
     .addOption(receiptOption())
     .action(async (token: string, snapshot: string, options: Options & DrillOptions) => {
       const deployment = readDeployment(options.file);
-      const history = new CeremonyHistory(deployment);
-      if (options.receipt !== undefined) await requireUpgraded(deployment, history, token);
+      const ceremonies = new CeremonyHistory(deployment);
+      if (options.receipt !== undefined) await requireUpgraded(deployment, ceremonies, token);
       endDrill(
-        await drillHost(history, token, snapshot, await openKeyAtTerminal(options.key)),
+        await drillHost(ceremonies, token, snapshot, await openKeyAtTerminal(options.key)),
         snapshot,
         options,
       );

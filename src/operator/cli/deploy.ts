@@ -89,14 +89,14 @@ export function deployCommands(): Command {
     .option('--root', 'for the level logged: also do what "holdfast deploy root" does')
     .action(async (options: Options & { root?: true }) => {
       const loaded = await load(options);
-      if (options.root && loaded.history.nextNumber > 1) {
+      if (options.root && loaded.ceremonies.nextNumber > 1) {
         say('This deployment has had its first ceremony.');
         return options.script || options.check || options.rehearse ? undefined : generateAll(loaded);
       }
       const root = options.root && (await firstRootOf(loaded, systemClock()));
       const parameters = firstParameters(loaded.deployment, loaded.release, systemClock(), root);
       if (options.rehearse) return rehearseIn(DEPLOYMENT, parameters);
-      if (loaded.history.nextNumber > 1 && !options.script)
+      if (loaded.ceremonies.nextNumber > 1 && !options.script)
         fail(
           'not-allowed',
           'this deployment has its fleet: "holdfast deploy generate" writes its files again',
@@ -114,10 +114,10 @@ export function deployCommands(): Command {
     .action(async (options: Options & { newKey?: true }) => {
       const loaded = await load(options);
       // Otherwise it would take the place of the first ceremony.
-      requireSameFleet(loaded.deployment, loaded.history);
+      requireSameFleet(loaded.deployment, loaded.ceremonies);
       if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
       const parameters = signParameters(loaded, loaded.release);
-      if (noteOf(loaded.release, loaded.history) !== undefined) return generateAll(loaded);
+      if (noteOf(loaded.release, loaded.ceremonies) !== undefined) return generateAll(loaded);
       return hold(loaded, 'release-signing', parameters, options);
     });
   ceremony('root', "for the level logged: make the operator's keys and sign the first root, or sign the next")
@@ -212,20 +212,20 @@ Examples:
 /** `--replace` names the spare, so that repeating the command never withdraws the new one. */
 async function makeSpare(name: string, options: Options & { replace?: string }): Promise<void> {
   const loaded = await load(options);
-  const { history } = loaded;
+  const { ceremonies } = loaded;
   const { replace } = options;
   const node = siteNamed(loaded, name).name;
-  if (replace !== undefined && history.withdrawnOf(node).includes(replace)) {
+  if (replace !== undefined && ceremonies.withdrawnOf(node).includes(replace)) {
     print(`${replace} is withdrawn already.`);
     return options.script ? undefined : generateAll(loaded);
   }
-  if (replace === undefined) requireNoSpare(history, node);
-  else requireWithdrawable(history, node, replace);
-  if (await hasGate(history, history.tokensOf(node).inForce)) {
+  if (replace === undefined) requireNoSpare(ceremonies, node);
+  else requireWithdrawable(ceremonies, node, replace);
+  if (await hasGate(ceremonies, ceremonies.tokensOf(node).inForce)) {
     const { kind, parameters } = await spareCeremony(loaded, node);
     return hold(loaded, kind, parameters, options);
   }
-  const kind = history.tokensOf(node).replaced > 0 ? NEXT_SPARE : 'prepare-spare';
+  const kind = ceremonies.tokensOf(node).replaced > 0 ? NEXT_SPARE : 'prepare-spare';
   if (replace === undefined) return hold(loaded, kind, spareParameters(loaded, node), options);
   return hold(loaded, REPLACE_SPARE, await replaceSpareParameters(loaded, node), options);
 }

@@ -21,7 +21,8 @@ type Address = Pick<Site, 'name' | 'url'>;
 
 const byName = (all: readonly Address[]) => Object.fromEntries(all.map(({ name, url }) => [name, url]));
 const isAmong = (all: readonly Address[], { name, url }: Address): boolean => byName(all)[name] === url;
-const firstAddresses = ({ history }: Folder): readonly Address[] => history.entry.fleets[0]?.nodes ?? [];
+const firstAddresses = ({ ceremonies }: Folder): readonly Address[] =>
+  ceremonies.entry.fleets[0]?.nodes ?? [];
 
 const laterAddresses = ({ deployment: { at } }: Folder): readonly Address[] =>
   existsSync(at(ADDRESSES)) ? readConfiguration(at(ADDRESSES), addressesSchema).value : [];
@@ -58,16 +59,16 @@ export const hostsOf = (folder: Folder, site: Site): string[] => [
 export const hasOtherHosts = (folder: Folder, site: Site): boolean =>
   site.aliases !== undefined || hostsOf(folder, site).length > 1;
 
-function publishedFleet({ deployment, history }: Folder): EntryFleet | undefined {
+function publishedFleet({ deployment, ceremonies }: Folder): EntryFleet | undefined {
   const { bundle } = new OperatorState(publisherOf(deployment).at(`${OPERATOR}/state`));
   if (deployment.level !== 'logged' || bundle === undefined) return undefined;
   const { fleets } = parseSignedEntry(parseBundle(bundle).entry).entry;
-  return fleets.find(({ fleet }) => fleet.id === history.fleetId);
+  return fleets.find(({ fleet }) => fleet.id === ceremonies.fleetId);
 }
 
 /** The entry for a takeover, in which the spare asks for a certificate for its site's address. */
 export function addressedEntry(folder: Folder): FleetEntry {
-  const { entry } = folder.history;
+  const { entry } = folder.ceremonies;
   const urls = byName(publishedFleet(folder)?.nodes ?? folder.deployment.sites);
   return withFleets(
     entry,
@@ -77,9 +78,9 @@ export function addressedEntry(folder: Folder): FleetEntry {
 
 /** Witnesses and auditors accept nothing new about a node that its first token has not signed. @throws `configuration` */
 export function requirePublishableUrls(folder: Folder): void {
-  const { deployment, history } = folder;
+  const { deployment, ceremonies } = folder;
   for (const [i, site] of deployment.sites.entries()) {
-    if (formerUrls(folder, site).length === 0 || history.tokensOf(site.name).replaced === 0) continue;
+    if (formerUrls(folder, site).length === 0 || ceremonies.tokensOf(site.name).replaced === 0) continue;
     const published = byName(publishedFleet(folder)?.nodes ?? [])[site.name] ?? site.url;
     if (published !== site.url)
       fail(

@@ -42,8 +42,8 @@ export function hostOf(
 }
 
 /** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
-export const signedImages = (history: CeremonyHistory, { measurement }: Release): string[] => [
-  ...new Set([measurement, ...history.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
+export const signedImages = (ceremonies: CeremonyHistory, { measurement }: Release): string[] => [
+  ...new Set([measurement, ...ceremonies.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
 ];
 
 /** The policy that the file asks for, as a first one. */
@@ -65,9 +65,9 @@ export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocat
 function policyFor(
   deployment: Deployment,
   { version }: Release,
-  history: CeremonyHistory | undefined,
+  ceremonies: CeremonyHistory | undefined,
 ): ApplianceLocation['policy'] {
-  if (history?.tpmCustody.length) return history.policy;
+  if (ceremonies?.tpmCustody.length) return ceremonies.policy;
   return version.startsWith('0.4.') ? undefined : policyInFile(deployment);
 }
 
@@ -79,7 +79,7 @@ export function applianceFor(
   deployment: Deployment,
   host: HostKeys,
   release: Release,
-  history?: CeremonyHistory,
+  ceremonies?: CeremonyHistory,
 ): ApplianceLocation {
   const {
     agent = fail('configuration', 'name the host of the spare in "spare.agent"'),
@@ -87,20 +87,20 @@ export function applianceFor(
     uncloneable,
   } = host;
   const { image: _, ...found } = hostOf(deployment, { ...host, agent }, release.measurement);
-  const fixedPolicy = history?.tpmCustody[0]?.appliance.terms ?? {
+  const fixedPolicy = ceremonies?.tpmCustody[0]?.appliance.terms ?? {
     witnessRootKey: readPartners(deployment).witness.log.rootKey,
     makers: rootsOf(found.makers),
     waitSeconds: applianceOf(deployment).waitSeconds,
-    releaseKey: history && releaseKeyOf(history),
+    releaseKey: ceremonies && releaseKeyOf(ceremonies),
   };
-  const images = history ? signedImages(history, release) : [release.measurement];
+  const images = ceremonies ? signedImages(ceremonies, release) : [release.measurement];
   return {
     ...found,
     images,
     provider,
     uncloneable,
     terms: fixedPolicy,
-    policy: policyFor(deployment, release, history),
+    policy: policyFor(deployment, release, ceremonies),
   };
 }
 

@@ -55,7 +55,7 @@ const numberOf = (incarnation: number, withdrawn: Succession['withdrawn'] = []):
 export class CeremonyHistory {
   readonly records: CustodyRecords;
   /** Oldest first. */
-  readonly ceremonies: readonly Ceremony[];
+  readonly all: readonly Ceremony[];
   readonly folder: string;
 
   /** @throws errors of `verifyTranscript` */
@@ -63,19 +63,19 @@ export class CeremonyHistory {
     this.records = new CustodyRecords(at);
     this.folder = at(CEREMONIES);
     const names = existsSync(this.folder) ? readdirSync(this.folder) : [];
-    this.ceremonies = names
+    this.all = names
       .filter((name) => /^\d+-/.test(name))
       .sort((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
       .flatMap((name) => readCeremony(join(this.folder, name)) ?? []);
   }
 
   get unfinished(): Ceremony | undefined {
-    return this.ceremonies.find(({ verified }) => verified === undefined);
+    return this.all.find(({ verified }) => verified === undefined);
   }
 
   /** Newest first. */
   get #finished(): Ceremony[] {
-    return this.ceremonies.filter(({ verified }) => verified !== undefined).reverse();
+    return this.all.filter(({ verified }) => verified !== undefined).reverse();
   }
 
   /** The number of the ceremony that is next, or unfinished. */
@@ -93,7 +93,7 @@ export class CeremonyHistory {
 
   /** Of the first ceremony, once that has begun. */
   get name(): string | undefined {
-    return this.ceremonies[0]?.parameters['ceremony']?.toString();
+    return this.all[0]?.parameters['ceremony']?.toString();
   }
 
   /** The ceremony that has destroyed the fleet's keys. */
@@ -154,7 +154,7 @@ export class CeremonyHistory {
   }
 
   #takeover(node: Id | undefined, incarnation: number): VerifiedTranscript | undefined {
-    return this.ceremonies.find(({ verified }) =>
+    return this.all.find(({ verified }) =>
       changedSuccessions(verified).some(
         (succession) => succession.node === node && incarnationInForce(succession) === incarnation,
       ),

@@ -12,14 +12,14 @@ import type { Folder } from './fleet-lineage/lineage.ts';
 import { CEREMONIES } from './layout.ts';
 
 /** By token, because a spare has another TLS key. */
-const keptFile = ({ deployment, history }: Folder, site: string): string =>
-  deployment.at(`${CEREMONIES}/requests/${history.tokensOf(site).inForce}.csr`);
+const keptFile = ({ deployment, ceremonies }: Folder, site: string): string =>
+  deployment.at(`${CEREMONIES}/requests/${ceremonies.tokensOf(site).inForce}.csr`);
 
 /** The newest request of a site's token in force. */
 export function requestOf(folder: Folder, site: string): string {
-  const { history } = folder;
+  const { ceremonies } = folder;
   if (existsSync(keptFile(folder, site))) return readText(keptFile(folder, site));
-  return history.files(`${history.tokensOf(site).inForce}/tls.csr`)[0] ?? '';
+  return ceremonies.files(`${ceremonies.tokensOf(site).inForce}/tls.csr`)[0] ?? '';
 }
 
 export function requestedHosts(pem: string): string[] {
@@ -35,7 +35,7 @@ export function requestedHosts(pem: string): string[] {
 export function sitesWithOutdatedRequest(folder: Folder): Site[] {
   const { sites, tls, runtime } = folder.deployment;
   const needsNone = tls.caKeyFile !== undefined || (runtime === 'kubernetes' && tls.acme !== undefined);
-  if (needsNone || folder.history.retirement !== undefined) return [];
+  if (needsNone || folder.ceremonies.retirement !== undefined) return [];
   return sites
     .filter((site) => hasOtherHosts(folder, site) || existsSync(keptFile(folder, site.name)))
     .filter((site) => requestedHosts(requestOf(folder, site.name)).join() !== hostsOf(folder, site).join());

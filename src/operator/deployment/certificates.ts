@@ -46,8 +46,8 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
 /** Writes each tls.pem that is missing, ends soon, or has other names than a moved site. Only then does it need the key. */
 export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (deployment.tls.caKeyFile === undefined) return;
-  const folder = { deployment, history: new CeremonyHistory(deployment) };
-  if (folder.history.retirement !== undefined) return;
+  const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
+  if (folder.ceremonies.retirement !== undefined) return;
   for (const site of deployment.sites) {
     const { name } = site;
     const hosts = hostsOf(folder, site);

@@ -54,11 +54,14 @@ export function attendedOf(
 }
 
 /** A page holds far fewer accounts in an HSM than in SoftHSM, so only SoftHSM and appliances go by pages. */
-export function counterRoom({ pages, accounts, sites }: Deployment, history?: CeremonyHistory): CounterRoom {
+export function counterRoom(
+  { pages, accounts, sites }: Deployment,
+  ceremonies?: CeremonyHistory,
+): CounterRoom {
   if (pages !== undefined) return { pages };
   if (accounts !== undefined) return { accounts };
   // A fleet that began with its counters in the tokens may rely on that, as a standby host does.
-  if (history?.ceremonies[0]?.parameters['pages'] !== undefined) return { pages: PAGES_DEFAULT };
+  if (ceremonies?.all[0]?.parameters['pages'] !== undefined) return { pages: PAGES_DEFAULT };
   const hasHsm = sites.some(({ token, spare = token }) => 'module' in token.token || 'module' in spare.token);
   const isInReach = sites.every(({ custody }) => custody === 'cards');
   return hasHsm && isInReach ? { accounts: ACCOUNTS_DEFAULT } : { pages: PAGES_DEFAULT };

@@ -7,20 +7,20 @@ import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
  * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
  *   sentence with the command that ends the old cards
  */
-export function formerCustodians({ people, sites }: Deployment, history: CeremonyHistory): string[] {
-  const central = Object.entries({ [RELEASE_ROLE]: [history.signingToken], ...LOGGED_ROLES });
+export function formerCustodians({ people, sites }: Deployment, ceremonies: CeremonyHistory): string[] {
+  const central = Object.entries({ [RELEASE_ROLE]: [ceremonies.signingToken], ...LOGGED_ROLES });
   const groups = [
     ...central.map(([role, tokens]) => ({ role, tokens, custodians: people.custodians })),
     ...sites.map(({ name, role, custodians }) => {
-      const { inForce, spare } = history.tokensOf(name);
+      const { inForce, spare } = ceremonies.tokensOf(name);
       return { role, custodians, tokens: spare === undefined ? [inForce] : [inForce, spare] };
     }),
   ];
   const cards = groups.flatMap(({ role, tokens, custodians }) =>
     tokens
-      .filter((token) => history.hasCards(token))
+      .filter((token) => ceremonies.hasCards(token))
       .flatMap((token) =>
-        history.custodyOf(token).shares.map(({ custodian }) => ({ role, token, custodian })),
+        ceremonies.custodyOf(token).shares.map(({ custodian }) => ({ role, token, custodian })),
       )
       .filter(({ custodian }) => !custodians.some(({ name }) => name === custodian)),
   );
@@ -32,7 +32,7 @@ export function formerCustodians({ people, sites }: Deployment, history: Ceremon
     return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
   });
   const behind = sites
-    .filter(({ name }) => history.newerCards(history.tokensOf(name).inForce) !== undefined)
+    .filter(({ name }) => ceremonies.newerCards(ceremonies.tokensOf(name).inForce) !== undefined)
     .map(
       ({ name, role }) =>
         `The old cards still open ${name}: run "holdfast deploy custody ${role} --site ${name}".`,

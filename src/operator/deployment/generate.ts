@@ -43,17 +43,17 @@ import { snapshotJobFiles } from './snapshot-job.ts';
 import { DELIVERED_FILES } from './token-files.ts';
 
 /** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
-export function generate(deployment: Deployment, history: CeremonyHistory, release: Release): void {
+export function generate(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
   const { at } = deployment;
-  requireSameFleet(deployment, history);
-  const lineage = readFleetLineage({ deployment, history });
+  requireSameFleet(deployment, ceremonies);
+  const lineage = readFleetLineage({ deployment, ceremonies });
   const { own } = lineage;
   requireNoRollback(own);
   requirePublishableUrls(own);
   const sites = own.state === 'retired' ? [] : deployment.sites;
   requireReleaseForPinStore(deployment, release);
   const note =
-    noteOf(release, history) ??
+    noteOf(release, ceremonies) ??
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
   recordAddresses(own);
   saveSummary(deployment, {
@@ -62,24 +62,27 @@ export function generate(deployment: Deployment, history: CeremonyHistory, relea
     urls: changedUrls(own),
   });
   const tokens = sites.flatMap(({ name }) => {
-    const { inForce, spare } = history.tokensOf(name);
+    const { inForce, spare } = ceremonies.tokensOf(name);
     return spare === undefined ? [inForce] : [inForce, spare];
   });
-  const logged = proposedRoots(history).length > 0 ? Object.values(LOGGED_ROLES).flat() : [];
-  const custody = [history.signingToken, ...tokens, ...logged].map((token) => history.custodyOf(token));
+  const logged = proposedRoots(ceremonies).length > 0 ? Object.values(LOGGED_ROLES).flat() : [];
+  const custody = [ceremonies.signingToken, ...tokens, ...logged].map((token) => ceremonies.custodyOf(token));
   const files: Files = Object.assign(
-    { [RELEASE_KEYS]: `${releaseKeyOf(history)}\n`, [`${release.file}.note`]: note },
-    loggedFiles(deployment, history, release),
+    { [RELEASE_KEYS]: `${releaseKeyOf(ceremonies)}\n`, [`${release.file}.note`]: note },
+    loggedFiles(deployment, ceremonies, release),
     own.state === 'planned' ? {} : sharedFiles(lineage),
-    own.state === 'retired' ? {} : within(SNAPSHOT_JOB, snapshotJobFiles(deployment, history, release)),
+    own.state === 'retired' ? {} : within(SNAPSHOT_JOB, snapshotJobFiles(deployment, ceremonies, release)),
     within(SHEETS, sheets(deployment, custody)),
     ...sites.map((site) =>
-      within(`${HOSTS}/${site.name}`, hostFiles(deployment, history, site, { ...release, note })),
+      within(`${HOSTS}/${site.name}`, hostFiles(deployment, ceremonies, site, { ...release, note })),
     ),
     ...sites.map((site) => {
-      const spare = history.tpmCustodyOf(history.tokensOf(site.name).spare ?? '');
+      const spare = ceremonies.tpmCustodyOf(ceremonies.tokensOf(site.name).spare ?? '');
       return spare
-        ? within(`${HOSTS}/${spare.token}`, hostFiles(deployment, history, site, { ...release, note }, spare))
+        ? within(
+            `${HOSTS}/${spare.token}`,
+            hostFiles(deployment, ceremonies, site, { ...release, note }, spare),
+          )
         : {};
     }),
   );
@@ -101,8 +104,8 @@ function sharedFiles(lineage: FleetLineage): Files {
 }
 
 function clientFiles(lineage: FleetLineage): Files {
-  const { deployment, history } = newestInService(lineage);
-  const { tpmCustody } = history;
+  const { deployment, ceremonies } = newestInService(lineage);
+  const { tpmCustody } = ceremonies;
   const entry = clientEntry(lineage);
   const inUse = lineage.all.filter(({ state }) => state === 'active' || state === 'retiring');
   const { at, tls, login } = deployment;
@@ -128,8 +131,11 @@ function clientFiles(lineage: FleetLineage): Files {
 }
 
 /** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
-export function requireSameFleet({ file, name, sites, runtime }: Deployment, history: CeremonyHistory): void {
-  const { entry } = history;
+export function requireSameFleet(
+  { file, name, sites, runtime }: Deployment,
+  ceremonies: CeremonyHistory,
+): void {
+  const { entry } = ceremonies;
   const nodes = entry.fleets[0]?.nodes ?? [];
   const names = (all: readonly { readonly name: string }[]) =>
     all
@@ -148,7 +154,7 @@ export function requireSameFleet({ file, name, sites, runtime }: Deployment, his
       ]),
     ),
     ...sites.flatMap((site, i) =>
-      history.tpmCustodyOf(history.tokensOf(site.name).inForce)
+      ceremonies.tpmCustodyOf(ceremonies.tokensOf(site.name).inForce)
         ? [[`sites.${i}.custody`, site.custody, 'tpm']]
         : [],
     ),

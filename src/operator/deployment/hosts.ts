@@ -39,20 +39,20 @@ export interface SignedRelease extends Release {
 /** @param spare for the folder by which the operator reaches the appliance of the site's spare */
 export function hostFiles(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   site: Site,
   release: SignedRelease,
   spare?: TpmCustody,
 ): Files {
-  const { inForce, replaced } = history.tokensOf(site.name);
-  const made = history.locationOf(inForce);
-  const custody = history.custodyOf(inForce);
-  const request = requestOf({ deployment, history }, site.name);
-  const held = history.tpmCustodyOf(inForce);
+  const { inForce, replaced } = ceremonies.tokensOf(site.name);
+  const made = ceremonies.locationOf(inForce);
+  const custody = ceremonies.custodyOf(inForce);
+  const request = requestOf({ deployment, ceremonies }, site.name);
+  const held = ceremonies.tpmCustodyOf(inForce);
   const token = { name: inForce, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
   const roots = signedRoots(deployment);
-  // A token that was handed over after a standby's takeover accepts no root from before it.
+  // A token that was handed over after a standby witness's takeover accepts no root from before it.
   const root = roots.find((root) => held && hasWitness(root, held.published.witness)) ?? roots[0];
   const etc: Files = {
     'node.json': jsonText(
@@ -65,7 +65,7 @@ export function hostFiles(
     ),
     // The first: bundles bring the later ones, without a restart.
     ...(root && { [ROOT_FILE]: root.text }),
-    [ENTRY_FILE]: `${nodeEntryOf({ deployment, history }).line}\n`,
+    [ENTRY_FILE]: `${nodeEntryOf({ deployment, ceremonies }).line}\n`,
     // Not the spare's: a node could ask its custodians for those.
     [shareFileName(inForce)]: jsonText(custody),
     // Those of the other nodes too, so that this one refuses any other chain of theirs.
@@ -73,7 +73,7 @@ export function hostFiles(
       deployment.sites
         .map(({ name }) => successionFileName(name))
         .flatMap((file) =>
-          history
+          ceremonies
             .files(file)
             .slice(0, 1)
             .map((text) => [file, text]),
@@ -100,15 +100,15 @@ export function hostFiles(
         site,
         custody,
         replaced,
-        { ...release, key: releaseKeyOf(history) },
+        { ...release, key: releaseKeyOf(ceremonies) },
         spare ?? held,
         spare !== undefined,
       ),
     };
   const node = {
     site,
-    fleet: shortFleetId(history.fleetId),
-    hosts: hostsOf({ deployment, history }, site),
+    fleet: shortFleetId(ceremonies.fleetId),
+    hosts: hostsOf({ deployment, ceremonies }, site),
     release,
     environment,
     etc,
@@ -117,9 +117,9 @@ export function hostFiles(
     return { ...common, ...legoFiles(deployment, request), ...composeFiles(deployment, node) };
   if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
   const settings = {
-    node: `${site.name} of the fleet ${history.entry.fleets[0]?.fleet.id}`,
+    node: `${site.name} of the fleet ${ceremonies.entry.fleets[0]?.fleet.id}`,
     replaced,
-    stage: stageOf(readFleetLineage({ deployment, history })),
+    stage: stageOf(readFleetLineage({ deployment, ceremonies })),
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
     store_pin: site.storePin ?? 'never',
@@ -134,7 +134,7 @@ export function hostFiles(
       .join(''),
     'release.tar': { copyOf: release.file },
     [NOTE_FILE]: release.note,
-    [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(history)}\n`,
+    [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(ceremonies)}\n`,
     'etc/tls.csr': request,
     ...launcherFiles(),
     ...pinStoreFiles(site),

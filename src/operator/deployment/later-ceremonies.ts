@@ -1,4 +1,4 @@
-/** The parameters of the ceremonies on a deployment that exists: from its file, and from its history. */
+/** The parameters of the ceremonies on a deployment that exists: from its file, and from its earlier ceremonies. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,14 +15,14 @@ import { filesOf, INSTALLED_FILES, inFolderNamed, withFilesIn } from './token-fi
 
 export interface Context {
   readonly deployment: Deployment;
-  readonly history: CeremonyHistory;
+  readonly ceremonies: CeremonyHistory;
   readonly release: Release;
   /** For a node whose token is files on its host, by its name: the state folder of its core. */
   readonly softHsms: ReadonlyMap<string, string>;
 }
 
-export const ceremonyName = ({ deployment, history }: Context): string =>
-  `${history.name ?? deployment.name} ${history.nextNumber}`;
+export const ceremonyName = ({ deployment, ceremonies }: Context): string =>
+  `${ceremonies.name ?? deployment.name} ${ceremonies.nextNumber}`;
 
 export function siteNamed({ deployment: { sites } }: Context, name: string): Site {
   const known = sites.map((site) => site.name).join(', ');
@@ -34,9 +34,9 @@ export const withLabel = (made: TokenLocation): TokenLocation =>
   'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
 
 /** A token of an earlier ceremony. */
-export function existing({ deployment, history, release }: Context, name: string) {
-  const made = history.locationOf(name);
-  const held = history.tpmCustodyOf(name)?.appliance;
+export function existing({ deployment, ceremonies, release }: Context, name: string) {
+  const made = ceremonies.locationOf(name);
+  const held = ceremonies.tpmCustodyOf(name)?.appliance;
   // The host's firmware may have been updated since.
   const { firmwarePrograms } = deployment.appliance ?? {};
   const token: TokenLocation = {
@@ -44,17 +44,17 @@ export function existing({ deployment, history, release }: Context, name: string
     ...(held && {
       appliance: {
         ...held,
-        images: signedImages(history, release),
+        images: signedImages(ceremonies, release),
         ...(firmwarePrograms && { firmwarePrograms }),
       },
     }),
   };
-  return { name, ceremony: history.custodyOf(name).ceremony, token };
+  return { name, ceremony: ceremonies.custodyOf(name).ceremony, token };
 }
 
 /** If a token is files, its node runs on a copy. The files on the ceremony's machine are then outdated. */
 export function inForce(context: Context, node: string) {
-  const found = existing(context, context.history.tokensOf(node).inForce);
+  const found = existing(context, context.ceremonies.tokensOf(node).inForce);
   if (filesOf(found.token) !== undefined)
     return { ...found, token: withFilesIn(found.token, () => installedFiles(context, node, found.name)) };
   if ('module' in found.token || found.token.appliance) return found;
@@ -77,12 +77,12 @@ function installedFiles({ softHsms }: Context, node: string, token: string): str
   );
 }
 
-export function newSpare({ deployment, history, release }: Context, site: Site) {
-  const name = history.nextSpareOf(site.name);
+export function newSpare({ deployment, ceremonies, release }: Context, site: Site) {
+  const name = ceremonies.nextSpareOf(site.name);
   const { token } =
     site.spare ?? fail('configuration', `give ${site.name} a blank token as "spare" in the file`);
   const spare = { name, token: inFolderNamed(token, name) };
-  return withCustody(site, spare, () => applianceFor(deployment, site.spareHost, release, history));
+  return withCustody(site, spare, () => applianceFor(deployment, site.spareHost, release, ceremonies));
 }
 
 /** The people who hold the first of these tokens now. They keep their cards, also for a new token. */
@@ -90,7 +90,7 @@ export function attendedByHolders(
   context: Context,
   tokens: readonly [string, ...string[]],
 ): AttendedParameters {
-  const { role, threshold, shares } = context.history.custodyOf(tokens[0]);
+  const { role, threshold, shares } = context.ceremonies.custodyOf(tokens[0]);
   const custodians = shares.map(({ custodian }) => ({ name: custodian }));
   const attended = attendedOf(context.deployment, ceremonyName(context), [{ role, tokens, custodians }]);
   const recipients = Object.fromEntries(shares.map(({ custodian, recipient }) => [custodian, recipient]));
@@ -100,8 +100,8 @@ export function attendedByHolders(
   };
 }
 
-export function requireNoSpare(history: CeremonyHistory, name: string): void {
-  const { spare } = history.tokensOf(name);
+export function requireNoSpare(ceremonies: CeremonyHistory, name: string): void {
+  const { spare } = ceremonies.tokensOf(name);
   if (spare !== undefined)
     fail('not-allowed', `${name} has a spare. If that is dead or lost, give --replace ${spare}`);
 }
@@ -109,22 +109,22 @@ export function requireNoSpare(history: CeremonyHistory, name: string): void {
 /** For `prepare-spare`, or after a takeover for `next-spare`. */
 export function spareParameters(context: Context, name: string): object {
   const site = siteNamed(context, name);
-  requireNoSpare(context.history, name);
+  requireNoSpare(context.ceremonies, name);
   const spare = newSpare(context, site);
   const certifier = inForce(context, name);
-  const { succession } = context.history.tokensOf(name);
+  const { succession } = context.ceremonies.tokensOf(name);
   return {
     ...attendedByHolders(context, [certifier.name, spare.name]),
-    entry: context.history.entry.line,
+    entry: context.ceremonies.entry.line,
     ...(succession === undefined ? { node: certifier } : { succession, certifier }),
     spare,
-    ...counterRoom(context.deployment, context.history),
+    ...counterRoom(context.deployment, context.ceremonies),
   };
 }
 
 /** The spare that is to take over, and its succession file. */
-function successorOf({ history }: Context, name: string) {
-  const { inForce: token, spare, succession } = history.tokensOf(name);
+function successorOf({ ceremonies }: Context, name: string) {
+  const { inForce: token, spare, succession } = ceremonies.tokensOf(name);
   if (spare !== undefined) return { successor: spare, succession };
   const cause = token === name ? '' : `${token} has taken over already, and `;
   return fail('not-allowed', `${cause}${name} has no spare: "holdfast deploy spare" makes one`);
@@ -149,7 +149,7 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
   const site = siteNamed(context, name);
   const { successor, succession } = successorOf(context, name);
   const spare = newSpare(context, site);
-  if (!isDead && context.history.tpmCustodyOf(successor))
+  if (!isDead && context.ceremonies.tpmCustodyOf(successor))
     fail(
       'not-allowed',
       `no ceremony can destroy a token on an appliance: switch the host off, and give --dead`,
@@ -162,35 +162,41 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
     successor: existing(context, successor),
     old,
     spare,
-    ...counterRoom(context.deployment, context.history),
+    ...counterRoom(context.deployment, context.ceremonies),
   };
 }
 
 export function enrolParameters(context: Context, name: string, { measurement }: Release): object {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   if (deployment.runtime !== 'appliance') fail('configuration', 'only the runtime appliance enrols hosts');
-  if (history.tpmCustodyOf(history.tokensOf(name).inForce))
+  if (ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce))
     fail(
       'not-allowed',
       `only the old host has the PIN of ${name}: "holdfast deploy replace" puts its spare in force`,
     );
   const node = { name, host: hostOf(deployment, siteNamed(context, name), measurement) };
-  return { ...attendedByHolders(context, [history.tokensOf(name).inForce]), entry: history.entry.line, node };
+  return {
+    ...attendedByHolders(context, [ceremonies.tokensOf(name).inForce]),
+    entry: ceremonies.entry.line,
+    node,
+  };
 }
 
-const officerOf = (history: CeremonyHistory, token: string) =>
-  adoptedPinFile(history.locationOf(token)) === undefined ? 'cards' : 'elsewhere';
+const officerOf = (ceremonies: CeremonyHistory, token: string) =>
+  adoptedPinFile(ceremonies.locationOf(token)) === undefined ? 'cards' : 'elsewhere';
 
 /** For those of the site's tokens that custodians still hold. */
 export function handOverParameters(context: Context, name: string): object {
-  const { deployment, history, release } = context;
+  const { deployment, ceremonies, release } = context;
   const site = siteNamed(context, name);
   if (site.custody !== 'tpm') fail('configuration', `give ${name} "custody: tpm" in the file`);
-  const { inForce: own, spare, succession } = history.tokensOf(name);
-  const [first, ...rest] = [own, ...(spare ? [spare] : [])].filter((token) => !history.tpmCustodyOf(token));
+  const { inForce: own, spare, succession } = ceremonies.tokensOf(name);
+  const [first, ...rest] = [own, ...(spare ? [spare] : [])].filter(
+    (token) => !ceremonies.tpmCustodyOf(token),
+  );
   if (first === undefined)
     return fail('not-allowed', `no card opens a token of ${name}: there is nothing to hand over`);
-  const enrolled = history.entry.fleets[0]?.nodes.find((node) => node.name === name)?.host?.attestationKey;
+  const enrolled = ceremonies.entry.fleets[0]?.nodes.find((node) => node.name === name)?.host?.attestationKey;
   const tokens = [first, ...rest].map((token) => {
     const found = existing(context, token);
     const isSpare = token === spare;
@@ -199,18 +205,18 @@ export function handOverParameters(context: Context, name: string): object {
         'not-allowed',
         `${token} is a SoftHSM, of which copies exist: only a new fleet takes them out of use`,
       );
-    const appliance = applianceFor(deployment, isSpare ? site.spareHost : site, release, history);
+    const appliance = applianceFor(deployment, isSpare ? site.spareHost : site, release, ceremonies);
     const attestationKey = isSpare ? undefined : enrolled && toBase64url(enrolled);
     return {
       ...found,
       isSpare,
-      securityOfficer: officerOf(history, token),
+      securityOfficer: officerOf(ceremonies, token),
       appliance: { ...appliance, attestationKey },
     };
   });
   return {
     ...attendedByHolders(context, [first, ...rest]),
-    entry: history.entry.line,
+    entry: ceremonies.entry.line,
     node: name,
     succession,
     tokens,
@@ -218,14 +224,19 @@ export function handOverParameters(context: Context, name: string): object {
 }
 
 export function signParameters(context: Context, { version, platform, measurement }: Release): object {
-  const { ceremony, ...token } = existing(context, context.history.signingToken);
+  const { ceremony, ...token } = existing(context, context.ceremonies.signingToken);
   const attended = attendedByHolders(context, [token.name]);
   return {
     ...attended,
     custody: { ceremony, ...attended.custody },
     keys: 'there',
     tokens: [
-      { ...token, for: 'code', keyName: keyNameOf(context.deployment), vkey: releaseKeyOf(context.history) },
+      {
+        ...token,
+        for: 'code',
+        keyName: keyNameOf(context.deployment),
+        vkey: releaseKeyOf(context.ceremonies),
+      },
     ],
     release: { version, platform, measurement },
   };
@@ -233,9 +244,9 @@ export function signParameters(context: Context, { version, platform, measuremen
 
 /** Makes the next release key, and signs with it. It needs neither the old token nor its cards. */
 export function newKeyParameters(context: Context): object {
-  const { deployment, history, release } = context;
+  const { deployment, ceremonies, release } = context;
   const { version, platform, measurement } = release;
-  const name = signingTokenName(history.releaseKeys.length + 1);
+  const name = signingTokenName(ceremonies.releaseKeys.length + 1);
   const token = inFolderNamed(deployment.signing.token, name);
   const holding = { role: RELEASE_ROLE, tokens: [name], custodians: deployment.people.custodians };
   return {
@@ -255,12 +266,12 @@ export function custodyParameters(
   role: string,
   { machine, site: only }: { readonly machine?: string | undefined; readonly site?: string | undefined } = {},
 ): object {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   if (only !== undefined && siteNamed(context, only).role !== role)
     fail('configuration', `the cards of ${only} are for the role ${siteNamed(context, only).role}`);
   const sites = deployment.sites.filter((site) => site.role === role && site.name === (only ?? site.name));
   const signing = new Map<string, readonly string[]>([
-    [RELEASE_ROLE, [history.signingToken]],
+    [RELEASE_ROLE, [ceremonies.signingToken]],
     ...(deployment.level === 'logged' ? Object.entries(LOGGED_ROLES) : []),
   ]);
   const roles = [...new Set([...signing.keys(), ...deployment.sites.map((site) => site.role)])];
@@ -268,10 +279,10 @@ export function custodyParameters(
   const tokens =
     signing.get(role)?.map((name) => existing(context, name)) ??
     sites.flatMap(({ name }) => {
-      const { spare } = history.tokensOf(name);
+      const { spare } = ceremonies.tokensOf(name);
       return [inForce(context, name), ...(spare === undefined ? [] : [existing(context, spare)])];
     });
-  const before = tokens.map(({ name }) => history.custodyOf(name));
+  const before = tokens.map(({ name }) => ceremonies.custodyOf(name));
   const former = before.map(({ token, role: held, shares }) => ({
     role: held,
     tokens: [token],
@@ -281,7 +292,7 @@ export function custodyParameters(
   const names = tokens.map(({ name }) => name);
   const attended = attendedOf(deployment, ceremonyName(context), [{ role, tokens: names, custodians }]);
   const newer =
-    only !== undefined && before[0]?.role === role ? history.newerCards(before[0].token) : undefined;
+    only !== undefined && before[0]?.role === role ? ceremonies.newerCards(before[0].token) : undefined;
   const recipients = Object.fromEntries(
     newer?.map(({ custodian, recipient }) => [custodian, recipient]) ?? [],
   );
@@ -303,7 +314,7 @@ export function custodyParameters(
     tokens: tokens.map((token) => ({
       ...token,
       ...(token.name === LOGGED_ROLES.publishing[1] && { machine }),
-      securityOfficer: officerOf(history, token.name),
+      securityOfficer: officerOf(ceremonies, token.name),
     })),
   };
 }

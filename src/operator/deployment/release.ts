@@ -42,24 +42,25 @@ export async function readRelease({ at, release, runtime, file: named }: Deploym
   return { file, version, platform, measurement: measure(bytes), sha256: hash.digest('hex') };
 }
 
-export const releaseKeyOf = (history: CeremonyHistory): string => history.releaseKeys[0] ?? '';
+export const releaseKeyOf = (ceremonies: CeremonyHistory): string => ceremonies.releaseKeys[0] ?? '';
 
 const isSignedBy = (note: string, key: string): boolean =>
   tryVerify(() => openNote(note, [parseReleaseKey(key)])) !== undefined;
 
 /** @returns the signature from a ceremony, or from `holdfast release sign`; undefined if there is none */
-export function noteOf(release: Release, history: CeremonyHistory): string | undefined {
+export function noteOf(release: Release, ceremonies: CeremonyHistory): string | undefined {
   const beside = `${release.file}.note`;
-  const notes = [...history.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
+  const notes = [...ceremonies.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
   const own = notes.filter((note) => note.startsWith(noteText(release, release.measurement)));
-  const [newest = '', ...replaced] = history.releaseKeys;
+  const [newest = '', ...replaced] = ceremonies.releaseKeys;
   // Hosts in TPM custody keep the sealed key while a new one waits, and the other hosts have the new one.
-  const trusted = [history.policy?.releaseKey ?? newest, newest];
+  const trusted = [ceremonies.policy?.releaseKey ?? newest, newest];
   const byTrusted = trusted.flatMap((key) => own.find((text) => isSignedBy(text, key)) ?? []);
   const signatures = new Set(byTrusted.flatMap((text) => text.match(/^— .*\n/gm) ?? []));
   if (signatures.size > 0) return `${noteText(release, release.measurement)}\n${[...signatures].join('')}`;
   const note = own.find((text) => !replaced.some((key) => isSignedBy(text, key)));
   // A key that the policy has replaced since may have signed the running image. The hosts check the next one.
-  if (note !== undefined && history.records.policy === undefined) openNote(note, [parseReleaseKey(newest)]);
+  if (note !== undefined && ceremonies.records.policy === undefined)
+    openNote(note, [parseReleaseKey(newest)]);
   return note;
 }

@@ -19,18 +19,18 @@ interface Evidence {
 
 /** Whether the site's token has taken over lately, and no snapshot is known for its own spare. */
 export function isRecentSuccessor(
-  { deployment, history }: Pick<Context, 'deployment' | 'history'>,
+  { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
   node: string,
 ): boolean {
-  const endedMs = history.lastTakeoverOf(node)?.endedMs ?? 0;
-  return endedMs > Date.now() - RECENT_MS && !hasSnapshotFor(deployment, history, node);
+  const endedMs = ceremonies.lastTakeoverOf(node)?.endedMs ?? 0;
+  return endedMs > Date.now() - RECENT_MS && !hasSnapshotFor(deployment, ceremonies, node);
 }
 
 /** @throws `not-allowed` */
 export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
-  const { history } = context;
+  const { ceremonies } = context;
   // An unfinished ceremony passed this check when it began, and no other can begin before its end.
-  if (history.unfinished !== undefined || history.tokensOf(node).spare === undefined) return;
+  if (ceremonies.unfinished !== undefined || ceremonies.tokensOf(node).spare === undefined) return;
   const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
   if (why !== undefined)
     fail('not-allowed', `${why}. To replace the successor without this check, give --again`);
@@ -38,8 +38,8 @@ export async function requireReplaceable(context: Context, node: string, evidenc
 
 /** Counts of shares prove nothing here: before an import the stores are empty, and so no spare lacks a share. */
 function whySnapshotNeedsIt(context: Context, node: string): string | undefined {
-  const { deployment, history, release } = context;
-  const { inForce } = history.tokensOf(node);
+  const { deployment, ceremonies, release } = context;
+  const { inForce } = ceremonies.tokensOf(node);
   const restore = latestRestore(deployment);
   const isNamed = restore?.sites.some(({ token, imports }) => imports && token === inForce);
   if (isNamed && unfinishedRestore(deployment))
@@ -56,12 +56,12 @@ async function whySharesNeedIt(
   node: string,
   { metrics, copies }: Evidence,
 ): Promise<string | undefined> {
-  const { deployment, history } = context;
-  const { inForce } = history.tokensOf(node);
-  const succession = history.successionOf(node);
-  const isInARow = history.lastTakeoverOf(node) === history.ceremonies.at(-1)?.verified;
+  const { deployment, ceremonies } = context;
+  const { inForce } = ceremonies.tokensOf(node);
+  const succession = ceremonies.successionOf(node);
+  const isInARow = ceremonies.lastTakeoverOf(node) === ceremonies.all.at(-1)?.verified;
   // A spare in TPM custody waits in the log for a week, under an entry that the successor has signed.
-  const hasWaited = history.policy !== undefined && history.tpmCustodyOf(inForce) !== undefined;
+  const hasWaited = ceremonies.policy !== undefined && ceremonies.tpmCustodyOf(inForce) !== undefined;
   const needsEvidence = isInARow || (!hasWaited && isRecentSuccessor(context, node));
   if (succession === undefined || !needsEvidence) return undefined;
   const listeners = metrics ? [metrics] : deployment.sites.map((site) => `http://${site.metrics}`);

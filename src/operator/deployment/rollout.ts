@@ -64,7 +64,7 @@ export class Rollout {
   }
 
   get spares(): string[] {
-    return this.sites.flatMap((name) => this.#context.history.tokensOf(name).spare ?? []);
+    return this.sites.flatMap((name) => this.#context.ceremonies.tokensOf(name).spare ?? []);
   }
 
   /** Resolves when all nodes vote. */
@@ -89,9 +89,9 @@ export class Rollout {
 
   /** The images that the sites' TPMs attest. @throws `configuration` unless all are in TPM custody */
   async runningImages(): Promise<string[]> {
-    const { history } = this.#context;
+    const { ceremonies } = this.#context;
     const reached = this.sites.map((name) => {
-      const held = history.tpmCustodyOf(history.tokensOf(name).inForce);
+      const held = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce);
       return (
         held?.published.host ??
         fail('configuration', `${name} is not in TPM custody: use "holdfast appliance upgrade"`)
@@ -126,7 +126,7 @@ export class Rollout {
   async upgrade(without: readonly string[]): Promise<void> {
     await this.#oneAtATime((name) => this.#upgradeHost(name));
     for (const name of this.spares) if (!without.includes(name)) await this.#upgradeHost(name);
-    this.#context.history.records.saveLeftOut(without);
+    this.#context.ceremonies.records.saveLeftOut(without);
   }
 
   async #upgradeHost(name: string): Promise<void> {
@@ -155,7 +155,7 @@ export class Rollout {
 
   async #oneAtATime(change: (name: string) => Promise<void>): Promise<void> {
     const { at, tls } = this.#context.deployment;
-    const [fleet = fail('alarm', 'an entry without a fleet')] = this.#context.history.entry.fleets;
+    const [fleet = fail('alarm', 'an entry without a fleet')] = this.#context.ceremonies.entry.fleets;
     const client = probeClient(tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile'));
     try {
       await rollingRestart(fleet, { only: this.sites, client, change, waitMs: READY_MS, say: this.#say });

@@ -16,11 +16,15 @@ import { hasSnapshotJob } from './snapshots.ts';
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
 /** Nothing in it changes with a spare, a replacement, a readmission or a node's certificate. */
-export function snapshotJobFiles(deployment: Deployment, history: CeremonyHistory, release: Release): Files {
+export function snapshotJobFiles(
+  deployment: Deployment,
+  ceremonies: CeremonyHistory,
+  release: Release,
+): Files {
   const { at, runtime, snapshots } = deployment;
   if (!hasSnapshotJob(release) || !existsSync(at(SNAPSHOT_SECRET))) return {};
-  const etc = within('etc', configFiles(deployment, history));
-  const id = shortFleetId(history.fleetId);
+  const etc = within('etc', configFiles(deployment, ceremonies));
+  const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
   return {

@@ -48,8 +48,8 @@ export function recordSnapshot({ at }: Deployment, { parts, recipients }: FleetS
 }
 
 /** Whether the latest snapshot is for the node's present spare, and so does not need its token in force. */
-export function hasSnapshotFor({ at }: Deployment, history: CeremonyHistory, node: string): boolean {
-  const spare = history.successionOf(node)?.incarnations[history.tokensOf(node).replaced + 1];
+export function hasSnapshotFor({ at }: Deployment, ceremonies: CeremonyHistory, node: string): boolean {
+  const spare = ceremonies.successionOf(node)?.incarnations[ceremonies.tokensOf(node).replaced + 1];
   if (spare === undefined || !existsSync(at(SNAPSHOT_SPARES))) return false;
   return readConfiguration(at(SNAPSHOT_SPARES), v.array(v.string())).value.includes(toHex(spare.sealingKey));
 }
@@ -110,9 +110,9 @@ export function endPinnedReadmission(deployment: Deployment): void {
 }
 
 /** The entry for the nodes of a pinned fleet. Clients keep that of the ceremony. */
-export function pinnedEntryOf(deployment: Deployment, history: CeremonyHistory): FleetEntry {
+export function pinnedEntryOf(deployment: Deployment, ceremonies: CeremonyHistory): FleetEntry {
   const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
-  const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, history.entry);
+  const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, ceremonies.entry);
   if (inForce === 0 || isReadmitting) return entry;
   const fleets = fleetsOf(entry).map(({ readmitted: _, absent: __, ...fleet }) => fleet);
   return makeEntry({ ...JSON.parse(entry.line), fleets });

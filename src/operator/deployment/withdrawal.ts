@@ -9,38 +9,42 @@ import { attendedByHolders, type Context, inForce, newSpare, siteNamed } from '.
 import { readAuthority } from './layout.ts';
 
 /** @throws `not-allowed` unless the site can withdraw the spare of this name */
-export function requireWithdrawable(history: CeremonyHistory, node: string, name: string): void {
-  const { spare } = history.tokensOf(node);
+export function requireWithdrawable(ceremonies: CeremonyHistory, node: string, name: string): void {
+  const { spare } = ceremonies.tokensOf(node);
   if (spare === undefined) fail('not-allowed', `${node} has no spare: leave out --replace`);
   if (spare !== name) fail('not-allowed', `the spare of ${node} is ${spare}, and not ${name}`);
-  if (history.withdrawnOf(node).length >= WITHDRAWALS_MAX)
+  if (ceremonies.withdrawnOf(node).length >= WITHDRAWALS_MAX)
     fail('not-allowed', `${node} has withdrawn its ${WITHDRAWALS_MAX} spares: move to a new fleet`);
 }
 
 /** The parameter `withdrawal`. @throws as `requireVoters` */
-export async function withdrawalOf({ deployment, history }: Context, node: string): Promise<object> {
+export async function withdrawalOf({ deployment, ceremonies }: Context, node: string): Promise<object> {
   const { caFile } = deployment.tls;
   const authority = caFile && readAuthority(deployment.at(caFile), 'tls.caFile');
-  const { fleet, node: site } = history.successionOf(node) ?? fail('alarm', 'a withdrawal without a spare');
+  const { fleet, node: site } =
+    ceremonies.successionOf(node) ?? fail('alarm', 'a withdrawal without a spare');
   // An unfinished ceremony may have its votes already.
-  if (history.unfinished === undefined)
-    await requireVoters({ ...fleetById(history.entry, fleet.id, { allowSimulated: true }), authority }, site);
-  return { withdrawn: history.tokensOf(node).spare, authority };
+  if (ceremonies.unfinished === undefined)
+    await requireVoters(
+      { ...fleetById(ceremonies.entry, fleet.id, { allowSimulated: true }), authority },
+      site,
+    );
+  return { withdrawn: ceremonies.tokensOf(node).spare, authority };
 }
 
 export async function replaceSpareParameters(context: Context, node: string): Promise<object> {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   const certifier = inForce(context, node);
-  if (history.tpmCustodyOf(certifier.name))
+  if (ceremonies.tpmCustodyOf(certifier.name))
     fail('not-allowed', `the host of ${node} does not answer, or runs release 0.4, which withdraws no spare`);
   const spare = newSpare(context, siteNamed(context, node));
   return {
     ...attendedByHolders(context, [certifier.name, spare.name]),
-    entry: history.entry.line,
-    succession: history.tokensOf(node).succession,
+    entry: ceremonies.entry.line,
+    succession: ceremonies.tokensOf(node).succession,
     certifier,
     spare,
-    ...counterRoom(deployment, history),
+    ...counterRoom(deployment, ceremonies),
     withdrawal: await withdrawalOf(context, node),
   };
 }

@@ -22,14 +22,14 @@ async function statusAt(report: Report, subject: string, url: string): Promise<A
 export async function checkAppliances(
   report: Report,
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
 ): Promise<void> {
-  for (const site of deployment.sites) await checkSite(report, deployment, history, site);
+  for (const site of deployment.sites) await checkSite(report, deployment, ceremonies, site);
   const hosts = deployment.sites.map(({ name }) => {
-    const { inForce, spare } = history.tokensOf(name);
-    return (spare ? [inForce, spare] : [inForce]).map((token) => history.tpmCustodyOf(token));
+    const { inForce, spare } = ceremonies.tokensOf(name);
+    return (spare ? [inForce, spare] : [inForce]).map((token) => ceremonies.tpmCustodyOf(token));
   });
-  for (const what of sharedFates(hosts, history.records.firmwares))
+  for (const what of sharedFates(hosts, ceremonies.records.firmwares))
     report.add(
       'warning',
       'firmware',
@@ -41,11 +41,11 @@ export async function checkAppliances(
 async function checkSite(
   report: Report,
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   { name, agent }: Site,
 ): Promise<void> {
-  const { inForce, spare = '' } = history.tokensOf(name);
-  const [held, spareHeld] = [inForce, spare].map((token) => history.tpmCustodyOf(token));
+  const { inForce, spare = '' } = ceremonies.tokensOf(name);
+  const [held, spareHeld] = [inForce, spare].map((token) => ceremonies.tpmCustodyOf(token));
   const url = held?.appliance.url ?? agent;
   const subject = `host of ${name}`;
   const spareSubject = `spare of ${name}`;
@@ -62,7 +62,7 @@ async function checkSite(
     checkHost(report, deployment, spareSubject, spareStatus, 'spare', spareHeld.published.sealingKey);
   if (own === undefined) return;
   const upgrade = `"holdfast appliance upgrade ${spare}"`;
-  const drilled = history.records.drilledImageOf(spare);
+  const drilled = ceremonies.records.drilledImageOf(spare);
   const lastSeen: readonly string[] = drilled ? [drilled] : spareHeld.appliance.images;
   if (spareStatus && spareStatus.serial < own.serial)
     report.add('warning', spareSubject, 'it has missed an upgrade', `Run ${upgrade}.`);

@@ -97,20 +97,20 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
-  const history = await report.check('cards', () => new CeremonyHistory(deployment));
-  const cards = history && (await report.check('cards', () => formerCustodians(deployment, history)));
+  const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
+  const cards = ceremonies && (await report.check('cards', () => formerCustodians(deployment, ceremonies)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
-  const entry = tryVerify(() => history && addressedEntry({ deployment, history }));
+  const entry = tryVerify(() => ceremonies && addressedEntry({ deployment, ceremonies }));
   const metrics = await listenersOf(report, deployment, options.metrics);
   const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);
-  if (history && deployment.runtime === 'appliance') await checkAppliances(report, deployment, history);
+  if (ceremonies && deployment.runtime === 'appliance') await checkAppliances(report, deployment, ceremonies);
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
   if (own) checkAddresses(report, deployment, own.listed);
-  if (history && own)
-    await report.check('restore', () => checkRestore(report, { deployment, history, ...own }));
+  if (ceremonies && own)
+    await report.check('restore', () => checkRestore(report, { deployment, ceremonies, ...own }));
   const operator = publisherOf(deployment).at(OPERATOR_CONFIG);
   if (existsSync(operator)) await checkWitness(report, readOperatorConfig(operator), 'warning');
-  if (history) await report.check('standby', () => checkStandbyWitness(report, deployment, history));
+  if (ceremonies) await report.check('standby', () => checkStandbyWitness(report, deployment, ceremonies));
   // A node that runs has shown its certificate, which may be newer than the operator's copy.
   for (const { name, url } of deployment.sites) {
     const subject = `certificate of ${name}`;

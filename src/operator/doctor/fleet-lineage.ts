@@ -13,11 +13,11 @@ import type { Report } from '../report.ts';
 /** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */
 export async function checkFleetLineage(report: Report, deployment: Deployment): Promise<boolean> {
   if (deployment.succeeds === undefined && readSuccessor(deployment) === undefined) return true;
-  const lineage = readFleetLineage({ deployment, history: new CeremonyHistory(deployment) });
+  const lineage = readFleetLineage({ deployment, ceremonies: new CeremonyHistory(deployment) });
   const { all, own } = lineage;
   requireCompatible(lineage);
   requireNoRollback(own);
-  if (own.history.nextNumber === 1) return true;
+  if (own.ceremonies.nextNumber === 1) return true;
   for (const member of all) {
     const subject = `fleet ${shortId(member)}`;
     if (!takesUsers(member))

@@ -27,11 +27,11 @@ import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './l
 
 interface Examined extends FleetState {
   readonly deployment: Deployment;
-  readonly history: CeremonyHistory;
+  readonly ceremonies: CeremonyHistory;
 }
 
 export async function checkRestore(report: Report, examined: Examined): Promise<void> {
-  const { unfinished } = examined.history;
+  const { unfinished } = examined.ceremonies;
   const progress = unfinishedRestore(examined.deployment);
   if (unfinished?.plan === TAKE_OVER) {
     const next =
@@ -48,7 +48,7 @@ async function adviseUnfinished(
   examined: Examined,
   progress: RestoreProgress,
 ): Promise<void> {
-  const { deployment, history, listed, nodes } = examined;
+  const { deployment, ceremonies, listed, nodes } = examined;
   const { command, sites, snapshot, state } = progress;
   const message = `the restore of the snapshot ${snapshot.slice(0, 12)} is unfinished`;
   if (nodes.some(({ ready }) => ready)) {
@@ -72,7 +72,7 @@ async function adviseUnfinished(
     report.advise(node.name, step ?? otherwise);
   }
   const due = sites
-    .filter(({ name, token }) => history.tokensOf(name).spare === token)
+    .filter(({ name, token }) => ceremonies.tokensOf(name).spare === token)
     .map(({ name }) => name);
   if (due.length > 0)
     steps.push(`The ceremony is still due for ${due.join(', ')}: add --site to hold it for one.`);
@@ -89,7 +89,7 @@ async function adviseUnfinished(
 
 /** Whether the site has had its ceremony, and its folder is from after that and after the latest approval. */
 function isWritten(
-  { deployment, history }: Examined,
+  { deployment, ceremonies }: Examined,
   { name, token }: RestoreProgress['sites'][number],
   snapshot: string,
 ): boolean {
@@ -97,36 +97,36 @@ function isWritten(
     const file = deployment.at(`${HOSTS}/${name}/${path}`);
     return text !== undefined && existsSync(file) && readText(file).includes(text);
   };
-  if (history.tokensOf(name).inForce !== token) return false;
-  if (!has('tls.csr', requestOf({ deployment, history }, name))) return false;
+  if (ceremonies.tokensOf(name).inForce !== token) return false;
+  if (!has('tls.csr', requestOf({ deployment, ceremonies }, name))) return false;
   if (!isPinned(deployment)) return true;
-  const { fleets } = pinnedEntryOf(deployment, history);
-  const { line } = nodeEntryOf({ deployment, history });
+  const { fleets } = pinnedEntryOf(deployment, ceremonies);
+  const { line } = nodeEntryOf({ deployment, ceremonies });
   return fleets[0]?.restored?.snapshot === snapshot && has(`etc/${ENTRY_FILE}`, line);
 }
 
-async function hostStep({ deployment, history }: Examined, node: NamedState): Promise<string | undefined> {
+async function hostStep({ deployment, ceremonies }: Examined, node: NamedState): Promise<string | undefined> {
   if (hasTrouble(node, 'waits-for-custodians')) return `${node.name}: ${REMEDIES['waits-for-custodians']}`;
   if (isDown(node)) return installStep(deployment, node.name);
   if (!isPinned(deployment)) return undefined;
   const isCurrent =
-    (await runningEntry(deployment, node.name)) === nodeEntryOf({ deployment, history }).digest;
+    (await runningEntry(deployment, node.name)) === nodeEntryOf({ deployment, ceremonies }).digest;
   return isCurrent ? undefined : installStep(deployment, node.name);
 }
 
 /** After `deploy replace` at too many sites, a readmission would open the fleet with no accounts. */
-function adviseSuccessors(report: Report, { deployment, history, listed, nodes }: Examined): void {
+function adviseSuccessors(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
   const voters = nodes.filter((node) => !isDown(node) && !isQuarantined(node));
   if (voters.length >= weakQuorum(listed.fleet)) return;
   for (const { name } of nodes.filter(isQuarantined))
-    if (isRecentSuccessor({ deployment, history }, name))
+    if (isRecentSuccessor({ deployment, ceremonies }, name))
       report.advise(
         name,
         `Too few nodes vote to resynchronise this successor. Start the nodes that are down. If most tokens are lost, run ${RESTORE}. Readmit it only if it has voted before.`,
       );
 }
 
-function adviseAfterwards(report: Report, { deployment, history, listed, nodes }: Examined): void {
+function adviseAfterwards(report: Report, { deployment, ceremonies, listed, nodes }: Examined): void {
   const { restored, readmitted } = listed;
   const isWhole = listed.nodes.every((node) => !isAbsent(listed, node));
   if (restored !== undefined && restored.entry === readmitted?.entry && isWhole)
@@ -134,7 +134,7 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
       'warning',
       'restore',
       'its readmission is still in force',
-      endReadmissionStep({ deployment, history }),
+      endReadmissionStep({ deployment, ceremonies }),
     );
   if (isPinned(deployment) && approvalState(deployment).isReadmitting && nodes.every(({ ready }) => ready))
     report.add(
@@ -144,11 +144,13 @@ function adviseAfterwards(report: Report, { deployment, history, listed, nodes }
       'Run "holdfast deploy restore SNAPSHOT" without --dead, and install all folders.',
     );
   for (const { name } of nodes.filter(({ ready }) => ready)) {
-    const { spare, replaced } = history.tokensOf(name);
-    const isProposed = deployment.sites.some((site) => site.name === name && history.proposedSpareOf(site));
+    const { spare, replaced } = ceremonies.tokensOf(name);
+    const isProposed = deployment.sites.some(
+      (site) => site.name === name && ceremonies.proposedSpareOf(site),
+    );
     if (replaced > 0 && spare === undefined && !isProposed)
       report.add('warning', `spare of ${name}`, 'it has had none since its takeover', spareStep(name));
-    else if (spare !== undefined && isRecentSuccessor({ deployment, history }, name))
+    else if (spare !== undefined && isRecentSuccessor({ deployment, ceremonies }, name))
       report.add(
         'warning',
         'snapshot',

@@ -49,7 +49,7 @@ export class FleetMonitor {
   /** The code that each node last said it runs, by the node's name. */
   readonly measurements = new Map<string, string>();
   readonly #options: MonitorOptions;
-  readonly #history = new MetricSamples();
+  readonly #metrics = new MetricSamples();
   #overview: Overview | undefined;
 
   constructor(options: MonitorOptions) {
@@ -72,7 +72,7 @@ export class FleetMonitor {
     const answered = seen.flatMap(({ node, numbers }) =>
       numbers === undefined ? [] : [[node.name, numbers] as const],
     );
-    this.#history.add(takenMs, new Map(answered));
+    this.#metrics.add(takenMs, new Map(answered));
     this.#overview = {
       namespace: fleet.fleet.namespace,
       fleet: fleet.fleet.id,
@@ -81,8 +81,8 @@ export class FleetMonitor {
       nodes: seen.map(({ node }) => node),
       ...keys,
       endings: [...keys.endings, ...tls.flat()],
-      samples: this.#history.samples,
-      countedSinceMs: Math.min(this.#history.sinceMs, takenMs),
+      samples: this.#metrics.samples,
+      countedSinceMs: Math.min(this.#metrics.sinceMs, takenMs),
     };
   }
 

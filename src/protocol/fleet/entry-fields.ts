@@ -116,7 +116,7 @@ export const succession = v.strictObject({
   takenOver: v.optional(v.strictObject(successionState)),
 });
 
-/** These tokens import this snapshot, by the entry with this number (docs/spec/restore.md). */
+/** These tokens import this fleet snapshot, by the entry with this number (docs/spec/restore.md). */
 export const restored = v.strictObject({
   entry: v.int(1),
   snapshot: id,

@@ -99,7 +99,7 @@ const fleet = v.strictObject({
   readmitted: v.optional(
     v.strictObject({ entry: v.int(1), nodes: v.pipe(v.array(id), v.minLength(1), v.maxLength(7)) }),
   ),
-  /** The latest restore from a snapshot. */
+  /** The latest restore from a fleet snapshot. */
   restored: v.optional(restored),
   /**
    * How many new accounts an active fleet takes, in proportion to the others (home.ts). By default 1. A fleet

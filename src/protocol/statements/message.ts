@@ -188,9 +188,9 @@ const shapes = {
   'node/snapshot': snapshot,
   /** The same for a part that lacks `lost` records. Of these, it does not even have the slots of `unnamed`. */
   'node/partial-snapshot': { ...snapshot, lost: u32, unnamed: u32 },
-  /** The member's spare has opened this snapshot, taken at `time`. It signs with its own key, without a chain. */
+  /** The member's spare has opened this fleet snapshot, taken at `time`. It signs with its own key, without a chain. */
   'node/drilled': { snapshot: id, time: u64, opened: u32, lacking: u32 },
-  /** These tokens restore a snapshot. It was `taken` in seconds since 1970, or 0 if the member does not know when. */
+  /** These tokens restore a fleet snapshot. `taken` is in seconds since 1970, or 0 if the member does not know. */
   'node/restored': { tokens: list(struct({ node: id, incarnation: u32 })), taken: u32 },
   /** The last statement of a replaced token: this sealing key is destroyed. */
   'node/destroyed': { incarnation: u32, sealingKey: point },

@@ -49,7 +49,7 @@ const gateState = v.object({
   tokenClass: tokenKind.entries.class,
   /** Once it is bound: the TUF key id of the witness's root key. */
   witness: v.optional(id),
-  /** That of the standby which has taken its place. */
+  /** That of the standby witness which has taken its place. */
   successor: v.optional(id),
   /** The digest of the sealed policy. A token of release 0.4 has none until it is adopted. */
   policy: v.optional(id),

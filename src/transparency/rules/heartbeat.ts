@@ -42,7 +42,7 @@ export function observe(
   heard: Root | undefined,
   watchedMs: number,
 ): Observation | undefined {
-  // Attack: with a log key that was replaced, bring back the standby of an earlier root.
+  // Attack: with a log key that was replaced, bring back the standby witness of an earlier root.
   if (heard && heard.version >= (before?.root.version ?? 0)) return { root: heard, silentMs: 0 };
   return before && { root: before.root, silentMs: before.silentMs + watchedMs };
 }

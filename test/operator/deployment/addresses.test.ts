@@ -29,7 +29,7 @@ test("only the node's own request is kept, and a name that it drops is never ask
   const site = { name: 'node-1', url: 'https://new.example', aliases: [] } as unknown as Site;
   const folder = {
     deployment: { at: (path: string) => join(home, path) },
-    history: {
+    ceremonies: {
       entry: { fleets: [{ nodes: [{ ...site, url: 'https://old.example' }] }] },
       tokensOf: () => ({ inForce: site.name }),
       files: () => [first],

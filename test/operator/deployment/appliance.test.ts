@@ -63,14 +63,14 @@ async function load() {
   const deployment = readDeployment(save(folder, file));
   return {
     deployment,
-    history: new CeremonyHistory(deployment),
+    ceremonies: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };
 }
 async function generated(): Promise<void> {
-  const { deployment, history, release } = await load();
-  generate(deployment, history, release);
+  const { deployment, ceremonies, release } = await load();
+  generate(deployment, ceremonies, release);
 }
 const hold = (name: string, parameters: unknown) =>
   runCeremony({
@@ -130,7 +130,7 @@ afterAll(async () => {
 
 describe('enrolment', () => {
   test('is in the transcript and the entry', async () => {
-    const { entry } = (await load()).history;
+    const { entry } = (await load()).ceremonies;
     expect(entry.ignorable).toEqual(['fleets.nodes.host']);
     expect(entry.fleets[0]?.nodes.map(({ host }) => [host?.url, host?.simulated])).toEqual(
       hosts.slice(0, 3).map(({ url }) => [url, true]),

@@ -67,15 +67,15 @@ async function load(changes = {}) {
   const softHsms = new Map([['node-3', at('ceremonies/1-deployment/node-3')]]);
   return {
     deployment,
-    history: new CeremonyHistory(deployment),
+    ceremonies: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms,
   };
 }
 
 async function generated(changes = {}): Promise<void> {
-  const { deployment, history, release } = await load(changes);
-  generate(deployment, history, release);
+  const { deployment, ceremonies, release } = await load(changes);
+  generate(deployment, ceremonies, release);
 }
 
 const hold = (name: string, parameters: unknown) =>
@@ -94,7 +94,7 @@ beforeAll(async () => {
   const parameters = firstParameters(deployment, release, Date.now());
   prompter.refuse = /will be able to open every share/;
   await expect(hold('1-deployment', parameters)).rejects.toMatchObject({ code: 'not-confirmed' });
-  expect((await load()).history.unfinished?.plan).toBe('deployment');
+  expect((await load()).ceremonies.unfinished?.plan).toBe('deployment');
   prompter.excused = { by: { role: 'operator', name: 'Ada' }, text: 'a break' };
   await hold('1-deployment', parameters);
   await generated();
@@ -104,8 +104,8 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 test('an interrupted sitting continues with the cards, and ends with a signed release and a spare', async () => {
   const verified = await holdfast('release', 'verify', at('release.tar'), '--key', at('release-keys'));
   expect(verified.out).toContain('good: release 1.0.0');
-  const { history } = await load();
-  expect(history.ceremonies[0]?.verified?.successions).toHaveLength(1);
+  const { ceremonies } = await load();
+  expect(ceremonies.all[0]?.verified?.successions).toHaveLength(1);
   expect(readConfig(at('hosts/node-1/etc/node.json')).peers).toEqual({
     'node-2': 'east.example:8444',
     'node-3': 'west.example:8444',
@@ -150,7 +150,7 @@ test('a new release reaches the hosts only after the custodians signed it', asyn
 test('a custodian is replaced, on the spare too, and the node then asks for the new cards', async () => {
   const old = prompter.cardsOf.get('Fay west')!;
   const left = (changes = {}) =>
-    load(changes).then(({ deployment, history }) => formerCustodians(deployment, history));
+    load(changes).then(({ deployment, ceremonies }) => formerCustodians(deployment, ceremonies));
   expect(await left()).toEqual([]);
   const [first, ...others] = file.people.custodians;
   expect(await left({ people: { ...file.people, custodians: ['Newcomer', ...others] } })).toEqual([

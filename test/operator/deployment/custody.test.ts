@@ -20,7 +20,7 @@ import { example, save } from './example.ts';
 
 const NODES = ['node-1', 'node-2', 'node-3'];
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-custody-'));
-const ceremonies = join(folder, 'ceremonies');
+const ceremoniesFolder = join(folder, 'ceremonies');
 
 /** Custodians keep all their cards, and bring them one at a time. */
 class Keepers extends ScriptedPrompter {
@@ -50,13 +50,13 @@ let release: Release;
 
 function load() {
   const deployment = readDeployment(save(folder, file));
-  const softHsms = new Map(NODES.map((name) => [name, join(ceremonies, '1-deployment', name)]));
-  return { deployment, history: new CeremonyHistory(deployment), release, softHsms };
+  const softHsms = new Map(NODES.map((name) => [name, join(ceremoniesFolder, '1-deployment', name)]));
+  return { deployment, ceremonies: new CeremonyHistory(deployment), release, softHsms };
 }
 
 function hold(kind: string, parameters: unknown): Promise<void> {
-  const own = join(ceremonies, `${load().history.nextNumber}-${kind}`);
-  return runCeremony({ kind, folder: own, parameters, prompter, shares: [ceremonies] });
+  const own = join(ceremoniesFolder, `${load().ceremonies.nextNumber}-${kind}`);
+  return runCeremony({ kind, folder: own, parameters, prompter, shares: [ceremoniesFolder] });
 }
 
 /** @returns Carl's newest card */
@@ -66,9 +66,9 @@ async function change(site?: string): Promise<string> {
 }
 
 async function openedBy(card: string): Promise<string[]> {
-  const { history } = load();
+  const { ceremonies } = load();
   const opens = (token: string) =>
-    openShares(card, [history.custodyOf(token)], [ceremonies]).then(
+    openShares(card, [ceremonies.custodyOf(token)], [ceremoniesFolder]).then(
       () => [token],
       () => [],
     );
@@ -76,8 +76,8 @@ async function openedBy(card: string): Promise<string[]> {
 }
 
 function behind(): string[] {
-  const { deployment, history } = load();
-  return formerCustodians(deployment, history).flatMap((line) => /--site (node-\d)/.exec(line)?.[1] ?? []);
+  const { deployment, ceremonies } = load();
+  return formerCustodians(deployment, ceremonies).flatMap((line) => /--site (node-\d)/.exec(line)?.[1] ?? []);
 }
 
 beforeAll(async () => {

@@ -151,7 +151,7 @@ test(
     await hold();
 
     const context = await loadWith();
-    expect(proposedRoots(context.history)[0]?.custody).toEqual([context.history.fleetId]);
+    expect(proposedRoots(context.ceremonies)[0]?.custody).toEqual([context.ceremonies.fleetId]);
     expect(await rootCeremony(context, false, Date.now())).toBeUndefined();
     const transcript = readFileSync(at('ceremonies/1-deployment/transcript.jsonl'), 'utf8');
     expect(transcript).toContain('"by":"custodian","statement":"that host will keep the PIN of node-3');

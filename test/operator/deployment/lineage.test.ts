@@ -79,21 +79,21 @@ test('a copied folder, and a token of the first fleet, are refused', async () =>
   await expect(loaded('copy')).rejects.toThrow('a folder without ceremonies');
   const keys = { modules: { hsm: { path: '/hsm.so' } }, signing: { module: 'hsm', label: 'old-1' } };
   const lineage = readFleetLineage(await loaded('other', keys));
-  lineage.earlier[0]!.history.locationOf = () => ({ module: '/hsm.so' });
+  lineage.earlier[0]!.ceremonies.locationOf = () => ({ module: '/hsm.so' });
   expect(() => requireCompatible(lineage)).toThrow('the label or serial number of old-1');
 });
 
 test('new nodes know both fleets first, then the old nodes, and only then clients', async () => {
-  const { deployment, history } = await loaded('new');
+  const { deployment, ceremonies } = await loaded('new');
   const old = await loaded('old');
   const listed = async () => {
     await generate('old');
     return ['new/hosts/new-0/etc', 'old/hosts/old-0/etc', 'old/clients'].map((path) => statesIn(path).length);
   };
   expect(await listed()).toEqual([2, 1, 1]);
-  expect(entryIn('old/hosts/old-0/etc').line).toBe(old.history.entry.line);
+  expect(entryIn('old/hosts/old-0/etc').line).toBe(old.ceremonies.entry.line);
   for (const isKnown of [false, true]) {
-    saveSuccessor(old.deployment, { file: deployment.file, fleet: history.fleetId, isKnown });
+    saveSuccessor(old.deployment, { file: deployment.file, fleet: ceremonies.fleetId, isKnown });
     expect(await listed()).toEqual([2, 2, isKnown ? 2 : 1]);
   }
   expect(readFileSync(at('old/hosts/old-0/install.env'), 'utf8')).toContain("stage='1'");
@@ -134,7 +134,7 @@ test("whatever is edited or lost, no command drops a fleet or changes a node's e
 async function serveCounts(name: string) {
   const reported = { moved: 0, lostRecords: 0, snapshotMs: 0 };
   const { sites } = contentOf(name);
-  const { nodes } = (await loaded(name)).history.entry.fleets[0]!;
+  const { nodes } = (await loaded(name)).ceremonies.entry.fleets[0]!;
   for (const site of sites) {
     const node = nodes.find((one) => one.name === site.name)!.id;
     const server = createServer(({ url = '' }, response) => {
@@ -191,7 +191,7 @@ test('a retirement that cannot open its tokens begins again without them', async
   });
   const parameters = retirementParameters(context, lost.slice(1), count);
   await expect(hold(context, RETIREMENT, parameters, { prompter: withoutCards })).rejects.toThrow();
-  expect((await loaded('old')).history.unfinished).toBeDefined();
+  expect((await loaded('old')).ceremonies.unfinished).toBeDefined();
   setOutdatedAside(await loaded('old'), lost, count);
   await hold(await loaded('old'), RETIREMENT, retirementParameters(context, lost, count), { prompter });
   await retire({ file: context.deployment.file });

@@ -67,7 +67,7 @@ async function load(changes: object = {}) {
   const deployment = readDeployment(save(folder, { ...file, level: 'logged', logged, ...changes }));
   return {
     deployment,
-    history: new CeremonyHistory(deployment),
+    ceremonies: new CeremonyHistory(deployment),
     release: await readRelease(deployment),
     softHsms: new Map(),
   };
@@ -77,11 +77,11 @@ async function load(changes: object = {}) {
 async function signRoot(changes: object = {}): Promise<string | undefined> {
   const context = await load(changes);
   const wanted = await rootCeremony(context, false, Date.now());
-  const ceremony = at(`ceremonies/${context.history.nextNumber}-${wanted?.kind}`);
+  const ceremony = at(`ceremonies/${context.ceremonies.nextNumber}-${wanted?.kind}`);
   if (wanted) await runCeremony({ ...wanted, folder: ceremony, prompter, shares: [at('ceremonies')] });
-  const history = new CeremonyHistory(context.deployment);
-  await writeOperatorSecrets(context.deployment, history);
-  generate(context.deployment, history, context.release);
+  const ceremonies = new CeremonyHistory(context.deployment);
+  await writeOperatorSecrets(context.deployment, ceremonies);
+  generate(context.deployment, ceremonies, context.release);
   return wanted?.kind;
 }
 
@@ -156,7 +156,7 @@ test('the witness signs only what the operator signed, and one root of each vers
 });
 
 test("the operator's configuration has the spare and each attestation", async () => {
-  const [fleet] = (await load()).history.entry.fleets;
+  const [fleet] = (await load()).ceremonies.entry.fleets;
   mkdirSync(at('attestations/maker'), { recursive: true });
   writeFileSync(at('attestations/maker/node 2.der'), spkiOf(fleet!.nodes[1]!.sealingKey));
   await expect(signRoot()).rejects.toThrow(/logged.attestationsUrl/);
@@ -179,7 +179,7 @@ test("new custody of the role publishing also renews the timer's PIN", LONG, asy
   const parameters = custodyParameters(context, 'publishing', {
     machine: await machineRecipient(context.deployment),
   });
-  const ceremony = at(`ceremonies/${context.history.nextNumber}-change-custody`);
+  const ceremony = at(`ceremonies/${context.ceremonies.nextNumber}-change-custody`);
   const shares = [at('ceremonies')];
   await runCeremony({ kind: 'change-custody', folder: ceremony, parameters, prompter, shares });
   await signRoot();

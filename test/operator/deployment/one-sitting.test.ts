@@ -180,13 +180,13 @@ test('the operator takes from the witness only a root that its own ceremony has 
     at('witness/offer.json'),
     JSON.stringify({ ...JSON.parse(read('witness/offer.json')), url, authority: cert }),
   );
-  const { deployment, history } = await load({ file });
+  const { deployment, ceremonies } = await load({ file });
 
-  await expect(fetchSignedRoots(deployment, history)).rejects.toThrow(
+  await expect(fetchSignedRoots(deployment, ceremonies)).rejects.toThrow(
     'no ceremony of this deployment signed',
   );
   served = read('witness/roots/1.root.json');
-  await fetchSignedRoots(deployment, history);
+  await fetchSignedRoots(deployment, ceremonies);
   expect(read('roots/1.root.json')).toBe(served);
 });
 

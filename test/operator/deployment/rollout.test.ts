@@ -49,7 +49,7 @@ test('an upgrade continues with its own serial number, never goes back, and leav
   const imagesUrl = 'https://example.org/images';
   const context = {
     deployment: { level: 'logged', logged: { imagesUrl, witness: 'a.json', cosigners: ['b.json'] } },
-    history: { policy: {} },
+    ceremonies: { policy: {} },
     release: { platform: 'appliance.3' },
   } as Context;
   const check = (serial: number, ...without: string[]) =>

@@ -51,10 +51,10 @@ const approvalAt = (node: string) => parseEntry(onHost(node, 'fleet-entry.json')
 
 /** What planning reads of a snapshot for the present spares. */
 async function snapshotOfSpares(): Promise<ScannedSnapshot> {
-  const { history } = await load({ file });
-  const entryFleet = history.entry.fleets[0]!;
+  const { ceremonies } = await load({ file });
+  const entryFleet = ceremonies.entry.fleets[0]!;
   const recipients = entryFleet.nodes.map(({ id, name }) => {
-    const { incarnation, sealingKey } = history.successionOf(name)!.incarnations.at(-1)!;
+    const { incarnation, sealingKey } = ceremonies.successionOf(name)!.incarnations.at(-1)!;
     return { node: id, incarnation, to: sealingKey };
   });
   return {
@@ -149,7 +149,7 @@ test('a site that acts first has its final folder, and sites with the same cards
   await restore();
   expect(await adviceOn('node-1')).toMatch(/tls.csr certified.*install.sh --unlock/);
   expect([installedTokens(), onHost('node-3', 'fleet-entry.json')]).toEqual([SPARES, entry]);
-  expect((await load({ file })).history.ceremonies).toHaveLength(3);
+  expect((await load({ file })).ceremonies.all).toHaveLength(3);
 });
 
 test('a successor is kept until a snapshot needs it no more, a month has passed, or --again is given', async () => {
@@ -227,7 +227,7 @@ test('after any commands, the restore still has every spare of the snapshot', {
       for (const _ of ['first', 'again']) await COMMANDS[command](node).catch(allowRefusal);
       const context = await load({ file });
       for (const name of NODES) {
-        const { replaced, spare } = context.history.tokensOf(name);
+        const { replaced, spare } = context.ceremonies.tokensOf(name);
         expect(replaced).toBeLessThan(2);
         if (replaced === 1 && spare)
           await expect(requireReplaceable(context, name, {})).rejects.toThrow(/--again/);

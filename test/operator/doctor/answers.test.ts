@@ -74,7 +74,7 @@ test('only a token that does not open counts as lost', () => {
 
 test('a spare counts as switched off only if nothing answers, and a lost one is not told to take over', async () => {
   const held = { appliance: { url }, published: { sealingKey: 'key', host: { firmware: '' } } };
-  const history = {
+  const ceremonies = {
     records: { firmwares: [] },
     tokensOf: () => ({ inForce: 'node-1', spare: 'spare' }),
     tpmCustodyOf: (token: string) => (token === 'spare' ? held : undefined),
@@ -83,7 +83,7 @@ test('a spare counts as switched off only if nothing answers, and a lost one is 
   const deployment = { sites, people: { operator: {} } };
   const withStatus = (status?: object) => {
     pages = { '/v1/status': JSON.stringify(status) };
-    return findings((report) => checkAppliances(report, deployment as never, history as never));
+    return findings((report) => checkAppliances(report, deployment as never, ceremonies as never));
   };
   for (const status of [undefined, {}]) expect(await withStatus(status)).toContain('warning spare of node-1');
   expect(await withStatus(STATUS)).toContain('error spare of node-1: it has no token');

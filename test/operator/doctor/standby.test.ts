@@ -34,12 +34,12 @@ test.for([
   'hosts demand %i cosigners and %i seconds, and doctor warns: %s',
   async ([threshold, waitSeconds, warns]) => {
     const policy = { standby: rootKeyId(STANDBY), threshold };
-    const history = { policy, tpmCustody: [{ published: { waitSeconds } }] } as CeremonyHistory;
+    const ceremonies = { policy, tpmCustody: [{ published: { waitSeconds } }] } as CeremonyHistory;
     const lines: string[] = [];
     await checkStandbyWitness(
       { add: (...line) => void lines.push(line.join()) },
       deployment as Deployment,
-      history,
+      ceremonies,
     );
     expect(lines.join().includes('than the hosts demand')).toBe(warns);
   },

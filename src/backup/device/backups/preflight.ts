@@ -61,11 +61,11 @@ export async function preflight(
   const place = storage.folder ?? target;
   const lastMs = index.last.find((entry) => entry.target === place)?.atMs;
   const versions = await listVersions(storage);
-  const history = new Map((await loadBackupLog(home)).map((entry) => [entry.version, entry]));
-  const newest = versions.find(({ name, device }) => device === index.device || history.has(name));
+  const backupLog = new Map((await loadBackupLog(home)).map((entry) => [entry.version, entry]));
+  const newest = versions.find(({ name, device }) => device === index.device || backupLog.has(name));
   if (lastMs !== undefined && newest === undefined)
     await options.confirm({ kind: 'new-place', place, lastMs }, root);
-  const previous = await previousVersions(versions, { device: index.device, recordKey }, history);
+  const previous = await previousVersions(versions, { device: index.device, recordKey }, backupLog);
   const author = {
     device: index.device,
     recordKey,

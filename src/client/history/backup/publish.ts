@@ -9,7 +9,7 @@ import { encodeRoot } from '../format/parts.ts';
 import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
-import { deviceOf, findSuccession } from '../lineage/continuation.ts';
+import { deviceOf, findSnapshotSuccession } from '../lineage/continuation.ts';
 import { withSource } from '../lineage/sources.ts';
 import { ManifestReader } from '../manifest-reader.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
@@ -112,7 +112,7 @@ async function relate(
     device: deviceOf(setup, await setup.activity.read()),
   };
   const reader = new ManifestReader(session, catalogue, () => true);
-  const succession = await findSuccession(
+  const succession = await findSnapshotSuccession(
     setup,
     catalogue,
     next,

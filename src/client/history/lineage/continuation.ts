@@ -36,7 +36,7 @@ export interface Candidate {
 const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
   [name, ...foldersOf(name)].some((path) => leftOut.has(path));
 
-export interface Succession {
+export interface SnapshotSuccession {
   readonly lineage: Lineage;
   /** The heads that it does not continue. */
   readonly rivals: readonly string[];
@@ -158,12 +158,12 @@ class Comparisons {
   }
 }
 
-export async function findSuccession(
+export async function findSnapshotSuccession(
   setup: Setup,
   catalogue: Catalogue,
   next: Candidate,
   read: ReadManifest,
-): Promise<Succession> {
+): Promise<SnapshotSuccession> {
   const { ancestry, expectedRivals } = catalogue;
   const compare = new Comparisons(catalogue, next, read);
   const sources = await readSources(setup, catalogue, next.sources);

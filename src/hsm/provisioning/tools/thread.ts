@@ -43,7 +43,7 @@ async function* linesOfParent(): AsyncGenerator<string> {
   }
 }
 
-/** The first line tells a snapshot from a file of copies. */
+/** The first line tells a fleet snapshot from a file of copies. */
 async function drillFile(config: OpenConfig): Promise<DrillResult | SnapshotDrill> {
   const rest = linesOfParent();
   const first = await rest.next();

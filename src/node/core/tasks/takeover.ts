@@ -59,7 +59,7 @@ export function takeoverTask(
 /** A later resynchronisation proves nothing, because its reporters may have been readmitted with the same gaps. */
 const isFinal = (lacking: number | undefined): boolean => lacking === 0 || lacking === LACKING_UNKNOWN;
 
-/** A readmission lets a token vote with an empty store, and a snapshot lacks all that came after it. */
+/** A readmission lets a token vote with an empty store, and a fleet snapshot lacks all that came after it. */
 async function knowsAllSlots({ self }: MemberDependencies, { limits, restore }: Driver): Promise<boolean> {
   while (!limits.isLoaded) await limits.load();
   await restore.load();

@@ -43,7 +43,7 @@ export class CoreClient implements CorePort {
     this.#call = call;
     this.#tables = tables;
     this.latest = health;
-    // The core answers from its cache, which is stale if a standby may have taken the store.
+    // The core answers from its cache, which is stale if a standby host may have taken the store.
     const ifCurrent = async <T>(send: () => Promise<T>): Promise<T> =>
       tables.isCurrent ? send() : fail('store-unavailable', 'the database of the store does not answer');
     this.member = memberOver((op, body) => {

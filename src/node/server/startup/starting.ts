@@ -38,7 +38,7 @@ export async function reportStart({ metrics, self }: Config, { fleets }: FleetEn
       text: async () => `holdfast_ready 0\nholdfast_trouble{what="${wait.trouble}"} 1\n`,
     },
   };
-  // A standby may get its address only with the store.
+  // A standby host may get its address only with the store.
   const listener = metrics && (await servePages(pages, metrics).catch(() => undefined));
   return {
     waits: (what, why) => {

@@ -74,7 +74,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
     ...(plan.standby && { holdfast_standby: plan.standby }),
   };
   const root = parseRoot(canonicalize({ signatures: [], signed }));
-  // Refuses a standby that could never take over.
+  // Refuses a standby witness that could never take over.
   if (plan.standby) draftTakeover(root);
   return root.signedBytes;
 }

@@ -24,7 +24,7 @@ export async function generateFiles(options: AccessOptions): Promise<void> {
   for (const site of sitesWithOutdatedRequest(context)) await getRequest(context, site, options);
   for (const site of newlyMoved(context)) showMove(context, site);
   try {
-    await fetchSignedRoots(context.deployment, context.history);
+    await fetchSignedRoots(context.deployment, context.ceremonies);
   } finally {
     // The other files do not wait for the witness.
     await generateAll(context);

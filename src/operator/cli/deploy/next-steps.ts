@@ -29,10 +29,10 @@ import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
 import { hasSnapshotJob } from '../../deployment/snapshots.ts';
 
-export function showGenerated(deployment: Deployment, history: CeremonyHistory, release: Release): void {
+export function showGenerated(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
   const { at, sites, runtime, level } = deployment;
   const shown = (path: string): string => shownPath(deployment, path);
-  const { own } = readFleetLineage({ deployment, history });
+  const { own } = readFleetLineage({ deployment, ceremonies });
   const running = own.state === 'retired' ? [] : sites;
   const uncertified = running.filter(
     ({ name }) => !deployment.tls.acme && !existsSync(at(`${HOSTS}/${name}/tls.pem`)),
@@ -40,8 +40,8 @@ export function showGenerated(deployment: Deployment, history: CeremonyHistory, 
   const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
   const isPublished = existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
   const toPublish = [
-    ...standbyWitnessSteps(deployment, history),
-    ...(proposalsOf(deployment, history, release).length > 0 ? [APPROVE] : []),
+    ...standbyWitnessSteps(deployment, ceremonies),
+    ...(proposalsOf(deployment, ceremonies, release).length > 0 ? [APPROVE] : []),
     publishStep(deployment),
     ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
   ];
@@ -58,12 +58,12 @@ export function showGenerated(deployment: Deployment, history: CeremonyHistory, 
     runtime === 'appliance'
       ? `Give each custodian a copy of ${shown(HOSTS)}. For each node, run: holdfast appliance install NODE --key KEY`
       : `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
-    ...(history.policy &&
-    history.policy.releaseKey !== (deployment.appliance?.releaseKey ?? releaseKeyOf(history))
+    ...(ceremonies.policy &&
+    ceremonies.policy.releaseKey !== (deployment.appliance?.releaseKey ?? releaseKeyOf(ceremonies))
       ? ['The hosts have sealed another release key. Run: holdfast appliance policy --key KEY']
       : []),
     ...(level === 'logged' ? toLog : []),
-    ...sites.flatMap((site) => custodySteps(site, history)),
+    ...sites.flatMap((site) => custodySteps(site, ceremonies)),
     ...snapshotSteps(deployment, release),
     `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
   ];
@@ -77,15 +77,15 @@ export function showGenerated(deployment: Deployment, history: CeremonyHistory, 
     'When all nodes are ready, run: holdfast deploy succeed',
   ];
   if (!takesUsers(own)) return showNext('The files are written.', toSucceed);
-  if (own.state === 'retired' && !pendingRoot(deployment, history))
+  if (own.state === 'retired' && !pendingRoot(deployment, ceremonies))
     return showNext(
       'The files are written.',
       level === 'logged' ? toLog : ['Nothing: this fleet is retired.'],
     );
-  const next = pendingRoot(deployment, history)
+  const next = pendingRoot(deployment, ceremonies)
     ? [...steps.slice(0, 1 + uncertified.length), ...signingSteps(shown(REQUEST_FILE), afterJoin)]
     : steps;
-  showNext('The files are written.', [...formerCustodians(deployment, history), ...next]);
+  showNext('The files are written.', [...formerCustodians(deployment, ceremonies), ...next]);
 }
 
 export const shownPath = ({ at }: Deployment, path: string): string => relative('.', at(path));
@@ -128,8 +128,8 @@ function signingSteps(file: string, afterJoin: string): string[] {
 
 function standbyWitnessSteps(deployment: Deployment, { policy }: CeremonyHistory): string[] {
   const root = signedRoots(deployment).at(-1);
-  const standby = root && standbyWitnessOf(root);
-  return root && policy && policy.standby !== (standby && rootKeyId(standby))
+  const standbyWitness = root && standbyWitnessOf(root);
+  return root && policy && policy.standby !== (standbyWitness && rootKeyId(standbyWitness))
     ? [
         'The hosts have sealed another standby witness than the root names. Switch the spares on, and run: holdfast appliance policy --key KEY',
       ]
@@ -137,13 +137,13 @@ function standbyWitnessSteps(deployment: Deployment, { policy }: CeremonyHistory
 }
 
 /** What is left to do after a takeover, or for a new spare. */
-function custodySteps(site: Site, history: CeremonyHistory): string[] {
+function custodySteps(site: Site, ceremonies: CeremonyHistory): string[] {
   const { name } = site;
-  const { spare, replaced } = history.tokensOf(name);
+  const { spare, replaced } = ceremonies.tokensOf(name);
   const command = `holdfast deploy spare ${name}${spare ? ` --replace ${spare}` : ''}`;
-  if (history.proposedSpareOf(site))
+  if (ceremonies.proposedSpareOf(site))
     return [`When the spare of ${name} has waited in the log, run again: ${command}`];
-  const { withdrawal, spare: made } = history.ceremonies.at(-1)?.parameters ?? {};
+  const { withdrawal, spare: made } = ceremonies.all.at(-1)?.parameters ?? {};
   if (withdrawal && propertiesOf(made)['name'] === spare)
     return [
       `${spare} gets its shares once ${name} is installed. When "holdfast operator shares" calls it current, take a snapshot, and drill it.`,
@@ -151,7 +151,7 @@ function custodySteps(site: Site, history: CeremonyHistory): string[] {
   if (spare !== undefined || replaced === 0) return [];
   if (site.custody === 'cards') return [spareStep(name)];
   return [
-    `If the old host of ${name} still works, have it destroy its keys: holdfast appliance retire ${history.nameOf(name, replaced - 1)} --key KEY`,
+    `If the old host of ${name} still works, have it destroy its keys: holdfast appliance retire ${ceremonies.nameOf(name, replaced - 1)} --key KEY`,
     `${name} has no spare. Name a new host in "spare.agent", and run: holdfast deploy spare ${name}`,
   ];
 }

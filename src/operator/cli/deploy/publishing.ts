@@ -21,12 +21,12 @@ export type AskCards = (wanted: ShareFile, folders: readonly string[]) => Promis
 class CardsNeeded extends Error {}
 
 export async function isApproved(
-  { deployment, history }: Pick<Context, 'deployment' | 'history'>,
+  { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
   change: Change,
 ): Promise<boolean> {
   const log = readLogAccess(publisherOf(deployment).at(OPERATOR_CONFIG));
   try {
-    await fetchApproval(log, history.changeId(change), idFromBytes(systemRandom(32)));
+    await fetchApproval(log, ceremonies.changeId(change), idFromBytes(systemRandom(32)));
     return true;
   } catch (error) {
     if (error instanceof HoldfastError && error.code === 'not-allowed') return false;
@@ -36,8 +36,8 @@ export async function isApproved(
 
 /** Custodians need not come before the partners are ready. @returns what these must do first, if anything */
 export async function partnersObstacle(context: Context): Promise<string | undefined> {
-  const { deployment, history, release } = context;
-  for (const { change } of proposalsOf(deployment, history, release))
+  const { deployment, ceremonies, release } = context;
+  for (const { change } of proposalsOf(deployment, ceremonies, release))
     if (!(await isApproved(context, change))) return APPROVE;
   const answers = readPartners(deployment).cosigners.map(({ url, authority }) => {
     const web = new Web({ authority, who: 'the cosigner' });
@@ -53,7 +53,10 @@ export async function partnersObstacle(context: Context): Promise<string | undef
  * Tries without cards first, so that they are asked for only if there is a new and valid entry. The operator's state is
  * not locked while custodians are awaited, because the timer needs it.
  */
-export async function publishWithCards({ deployment, history }: Context, askCards: AskCards): Promise<void> {
+export async function publishWithCards(
+  { deployment, ceremonies }: Context,
+  askCards: AskCards,
+): Promise<void> {
   const options = { config: deployment.at(OPERATOR_CONFIG) };
   try {
     await runPublishing(options, publish, () => {
@@ -61,7 +64,7 @@ export async function publishWithCards({ deployment, history }: Context, askCard
     });
   } catch (error) {
     if (!(error instanceof CardsNeeded)) throw error;
-    const pin = await askCards(history.custodyOf(LOGGED_ROLES.publishing[0]), [history.folder]);
+    const pin = await askCards(ceremonies.custodyOf(LOGGED_ROLES.publishing[0]), [ceremonies.folder]);
     await runPublishing(options, publish, () => pin);
   }
 }

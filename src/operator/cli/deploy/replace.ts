@@ -24,7 +24,7 @@ export interface ReplaceOptions extends LoadOptions, HoldOptions {
 export async function replaceToken(node: string, options: ReplaceOptions): Promise<void> {
   const loaded = await load(options);
   if (!options.again && !options.script) await requireReplaceable(loaded, node, options);
-  if (options.copies && !options.script && !loaded.history.unfinished)
+  if (options.copies && !options.script && !loaded.ceremonies.unfinished)
     await requireCopiesOf(node, options.copies);
   if (options.dead)
     say(
@@ -36,8 +36,8 @@ export async function replaceToken(node: string, options: ReplaceOptions): Promi
 }
 
 async function leavesOutSpare(loaded: Context, node: string, { spare }: ReplaceOptions): Promise<boolean> {
-  const { history, release } = loaded;
-  if (await hasGate(history, history.tokensOf(node).spare)) return true;
+  const { ceremonies, release } = loaded;
+  if (await hasGate(ceremonies, ceremonies.tokensOf(node).spare)) return true;
   if (spare !== false && siteNamed(loaded, node).spare !== undefined) return false;
   // Successors without a spare came in the same release as snapshots.
   if (!hasSnapshots(release))

@@ -42,8 +42,8 @@ export class RestoreRun {
     return this.#context;
   }
 
-  rereadHistory(): void {
-    this.#context = { ...this.#context, history: new CeremonyHistory(this.#context.deployment) };
+  rereadCeremonies(): void {
+    this.#context = { ...this.#context, ceremonies: new CeremonyHistory(this.#context.deployment) };
   }
 
   /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
@@ -57,8 +57,8 @@ export class RestoreRun {
   /** Reads the file again, which may have changed during a wait. It certifies nothing, and so needs no key. */
   writeFiles(): Promise<void> {
     return withLineageLock(this.#context.deployment, async () => {
-      const { deployment, history, release } = await loadForSnapshots(this.request.options);
-      generate(deployment, history, release);
+      const { deployment, ceremonies, release } = await loadForSnapshots(this.request.options);
+      generate(deployment, ceremonies, release);
     });
   }
 
@@ -72,13 +72,13 @@ export class RestoreRun {
   }
 
   sitesOf({ restore, absent }: RestorePlan): RestoreProgress['sites'] {
-    const { history } = this.#context;
+    const { ceremonies } = this.#context;
     return this.request.snapshot.entryFleet.nodes
       .filter(({ id }) => !absent.some((node) => node.id === id))
       .sort((a, b) => (a.name < b.name ? -1 : 1))
       .map(({ id, name }) => {
         const named = restore.tokens.find(({ node }) => node === id);
-        const token = named ? history.nameOf(name, named.incarnation) : history.tokensOf(name).inForce;
+        const token = named ? ceremonies.nameOf(name, named.incarnation) : ceremonies.tokensOf(name).inForce;
         return { name, token, imports: named !== undefined };
       });
   }

@@ -9,7 +9,7 @@ import { type Context, siteNamed, takeOverParameters } from '../../deployment/la
 import { CEREMONIES } from '../../deployment/layout.ts';
 import { inspectHosts } from '../../deployment/restore/hosts.ts';
 import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
-import { groupByCards, type PlannedSite, planFromHistory } from '../../deployment/restore/plan.ts';
+import { groupByCards, type PlannedSite, planFromCeremonies } from '../../deployment/restore/plan.ts';
 import { isRestored, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isReady } from '../../deployment/site-state.ts';
 import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
@@ -26,16 +26,16 @@ export async function startSpares(
   dead: readonly string[],
 ): Promise<SnapshotNode[] | undefined> {
   const { snapshot, options } = run.request;
-  const { deployment, history, release } = run.context;
-  requireSameFleet(deployment, history);
-  const { plan, sites } = planFromHistory(history, snapshot, { dead, without: options.without ?? [] });
+  const { deployment, ceremonies, release } = run.context;
+  requireSameFleet(deployment, ceremonies);
+  const { plan, sites } = planFromCeremonies(ceremonies, snapshot, { dead, without: options.without ?? [] });
   const due = sites.filter(({ needsTakeover }) => needsTakeover);
   if (due.length === 0 && isRestored(deployment, snapshot.digest))
     return void print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
   const now = due.filter(({ name }) => name === (options.site ?? name));
-  const ceremonies = groupByCards(history, now);
+  const batches = groupByCards(ceremonies, now);
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);
-  if (options.script || options.check) return void (await preview(run, ceremonies));
+  if (options.script || options.check) return void (await preview(run, batches));
 
   // A repetition may find the spares restored already.
   const begun = unfinishedRestore(deployment);
@@ -43,14 +43,14 @@ export async function startSpares(
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
   showPlan(snapshot, plan);
   makeSnapshotSecret(deployment, release);
-  for (const names of ceremonies) {
+  for (const names of batches) {
     await perform(run.context, TAKE_OVER, takeOverParameters(run.context, names), options);
-    run.rereadHistory();
+    run.rereadCeremonies();
     run.record(plan, 'planned');
   }
   run.propose(plan);
   await writeFiles(run.context);
-  if (ceremonies.length > 0) {
+  if (batches.length > 0) {
     print(`\nThe files are written. Keep copies of ${CEREMONIES} in two places.`);
     if (!isPinned(deployment)) print(SEND_TO_WITNESS);
   }
@@ -64,11 +64,11 @@ export async function startSpares(
 
 async function preview(
   { context, request: { options } }: RestoreRun,
-  ceremonies: readonly string[][],
+  batches: readonly string[][],
 ): Promise<void> {
-  if (ceremonies.length === 0) say('No ceremony is due.');
+  if (batches.length === 0) say('No ceremony is due.');
   // A script is one document, and an unfinished ceremony comes before all others.
-  const shown = options.script || context.history.unfinished ? ceremonies.slice(0, 1) : ceremonies;
+  const shown = options.script || context.ceremonies.unfinished ? batches.slice(0, 1) : batches;
   for (const names of shown) await hold(context, TAKE_OVER, takeOverParameters(context, names), options);
 }
 
@@ -85,9 +85,9 @@ async function requireDown({ deployment }: Context, names: readonly string[]): P
 
 /** Only warns, because a host may reach the token in another way than the ceremony's machine did. */
 function warnOfOtherToken(context: Context, { name, token }: PlannedSite): void {
-  const { history } = context;
-  if (history.tpmCustodyOf(token)) return;
-  const made = tokenConfig({ name: token, token: history.locationOf(token) }, '');
+  const { ceremonies } = context;
+  if (ceremonies.tpmCustodyOf(token)) return;
+  const made = tokenConfig({ name: token, token: ceremonies.locationOf(token) }, '');
   const named = tokenConfig({ name: token, token: siteNamed(context, name).token.token }, '');
   const key = ['module', 'label', 'serial'].find(
     (field) => named[field] !== undefined && named[field] !== made[field],

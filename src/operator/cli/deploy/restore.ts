@@ -53,7 +53,7 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
   const context = await loadForSnapshots(options);
   requireSites(context.deployment, '--dead', options.dead);
   const snapshot = await scanSnapshot(path);
-  if (snapshot.entryFleet.fleet.id !== context.history.fleetId)
+  if (snapshot.entryFleet.fleet.id !== context.ceremonies.fleetId)
     fail('wrong-fleet', `${path} is of another fleet`);
   // Two imports at once would each end the other.
   await withLockFile(`${context.deployment.file}.restore.lock`, () =>
@@ -66,7 +66,7 @@ async function restoreFleet(path: string, options: RestoreOptions): Promise<void
 async function restore(run: RestoreRun): Promise<void> {
   const { path, snapshot, options } = run.request;
   // Another command may have held a ceremony while this one read the snapshot.
-  run.rereadHistory();
+  run.rereadCeremonies();
   if (options.abandon) return abandon(run);
   const nodes = options.dead ? await startSpares(run, options.dead) : reachNodes(run.context, options);
   if (nodes === undefined) return;
@@ -134,7 +134,7 @@ async function getApproval(
 }
 
 async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
-  const { deployment, history, release } = run.context;
+  const { deployment, ceremonies, release } = run.context;
   // While a node is absent, the others need the readmission at each start.
   const endsReadmission = plan.absent.length === 0;
   if (endsReadmission && isPinned(deployment)) {
@@ -149,5 +149,5 @@ async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
   else if (endsReadmission && release.version.startsWith('0.5.'))
     print(`${INSTALL} once more, one at a time. That ends the readmission.`);
   for (const { name } of run.sitesOf(plan))
-    if (history.tokensOf(name).spare === undefined) print(spareStep(name));
+    if (ceremonies.tokensOf(name).spare === undefined) print(spareStep(name));
 }

@@ -71,7 +71,7 @@ function parseLeft(text: string): Left {
 
 export async function retire(options: RetireOptions): Promise<void> {
   const context = await load(options);
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   const lineage = readFleetLineage(context);
   if (lineage.own.state === 'retired')
     return options.script || options.check ? showRetired(lineage) : finish(lineage);
@@ -94,7 +94,7 @@ export async function retire(options: RetireOptions): Promise<void> {
 
   if (count === undefined) {
     // A missing token is better found while the nodes still run.
-    if (history.unfinished === undefined)
+    if (ceremonies.unfinished === undefined)
       await requireReady(context, RETIREMENT, parametersFor(left), options);
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
@@ -104,8 +104,8 @@ export async function retire(options: RetireOptions): Promise<void> {
     saveLastCount(deployment, count);
   }
   setOutdatedAside(context, lost, count);
-  const current = { ...context, history: new CeremonyHistory(deployment) };
-  if (current.history.retirement === undefined)
+  const current = { ...context, ceremonies: new CeremonyHistory(deployment) };
+  if (current.ceremonies.retirement === undefined)
     await perform(current, RETIREMENT, retirementParameters(current, lost, count), options);
   await finish(lineage);
 }
@@ -122,7 +122,7 @@ function requireRetirable({ earlier, own, later }: FleetLineage): void {
       'not-allowed',
       `users have nowhere to move from fleet ${shortId(own)}: finish "holdfast deploy succeed" for a new fleet first`,
     );
-  const { unfinished } = own.history;
+  const { unfinished } = own.ceremonies;
   if (unfinished !== undefined && unfinished.plan !== RETIREMENT)
     fail('not-allowed', `finish the ceremony in ${unfinished.folder} first`);
 }
@@ -190,7 +190,7 @@ function showRetired(lineage: FleetLineage): void {
   const { own, later } = lineage;
   const { deployment } = newestInService(lineage);
   const hosts = later.map((member) => shownPath(member.deployment, HOSTS)).join(' and ');
-  const hasRoot = proposedRoots(own.history).length > 0;
+  const hasRoot = proposedRoots(own.ceremonies).length > 0;
   showNext(`Fleet ${shortId(own)} is retired.`, [
     isPinned(deployment)
       ? `Install the folders of ${hosts}, at one host at a time.`

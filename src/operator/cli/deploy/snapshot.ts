@@ -48,7 +48,7 @@ async function snapshot(path: string, options: AccessOptions): Promise<void> {
   const nodes = options.metrics
     ? listenersAt(deployment, options.metrics)
     : await siteNodes(deployment, running);
-  const { entry, fleetId } = context.history;
+  const { entry, fleetId } = context.ceremonies;
   const taken = await takeSnapshot(entry, selectFleet(entry, fleetId), nodes, path);
   try {
     if (taken.isRestorable) recordSnapshot(deployment, taken);
@@ -65,7 +65,7 @@ export async function loadForSnapshots({ file, without }: AccessOptions): Promis
   if (!hasSnapshots(release))
     fail('not-allowed', `release ${release.version} has no snapshots: upgrade first`);
   requireSites(deployment, '--without', without);
-  return { deployment, history: new CeremonyHistory(deployment), release, softHsms: new Map() };
+  return { deployment, ceremonies: new CeremonyHistory(deployment), release, softHsms: new Map() };
 }
 
 export function requireSites({ sites }: Deployment, option: string, given: readonly string[] = []): void {
@@ -80,9 +80,9 @@ export function reachNodes(context: Context, options: AccessOptions): SnapshotNo
   return waitsForSecret(context) ? undefined : listenersAt(context.deployment, metrics);
 }
 
-function waitsForSecret({ deployment, history, release }: Context): boolean {
+function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
   if (!makeSnapshotSecret(deployment, release)) return false;
-  generate(deployment, history, release);
+  generate(deployment, ceremonies, release);
   exitWaiting(`${SNAPSHOT_SECRET} is new, and the nodes must know it. ${INSTALL}.`);
   return true;
 }

@@ -59,21 +59,21 @@ export async function load({
   tokenFiles = new Map(),
 }: LoadOptions): Promise<Context> {
   const deployment = readDeployment(file);
-  const history = new CeremonyHistory(deployment);
-  requireCompatible(readFleetLineage({ deployment, history }));
-  if (history.nextNumber > 1) requireSameFleet(deployment, history);
+  const ceremonies = new CeremonyHistory(deployment);
+  requireCompatible(readFleetLineage({ deployment, ceremonies }));
+  if (ceremonies.nextNumber > 1) requireSameFleet(deployment, ceremonies);
   const softHsms = new Map([...softhsm, ...tokenFiles].map(([node, folder]) => [node, resolve(folder)]));
-  return { deployment, history, softHsms, release: await readRelease(deployment) };
+  return { deployment, ceremonies, softHsms, release: await readRelease(deployment) };
 }
 
-/** @returns the history as it is now */
+/** @returns the ceremonies as they are now */
 export function writeFiles({ deployment, release }: Context): Promise<CeremonyHistory> {
   return withLineageLock(deployment, async () => {
-    const history = new CeremonyHistory(deployment);
-    await writeOperatorSecrets(deployment, history);
-    generate(deployment, history, release);
+    const ceremonies = new CeremonyHistory(deployment);
+    await writeOperatorSecrets(deployment, ceremonies);
+    generate(deployment, ceremonies, release);
     await certifyHosts(deployment);
-    return history;
+    return ceremonies;
   });
 }
 
@@ -124,17 +124,17 @@ export async function requireReady(
   wanted: object,
   { key, tryWrongPin }: HoldOptions,
 ): Promise<Ready> {
-  const { history, release } = loaded;
+  const { ceremonies, release } = loaded;
   const plan = kindOf(kind).plan(wanted);
   if (plan.participants && key) checkKeys(plan.participants, key);
   // Afterwards the files are generated, which needs the signature.
-  if (!('release' in wanted) && noteOf(release, history) === undefined)
+  if (!('release' in wanted) && noteOf(release, ceremonies) === undefined)
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
-  const begun = history.unfinished;
+  const begun = ceremonies.unfinished;
   if (begun !== undefined)
     return { ...planResumption(begun, plan, loaded.deployment), folder: begun.folder, verdict: 'begun' };
 
-  const folder = join(history.folder, `${history.nextNumber}-${kind}`);
+  const folder = join(ceremonies.folder, `${ceremonies.nextNumber}-${kind}`);
   const isSound = await checkDeployment(loaded.deployment, kind === DEPLOYMENT);
   const verdict = await requireTokens(kindOf(kind), wanted, folder, {
     triesWrongPin: tryWrongPin,
@@ -169,7 +169,7 @@ export async function perform(
   wanted: object,
   options: HoldOptions,
 ): Promise<void> {
-  const { history, release } = loaded;
+  const { ceremonies, release } = loaded;
   const { prompter, key = new Map() } = options;
   const { folder, parameters, changes } = await requireReady(loaded, kind, wanted, options);
   mkdirSync(folder, { recursive: true, mode: 0o700 });
@@ -177,14 +177,14 @@ export async function perform(
   // Now, because a command that is cut short after the last signature does not come here again.
   if (kind === DEPLOYMENT) makeSnapshotSecret(loaded.deployment, release);
   const corrects = changes.length > 0;
-  await holdCeremony({ kind, folder, parameters, corrects, shares: [history.folder], prompter }, key);
+  await holdCeremony({ kind, folder, parameters, corrects, shares: [ceremonies.folder], prompter }, key);
   rmSync(join(folder, COPIES_FILE), { force: true });
 }
 
 /** Does what `holdfast deploy ceremony --root` does, with answers from a script. */
 export async function holdFirstCeremony(file: string, prompter: Prompter): Promise<void> {
   const loaded = await load({ file });
-  if (loaded.history.nextNumber === 1) {
+  if (loaded.ceremonies.nextNumber === 1) {
     const root = await firstRootOf(loaded, systemClock());
     const parameters = firstParameters(loaded.deployment, loaded.release, systemClock(), root);
     await perform(loaded, DEPLOYMENT, parameters, { prompter });

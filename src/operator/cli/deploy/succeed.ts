@@ -92,7 +92,7 @@ function link({ deployment }: Folder, own: Folder, isKnown: boolean): Promise<vo
     // This throws if another fleet was faster.
     readFleetLineage(own);
     if (!readSuccessor(deployment)?.isKnown)
-      saveSuccessor(deployment, { file: own.deployment.file, fleet: own.history.fleetId, isKnown });
+      saveSuccessor(deployment, { file: own.deployment.file, fleet: own.ceremonies.fleetId, isKnown });
   });
 }
 
@@ -116,7 +116,7 @@ async function obstacleTo(
 
 async function showRemaining(options: AccessOptions & { readonly json?: true }): Promise<void> {
   const deployment = readDeployment(options.file);
-  const { all } = readFleetLineage({ deployment, history: new CeremonyHistory(deployment) });
+  const { all } = readFleetLineage({ deployment, ceremonies: new CeremonyHistory(deployment) });
   const retiring = all.filter(({ state }) => state === 'retiring');
   if (retiring.length === 0) fail('missing', 'no fleet is retiring, so there is nothing to count');
   requireSites(withSitesOf(deployment, retiring), '--without', options.without);
@@ -124,7 +124,7 @@ async function showRemaining(options: AccessOptions & { readonly json?: true }):
   for (const member of retiring) {
     const listeners = await listenersOf(member, options.metrics);
     const { left, moved } = await countRemaining(member, listeners, options.without ?? []);
-    fleets.push({ fleet: member.history.fleetId, left, moved });
+    fleets.push({ fleet: member.ceremonies.fleetId, left, moved });
     if (!options.json) print(`Keys of fleet ${shortId(member)}: ${left} yet to move, ${moved} moved.`);
   }
   if (options.json) printJson({ fleets });

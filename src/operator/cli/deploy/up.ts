@@ -79,12 +79,12 @@ async function bringUp(file: string, { signer, askCards, wait }: Attendance): Pr
   ]);
 }
 
-async function rootObstacle({ deployment, history }: Context): Promise<string | undefined> {
-  requireSameFleet(deployment, history);
-  if (deployment.level === 'logged' && proposedRoots(history).length === 0)
+async function rootObstacle({ deployment, ceremonies }: Context): Promise<string | undefined> {
+  requireSameFleet(deployment, ceremonies);
+  if (deployment.level === 'logged' && proposedRoots(ceremonies).length === 0)
     fail('missing', 'no ceremony has signed a root yet: run "holdfast deploy root"');
   try {
-    await fetchSignedRoots(deployment, history);
+    await fetchSignedRoots(deployment, ceremonies);
     return undefined;
   } catch (error) {
     if (error instanceof HoldfastError && error.code === 'missing') return `${error.message}.`;

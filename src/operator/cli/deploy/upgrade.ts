@@ -75,7 +75,7 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
   }
   await publish();
   const { spares } = await rollout();
-  const leftOut = (await current()).history.records.leftOutAmong(spares);
+  const leftOut = (await current()).ceremonies.records.leftOutAmong(spares);
   showNext(`The fleet runs image ${serial}, and the log permits no other.`, [
     ...leftOut.map((name) => `${name} was left out: replace it.`),
     'Drill each spare with "holdfast appliance drill", and then switch it off.',
@@ -86,7 +86,7 @@ async function upgradeFleet(options: Options, attendance: Attendance): Promise<v
 async function signImage(options: Options, { signer, wait }: Attendance): Promise<Release> {
   const { file, serial, key } = options;
   const before = await load({ file });
-  const { deployment, history } = before;
+  const { deployment, ceremonies } = before;
   const hosts = new Rollout(before, signer, say);
   const imagesUrl = requireUpgradable(before, hosts, options);
   let running: string[] = [];
@@ -104,12 +104,12 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
   await ensureImage({ ...options, out }, say);
   const release = await readRelease({ ...deployment, release: path });
 
-  if (noteOf(release, history) === undefined) {
+  if (noteOf(release, ceremonies) === undefined) {
     say(toObserve(out));
     // A command that waits does so at the ceremony's first question.
     if (isNew && !options.wait) await wait(async () => 'Meet the observers and the custodians.');
     // Once the ceremony has begun, this machine may be off that network.
-    if (history.unfinished === undefined) await wait(() => servingObstacle(imagesUrl, out));
+    if (ceremonies.unfinished === undefined) await wait(() => servingObstacle(imagesUrl, out));
     const context = { ...(await load({ file })), release };
     const keys = new Map([[deployment.people.operator.name, key]]);
     await perform(context, 'release-signing', signParameters(context, release), { key: keys });
@@ -122,11 +122,11 @@ async function signImage(options: Options, { signer, wait }: Attendance): Promis
 
 /** @returns where the images are served */
 export function requireUpgradable(
-  { deployment, history, release }: Context,
+  { deployment, ceremonies, release }: Context,
   { spares }: Pick<Rollout, 'spares'>,
   { file, serial, without = [] }: Pick<Options, 'file' | 'serial' | 'without'>,
 ): string {
-  if (history.policy === undefined)
+  if (ceremonies.policy === undefined)
     fail(
       'not-allowed',
       'the hosts have no sealed policy: use "holdfast deploy sign" and "holdfast appliance upgrade"',

@@ -1,4 +1,4 @@
-/** `holdfast appliance drill`: sends a snapshot to the host of a spare, whose agent drills it. */
+/** `holdfast appliance drill`: sends a fleet snapshot to the host of a spare, whose agent drills it. */
 import { open } from 'node:fs/promises';
 import { fetchStatus } from '#appliance/operator-client';
 import type { SnapshotDrill } from '#hsm/provisioning';
@@ -12,13 +12,13 @@ import type { Deployment } from '../deployment.ts';
 const BATCH_LENGTH = 1 << 20;
 
 export async function drillHost(
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   spare: string,
   path: string,
   signer: Signer,
 ): Promise<SnapshotDrill> {
   const host =
-    history.tpmCustodyOf(spare)?.published.host ??
+    ceremonies.tpmCustodyOf(spare)?.published.host ??
     fail('not-allowed', `${spare} is no token in TPM custody. For others, use "holdfast token drill"`);
   // A damaged file must not look like a damaged spare.
   await scanSnapshot(path);
@@ -29,19 +29,19 @@ export async function drillHost(
     isFirst = false;
   }
   const result = await askHost<SnapshotDrill>(access, 'drill', { lines: [], isFirst });
-  history.records.saveDrilledImage(spare, image);
+  ceremonies.records.saveDrilledImage(spare, image);
   return result;
 }
 
 /** A receipt ends the alert that an upgrade has raised. @throws `not-allowed`; `unreachable` */
 export async function requireUpgraded(
   { sites }: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   spare: string,
 ): Promise<void> {
-  const site = sites.map(({ name }) => history.tokensOf(name)).find((tokens) => tokens.spare === spare);
+  const site = sites.map(({ name }) => ceremonies.tokensOf(name)).find((tokens) => tokens.spare === spare);
   const [own, serving] = [spare, site?.inForce ?? ''].map(
-    (token) => history.tpmCustodyOf(token)?.appliance.url,
+    (token) => ceremonies.tpmCustodyOf(token)?.appliance.url,
   );
   if (own && serving && (await fetchStatus(own)).serial < (await fetchStatus(serving)).serial)
     fail(

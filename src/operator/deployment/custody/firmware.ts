@@ -37,7 +37,7 @@ export type FirmwareStep = 'proposed' | 'sealed' | 'updated' | 'cancelled';
 
 interface Update extends FirmwareOptions {
   readonly deployment: Deployment;
-  readonly history: CeremonyHistory;
+  readonly ceremonies: CeremonyHistory;
   readonly custody: TpmCustody;
   readonly host: ReachedHost;
 }
@@ -48,12 +48,12 @@ const POLL_MS = 2_000;
 
 export async function advanceFirmware(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   token: string,
   options: FirmwareOptions,
 ): Promise<FirmwareStep> {
   const custody =
-    history.tpmCustodyOf(token) ??
+    ceremonies.tpmCustodyOf(token) ??
     fail(
       'configuration',
       `no TPM has the token ${token}. For a host with custodians, run "holdfast deploy enrol"`,
@@ -66,8 +66,8 @@ export async function advanceFirmware(
       'not-allowed',
       `the host of ${token} has no sealed policy: upgrade it, and run "holdfast appliance policy"`,
     );
-  const update: Update = { ...options, deployment, history, custody, host };
-  const { records } = history;
+  const update: Update = { ...options, deployment, ceremonies, custody, host };
+  const { records } = ceremonies;
   const change = records.nextFirmwareOf(token);
   const running = firmwareId(host.firmware);
   const isSealed = gate?.firmwares !== undefined;
@@ -119,12 +119,12 @@ async function measure(
 }
 
 async function sealFor(update: Update, change: FirmwareChange): Promise<void> {
-  const { deployment, history, host } = update;
+  const { deployment, ceremonies, host } = update;
   await requireRedundancy(update);
   const proof = await waitProofFor(
     host.access,
     readLogAccess(deployment.at(OPERATOR_CONFIG)),
-    history.changeId(change),
+    ceremonies.changeId(change),
   );
   await askHost(host.access, 'admitFirmware', { firmware: change.firmware, proof });
 }
@@ -133,16 +133,16 @@ const isSteady = ({ settled, custody }: AgentStatus): boolean =>
   settled && custody?.gate?.firmwares === undefined;
 
 /** An update can clear the TPM, or measure otherwise than on the sample host. The fleet must survive that. */
-async function requireRedundancy({ deployment, history, custody, withoutSpare }: Update): Promise<void> {
+async function requireRedundancy({ deployment, ceremonies, custody, withoutSpare }: Update): Promise<void> {
   for (const { name } of deployment.sites) {
-    const { inForce, spare } = history.tokensOf(name);
+    const { inForce, spare } = ceremonies.tokensOf(name);
     if (inForce === custody.token && spare === undefined && !withoutSpare)
       fail(
         'not-allowed',
         `${name} has no spare, and a failed update ends its token: add one, or give --without-spare`,
       );
     const ownSpare =
-      inForce === custody.token && !withoutSpare ? history.tpmCustodyOf(spare ?? '') : undefined;
+      inForce === custody.token && !withoutSpare ? ceremonies.tpmCustodyOf(spare ?? '') : undefined;
     // A spare is usually switched off.
     const spareStatus =
       ownSpare &&
@@ -151,7 +151,7 @@ async function requireRedundancy({ deployment, history, custody, withoutSpare }:
       ));
     if (spareStatus && !isSteady(spareStatus))
       fail('not-allowed', `${spare} cannot open its token, or is in an update itself: run "holdfast doctor"`);
-    const other = inForce === custody.token ? undefined : history.tpmCustodyOf(inForce);
+    const other = inForce === custody.token ? undefined : ceremonies.tpmCustodyOf(inForce);
     const status = other && (await fetchStatus(other.appliance.url));
     if (status && !isSteady(status))
       fail('not-allowed', `${name} is not ready, or in an update itself: update one host at a time`);

@@ -39,26 +39,27 @@ interface Reached {
 /** It may be cut short and repeated, because it asks each host what that has sealed. */
 export async function advancePolicy(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   options: PolicyOptions,
 ): Promise<PolicyStep> {
-  const { records } = history;
-  const [first = fail('configuration', 'no site of this deployment has "custody: tpm"')] = history.tpmCustody;
-  const binding = bindingFor(first.appliance, { entry: history.entry });
+  const { records } = ceremonies;
+  const [first = fail('configuration', 'no site of this deployment has "custody: tpm"')] =
+    ceremonies.tpmCustody;
+  const binding = bindingFor(first.appliance, { entry: ceremonies.entry });
   const root =
     signedRoots(deployment).at(-1) ?? fail('missing', 'there is no signed root: holdfast deploy root');
   const adopted = adoptedPolicy(binding, root);
-  const hosts = await adopt(await reachAll(deployment, history, options), root, policyDigest(adopted));
-  const { policy } = history;
+  const hosts = await adopt(await reachAll(deployment, ceremonies, options), root, policyDigest(adopted));
+  const { policy } = ceremonies;
   if (policy === undefined) {
     records.savePolicy(adopted);
     return 'adopted';
   }
-  if (await followTakeover(deployment, history, hosts, root)) return 'witness-replaced';
+  if (await followTakeover(deployment, ceremonies, hosts, root)) return 'witness-replaced';
 
   const next = records.nextPolicy;
   const newest = next ?? policy;
-  const wanted = wantedPolicy(deployment, history, newest, root);
+  const wanted = wantedPolicy(deployment, ceremonies, newest, root);
   const behind = hosts.filter((host) => host.policy !== policyDigest(newest));
   // A host that was left out needs a change that waits anew.
   if (policyDigest(wanted) !== policyDigest(newest) || (next === undefined && behind.length > 0)) {
@@ -68,7 +69,7 @@ export async function advancePolicy(
   if (next === undefined) return 'unchanged';
 
   const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
-  const change = history.changeId({ kind: 'policy', policy: next });
+  const change = ceremonies.changeId({ kind: 'policy', policy: next });
   for (const { token, access } of behind)
     await naming(token, async () =>
       askHost(access, 'changePolicy', { policy: next, proof: await waitProofFor(access, log, change) }),
@@ -80,7 +81,7 @@ export async function advancePolicy(
 /** @returns whether a host or a record still had the earlier witness */
 async function followTakeover(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   hosts: readonly Reached[],
   root: Root,
 ): Promise<boolean> {
@@ -96,11 +97,11 @@ async function followTakeover(
       await naming(token, () => askHost(access, 'replaceWitness', statements));
   }
 
-  const { records } = history;
+  const { records } = ceremonies;
   // The witness was lost while the hosts were sealing the policy that names this standby.
-  if (history.policy?.standby !== successor && records.nextPolicy?.standby === successor)
+  if (ceremonies.policy?.standby !== successor && records.nextPolicy?.standby === successor)
     records.putNextPolicyInForce();
-  const { policy } = history;
+  const { policy } = ceremonies;
   if (policy?.standby !== successor) return behind.length > 0;
   if (records.nextPolicy) records.saveNextPolicy(withSuccessor(records.nextPolicy, successor));
   records.savePolicy(withSuccessor(policy, successor));
@@ -109,7 +110,7 @@ async function followTakeover(
 
 function wantedPolicy(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   { standby: _, ...newest }: CustodyPolicy,
   root: Root,
 ): CustodyPolicy {
@@ -118,7 +119,7 @@ function wantedPolicy(
     threshold,
     vendorRoots,
     standby,
-    releaseKey = releaseKeyOf(history),
+    releaseKey = releaseKeyOf(ceremonies),
   } = policyInFile(deployment);
   const wanted = { ...newest, cosigners, threshold, vendorRoots, releaseKey, ...(standby && { standby }) };
   requireUsable(wanted);
@@ -141,12 +142,12 @@ function wantedPolicy(
 /** Before any of them is changed. */
 function reachAll(
   { sites }: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   { signer, without }: PolicyOptions,
 ): Promise<Reached[]> {
   const tokens = sites.flatMap(({ name }) => {
-    const { inForce, spare = '' } = history.tokensOf(name);
-    return [inForce, spare].flatMap((token) => history.tpmCustodyOf(token) ?? []);
+    const { inForce, spare = '' } = ceremonies.tokensOf(name);
+    return [inForce, spare].flatMap((token) => ceremonies.tpmCustodyOf(token) ?? []);
   });
   const names = tokens.map(({ token }) => token);
   const unknown = without.find((name) => !names.includes(name));

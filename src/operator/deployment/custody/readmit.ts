@@ -26,13 +26,13 @@ export interface Readmitted {
 
 export async function readmitHosts(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   signer: Signer,
 ): Promise<Readmitted> {
   const leftOut: string[] = [];
   const waiting = new Map<TpmCustody, ExtraStart>();
   for (const { name } of deployment.sites) {
-    const custody = history.tpmCustodyOf(history.tokensOf(name).inForce);
+    const custody = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce);
     const change =
       custody &&
       (await extraStartFor(custody).catch((error: Error) => {
@@ -42,7 +42,7 @@ export async function readmitHosts(
   }
   if (waiting.size === 0)
     fail('not-allowed', ['an extra start helps no host now: run "holdfast doctor"', ...leftOut].join('; '));
-  const proposals = [...waiting.values()].map((change): Proposal => ({ fleet: history.fleetId, change }));
+  const proposals = [...waiting.values()].map((change): Proposal => ({ fleet: ceremonies.fleetId, change }));
   writeAtomically(deployment.at(EXTRA_STARTS_FILE), jsonText(proposals), { isPublic: true });
 
   const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
@@ -51,7 +51,7 @@ export async function readmitHosts(
   for (const [{ token, published }, change] of waiting) {
     const { access } = await reachHost(published.host, signer);
     const { nonce } = await askHost<Challenge>(access, 'nonce');
-    const approval = await fetchApproval(log, history.changeId(change), nonce).catch((error) => {
+    const approval = await fetchApproval(log, ceremonies.changeId(change), nonce).catch((error) => {
       if (!(error instanceof HoldfastError && error.code === 'not-allowed')) throw error;
     });
     if (approval) await askHost(access, 'extraStart', { number: change.number, approval });

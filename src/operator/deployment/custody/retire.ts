@@ -23,24 +23,24 @@ export interface RetireOptions {
  */
 export async function retireHost(
   { sites }: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   token: string,
   { signer, agent: url, stop }: RetireOptions,
 ): Promise<void> {
   const replaced = sites.flatMap(({ name: site }) =>
-    Array.from({ length: history.tokensOf(site).replaced }, (_, incarnation) => ({
+    Array.from({ length: ceremonies.tokensOf(site).replaced }, (_, incarnation) => ({
       site,
       incarnation,
-      name: history.nameOf(site, incarnation),
+      name: ceremonies.nameOf(site, incarnation),
     })),
   );
   const known = replaced.map(({ name }) => name).join(', ') || 'none';
   const { site, incarnation } =
     replaced.find(({ name }) => name === token) ??
     fail('not-allowed', `${token} has not been replaced. Replaced tokens: ${known}`);
-  const { inForce, succession: file = '' } = history.tokensOf(site);
+  const { inForce, succession: file = '' } = ceremonies.tokensOf(site);
   const hostOf = (name: string) =>
-    history.tpmCustodyOf(name)?.published.host ?? fail('not-allowed', `${name} is not in TPM custody`);
+    ceremonies.tpmCustodyOf(name)?.published.host ?? fail('not-allowed', `${name} is not in TPM custody`);
 
   const old = await reachHost({ ...hostOf(token), ...(url !== undefined && { url }) }, signer);
   if (old.held && !old.held.gate)
@@ -64,9 +64,9 @@ export async function retireHost(
     fail('not-allowed', `${token} has stopped for good, but keeps its keys, because ${cause}`);
 
   // A false proof would keep every later entry out of the log.
-  const { fleet, node, incarnations } = successionIn(history.entry, file).succession;
+  const { fleet, node, incarnations } = successionIn(ceremonies.entry, file).succession;
   const own = incarnations[incarnation] ?? fail('alarm', 'a replaced token is not in the succession file');
   if (!verifyP256(own.identityKey, destroyedStatement(fleet.id, node, own), fromBase64url(signature)))
     fail('not-signed', `the host of ${token} answered with a proof that does not verify`);
-  history.records.saveDestroyed(token, { node, incarnation, signature });
+  ceremonies.records.saveDestroyed(token, { node, incarnation, signature });
 }

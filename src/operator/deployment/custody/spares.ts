@@ -23,10 +23,10 @@ import { OPERATOR_CONFIG } from '../layout.ts';
 import { withdrawalOf } from '../withdrawal.ts';
 
 /** Whether this token's spare must wait in the log. A host of release 0.4 certifies one at once. */
-export async function hasGate(history: CeremonyHistory, token: string | undefined): Promise<boolean> {
-  const held = token === undefined ? undefined : history.tpmCustodyOf(token);
+export async function hasGate(ceremonies: CeremonyHistory, token: string | undefined): Promise<boolean> {
+  const held = token === undefined ? undefined : ceremonies.tpmCustodyOf(token);
   if (held === undefined) return false;
-  if (history.policy !== undefined) return true;
+  if (ceremonies.policy !== undefined) return true;
   // The ceremony says it if the host does not answer.
   const status = await fetchStatus(held.appliance.url).catch(() => undefined);
   return status?.custody?.gate !== undefined;
@@ -40,17 +40,17 @@ export async function spareCeremony(
   context: Context,
   node: string,
 ): Promise<{ kind: string; parameters: object }> {
-  const { history } = context;
+  const { ceremonies } = context;
   const site = siteNamed(context, node);
-  const { plan = '', parameters } = history.unfinished ?? {};
+  const { plan = '', parameters } = ceremonies.unfinished ?? {};
   const isBegun =
     [PROPOSE_SPARE, CERTIFY_SPARE].includes(plan) &&
-    propertiesOf(parameters?.['spare'])['name'] === history.nextSpareOf(node);
+    propertiesOf(parameters?.['spare'])['name'] === ceremonies.nextSpareOf(node);
   if (isBegun && parameters) return { kind: plan, parameters };
-  if (history.policy === undefined)
+  if (ceremonies.policy === undefined)
     fail('not-allowed', 'the hosts have no sealed policy yet: run "holdfast appliance policy" first');
 
-  const proposed = history.proposedSpareOf(site);
+  const proposed = ceremonies.proposedSpareOf(site);
   // A host whose disk was written anew begins again.
   const status = proposed && (await fetchStatus(proposed.appliance.url));
   return proposed && status?.custody
@@ -59,20 +59,20 @@ export async function spareCeremony(
 }
 
 function proposeParameters(context: Context, node: string): object {
-  const { deployment, history } = context;
-  const { inForce, succession, replaced } = history.tokensOf(node);
+  const { deployment, ceremonies } = context;
+  const { inForce, succession, replaced } = ceremonies.tokensOf(node);
   if (replaced >= INCARNATION_MAX)
     fail('not-allowed', `this node has had its ${INCARNATION_MAX} spares: move to a new fleet`);
   const member =
     succession === undefined
-      ? firstSuccessionIn(history.entry, node)
-      : successionIn(history.entry, succession);
+      ? firstSuccessionIn(ceremonies.entry, node)
+      : successionIn(ceremonies.entry, succession);
   const site = siteNamed(context, node);
   const spare = newSpare(context, site);
   const [certifier = fail('alarm', 'no token is in force'), present] =
     member.succession.incarnations.slice(replaced);
   // Hosts cannot see this. With such a spare, a root that demands the custody would admit no further entry.
-  const isUnique = history.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false;
+  const isUnique = ceremonies.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false;
   if (isUnique && mayBeCopied('module' in spare.token, site.spareHost))
     fail(
       'configuration',
@@ -80,9 +80,9 @@ function proposeParameters(context: Context, node: string): object {
     );
   return {
     ...attendedByHolders(context, [inForce, spare.name]),
-    entry: history.entry.line,
+    entry: ceremonies.entry.line,
     spare,
-    ...counterRoom(deployment, history),
+    ...counterRoom(deployment, ceremonies),
     certifier: toBase64url(certifier.identityKey),
     ...(present && { replaces: toBase64url(present.sealingKey) }),
   };
@@ -95,8 +95,8 @@ async function certifyParameters(
   proposed: ProposedSpare,
   status: AgentStatus,
 ): Promise<object> {
-  const { deployment, history } = context;
-  const { inForce, succession } = history.tokensOf(node);
+  const { deployment, ceremonies } = context;
+  const { inForce, succession } = ceremonies.tokensOf(node);
   const { name, appliance, change } = proposed;
   const certifier = existing(context, inForce);
   const own = await fetchStatus(certifier.token.appliance?.url ?? '');
@@ -110,20 +110,20 @@ async function certifyParameters(
   const { policy = fail('alarm', 'a proposed spare without a policy'), ...fixedPolicy } = bindingFor(
     appliance,
     {
-      entry: history.entry,
+      entry: ceremonies.entry,
     },
   );
   const nonce = idFromBytes(systemRandom(32));
-  const proof = await fetchWaitProof(log, history.changeId(change), { nonce, size: 0 });
+  const proof = await fetchWaitProof(log, ceremonies.changeId(change), { nonce, size: 0 });
   passGate({ fixedPolicy, policy, nonce }, change, proof);
   return {
     ...attendedByHolders(context, [inForce, name]),
-    entry: history.entry.line,
+    entry: ceremonies.entry.line,
     succession,
     certifier,
     spare: {
       name,
-      ceremony: history.custodyOf(name).ceremony,
+      ceremony: ceremonies.custodyOf(name).ceremony,
       token: { ...withLabel(proposed.token), appliance },
     },
     change,

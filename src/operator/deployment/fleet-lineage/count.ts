@@ -26,8 +26,8 @@ import { type Answer, type Remaining, remainingOf } from './remaining.ts';
 /** The most keys that a count has found, in any state. */
 const TOTAL = `${CEREMONIES}/keys-counted.json`;
 
-export const listedFleet = ({ history }: Folder): EntryFleet =>
-  fleetById(history.entry, history.fleetId, { allowSimulated: true });
+export const listedFleet = ({ ceremonies }: Folder): EntryFleet =>
+  fleetById(ceremonies.entry, ceremonies.fleetId, { allowSimulated: true });
 
 export interface Listener extends SnapshotNode {
   readonly endpoint?: Endpoint;
@@ -102,8 +102,8 @@ export function outdatedSites(folder: Folder): Promise<string[]> {
   const wanted = readFleetLineage(folder).all.filter((member) => !isPinned(member.deployment));
   return sitesWhere(deployment, async (name) => {
     const { fleets = [] } = (await servedEntry(deployment, name)) ?? {};
-    return wanted.some(({ history, state }) => {
-      const shown = fleets.find(({ fleet }) => fleet.id === history.fleetId)?.state;
+    return wanted.some(({ ceremonies, state }) => {
+      const shown = fleets.find(({ fleet }) => fleet.id === ceremonies.fleetId)?.state;
       return shown !== (state === 'joining' ? 'active' : state);
     });
   });

@@ -20,18 +20,18 @@ function listFleets(members: readonly Member[], fleetsIn: (member: Member) => re
       const next = members[i + 1];
       if (next === undefined) return fleet;
       if (member.state !== 'retired')
-        return { ...fleet, state: 'retiring', since: isoSeconds(next.history.entry.validFrom) };
-      const since = String(member.history.retirement?.parameters['stopped']);
+        return { ...fleet, state: 'retiring', since: isoSeconds(next.ceremonies.entry.validFrom) };
+      const since = String(member.ceremonies.retirement?.parameters['stopped']);
       return { ...fleet, state: 'retired', since, absent: undefined };
     }),
   );
 }
 
 export function clientEntry(lineage: FleetLineage): FleetEntry {
-  const fleets = listFleets(lineage.all.filter(takesUsers), ({ deployment, history }) =>
-    fleetsOf(history.entry).map((fleet) => withUrls(fleet, summaryOf(deployment).urls)),
+  const fleets = listFleets(lineage.all.filter(takesUsers), ({ deployment, ceremonies }) =>
+    fleetsOf(ceremonies.entry).map((fleet) => withUrls(fleet, summaryOf(deployment).urls)),
   );
-  return withFleets(newestInService(lineage).history.entry, fleets);
+  return withFleets(newestInService(lineage).ceremonies.entry, fleets);
 }
 
 /**
@@ -50,15 +50,15 @@ function pinnedNodeEntry({ all, own }: FleetLineage, entry: FleetEntry): FleetEn
  * Leaves the spares out, so that a new one restarts no core of another fleet. (Attack: replaced tokens come back,
  * and sign that an account has no owner.)
  */
-function withTokensInForce({ history }: Member): readonly FleetInput[] {
-  const { namespace, validFrom: nowMs } = history.entry;
-  const fleets = fleetsOf(history.entry).map((fleet) => {
+function withTokensInForce({ ceremonies }: Member): readonly FleetInput[] {
+  const { namespace, validFrom: nowMs } = ceremonies.entry;
+  const fleets = fleetsOf(ceremonies.entry).map((fleet) => {
     const successions = fleet.nodes.flatMap(({ id, name }) =>
-      changedSuccessions(history.lastTakeoverOf(name))
+      changedSuccessions(ceremonies.lastTakeoverOf(name))
         .filter(({ node }) => node === id)
         .map(({ node, tokens }) => ({
           node,
-          tokens: tokens.slice(0, history.tokensOf(name).replaced),
+          tokens: tokens.slice(0, ceremonies.tokensOf(name).replaced),
           takenOver: {},
         })),
     );
@@ -72,16 +72,16 @@ function loggedNodeEntry({ earlier, own }: FleetLineage): FleetEntry {
   const logged = earlier.filter(({ deployment }) => deployment.level === 'logged');
   const members = [...logged.map((member): Member => ({ ...member, state: 'retiring' })), own];
   return withFleets(
-    own.history.entry,
-    listFleets(members, ({ history }) => fleetsOf(history.entry)),
+    own.ceremonies.entry,
+    listFleets(members, ({ ceremonies }) => fleetsOf(ceremonies.entry)),
   );
 }
 
 /** The entry in the folders of a fleet's hosts. */
 export function nodeEntryOf(folder: Folder): FleetEntry {
-  const { deployment, history } = folder;
+  const { deployment, ceremonies } = folder;
   const lineage = readFleetLineage(folder);
   return isPinned(deployment)
-    ? pinnedNodeEntry(lineage, pinnedEntryOf(deployment, history))
+    ? pinnedNodeEntry(lineage, pinnedEntryOf(deployment, ceremonies))
     : loggedNodeEntry(lineage);
 }

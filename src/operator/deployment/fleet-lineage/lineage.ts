@@ -11,7 +11,7 @@ import { isSameFile, predecessorsOf, readSuccessor, SUCCESSOR_FILE } from './lin
 
 export interface Folder {
   readonly deployment: Deployment;
-  readonly history: CeremonyHistory;
+  readonly ceremonies: CeremonyHistory;
 }
 
 /**
@@ -32,11 +32,14 @@ export interface FleetLineage {
   readonly later: readonly Member[];
 }
 
-const open = (deployment: Deployment): Folder => ({ deployment, history: new CeremonyHistory(deployment) });
+const open = (deployment: Deployment): Folder => ({
+  deployment,
+  ceremonies: new CeremonyHistory(deployment),
+});
 
 export const takesUsers = ({ state }: Member): boolean => state !== 'planned' && state !== 'joining';
 
-export const shortId = ({ history }: Pick<Folder, 'history'>): string => history.fleetId.slice(0, 8);
+export const shortId = ({ ceremonies }: Pick<Folder, 'ceremonies'>): string => ceremonies.fleetId.slice(0, 8);
 
 /** Tells apart the cards of successive fleets, and has a fleet's transcript sign which one it succeeds. */
 export function firstCeremonyName(deployment: Deployment): string {
@@ -45,9 +48,9 @@ export function firstCeremonyName(deployment: Deployment): string {
 }
 
 /** @throws `configuration` if the folders contradict each other */
-export function readFleetLineage({ deployment, history }: Folder): FleetLineage {
+export function readFleetLineage({ deployment, ceremonies }: Folder): FleetLineage {
   const predecessors = predecessorsOf(deployment).map(open);
-  const folders = [...predecessors, { deployment, history }, ...successorsOf(deployment)];
+  const folders = [...predecessors, { deployment, ceremonies }, ...successorsOf(deployment)];
   const all = folders.map((folder, i) => ({ ...folder, state: stateOf(folder, folders[i - 1]) }));
   const earlier = all.slice(0, predecessors.length);
   const [own = fail('alarm', 'a lineage without its fleet'), ...later] = all.slice(predecessors.length);
@@ -72,25 +75,25 @@ function successorsOf(deployment: Deployment): Folder[] {
 function stateOf(folder: Folder, predecessor: Folder | undefined): Member['state'] {
   requireSamePredecessor(folder, predecessor);
   if (predecessor !== undefined && !hasSucceeded(folder, predecessor)) return 'planned';
-  if (folder.history.retirement !== undefined) return 'retired';
+  if (folder.ceremonies.retirement !== undefined) return 'retired';
   if (readSuccessor(folder.deployment) !== undefined) return 'retiring';
   return predecessor && !readSuccessor(predecessor.deployment)?.isKnown ? 'joining' : 'active';
 }
 
-function requireSamePredecessor({ deployment, history }: Folder, predecessor: Folder | undefined): void {
-  if (history.name === undefined) return;
-  const made = history.name.split(' after ')[1];
+function requireSamePredecessor({ deployment, ceremonies }: Folder, predecessor: Folder | undefined): void {
+  if (ceremonies.name === undefined) return;
+  const made = ceremonies.name.split(' after ')[1];
   if (made === (predecessor && shortId(predecessor))) return;
   fail(
     'configuration',
-    `${deployment.file}: succeeds: the fleet in ${history.folder} was made to succeed ${made ? `fleet ${made}` : 'no other'}, and that cannot change. A new fleet begins in a folder without ceremonies`,
+    `${deployment.file}: succeeds: the fleet in ${ceremonies.folder} was made to succeed ${made ? `fleet ${made}` : 'no other'}, and that cannot change. A new fleet begins in a folder without ceremonies`,
   );
 }
 
-function hasSucceeded({ deployment, history }: Folder, predecessor: Folder): boolean {
+function hasSucceeded({ deployment, ceremonies }: Folder, predecessor: Folder): boolean {
   const link = readSuccessor(predecessor.deployment);
   if (link === undefined) return false;
-  if (isSameFile(link.file, deployment.file) && link.fleet === history.fleetId) return true;
+  if (isSameFile(link.file, deployment.file) && link.fleet === ceremonies.fleetId) return true;
   return fail(
     'configuration',
     `${deployment.file}: succeeds: that fleet has a successor already, fleet ${link.fleet.slice(0, 8)} of ${link.file}. Name the newest fleet. If only its folder has moved, correct ${predecessor.deployment.at(SUCCESSOR_FILE)}`,

@@ -22,9 +22,9 @@ export const saveLastCount = ({ at }: Deployment, count: LastCount): void =>
 
 export const dropLastCount = ({ at }: Deployment): void => rmSync(at(LAST_COUNT), { force: true });
 
-function tokensOf({ deployment, history }: Folder) {
+function tokensOf({ deployment, ceremonies }: Folder) {
   return deployment.sites.flatMap(({ name: site }) => {
-    const { inForce: name, spare, succession, replaced } = history.tokensOf(site);
+    const { inForce: name, spare, succession, replaced } = ceremonies.tokensOf(site);
     const own = { site, name, succession, incarnation: replaced, isSpare: false };
     return spare === undefined
       ? [own]
@@ -42,11 +42,11 @@ export function lostSites(folder: Folder, lost: readonly string[]): string[] {
 }
 
 export function retirementParameters(context: Context, lost: readonly string[], count: LastCount): object {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   const all = tokensOf(context);
   const present = all.filter(({ name }) => !lost.includes(name));
   // Every ceremony names custodians, also one that opens no token.
-  const cards = (present.length > 0 ? present : all).map(({ name }) => history.custodyOf(name));
+  const cards = (present.length > 0 ? present : all).map(({ name }) => ceremonies.custodyOf(name));
   const holdings = cards.map(({ token, role, shares }) => ({
     role,
     tokens: [token],
@@ -58,7 +58,7 @@ export function retirementParameters(context: Context, lost: readonly string[], 
     ...count,
     network: deployment.network ?? 'a network that reaches the nodes',
     custody: { ...attended.custody, threshold: Math.max(...cards.map(({ threshold }) => threshold)) },
-    entry: history.entry.line,
+    entry: ceremonies.entry.line,
     tokens: present.map(({ site, name, succession, incarnation, isSpare }) => ({
       ...(isSpare ? existing(context, name) : inForce(context, site)),
       succession,
@@ -70,8 +70,8 @@ export function retirementParameters(context: Context, lost: readonly string[], 
 
 /** Makes room for another ceremony, if a token has died or the nodes have run since the unfinished one began. */
 export function setOutdatedAside(folder: Folder, lost: readonly string[], { stopped }: LastCount): void {
-  const { history } = folder;
-  const begun = history.unfinished;
+  const { ceremonies } = folder;
+  const begun = ceremonies.unfinished;
   if (begun === undefined) return;
   if (begun.parameters['stopped'] === stopped && String(begun.parameters['lost']) === String(lost)) return;
   const destroyed = tokensOf(folder)
@@ -82,5 +82,5 @@ export function setOutdatedAside(folder: Folder, lost: readonly string[], { stop
       'configuration',
       `the ceremony must begin again, without the tokens that it has destroyed: add --lost ${destroyed.join(' ')}`,
     );
-  renameSync(begun.folder, join(history.folder, `unfinished-${basename(begun.folder)}-${Date.now()}`));
+  renameSync(begun.folder, join(ceremonies.folder, `unfinished-${basename(begun.folder)}-${Date.now()}`));
 }

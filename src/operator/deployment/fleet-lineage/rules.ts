@@ -71,12 +71,15 @@ function siteProblems({ sites }: Deployment, earlier: Deployment): string[] {
 }
 
 /** A ceremony takes only empty tokens. But a second token with the same label would make the first ambiguous. */
-function tokenProblems({ signing, sites }: Deployment, { deployment, history }: Member): string[] {
+function tokenProblems({ signing, sites }: Deployment, { deployment, ceremonies }: Member): string[] {
   const names = deployment.sites.flatMap(({ name }) => {
-    const { inForce, spare } = history.tokensOf(name);
+    const { inForce, spare } = ceremonies.tokensOf(name);
     return spare === undefined ? [inForce] : [inForce, spare];
   });
-  const used = [history.signingToken, ...names].map((name) => ({ name, token: history.locationOf(name) }));
+  const used = [ceremonies.signingToken, ...names].map((name) => ({
+    name,
+    token: ceremonies.locationOf(name),
+  }));
   const wanted = [signing, ...sites.flatMap(({ token, spare }) => (spare ? [token, spare] : [token]))];
   return wanted.flatMap((token) =>
     used

@@ -37,8 +37,8 @@ import { takeoverFor } from './takeover.ts';
 type FleetConfig = OperatorConfig['fleets'][number];
 
 /** Empty until the operator has signed a root. */
-export function loggedFiles(deployment: Deployment, history: CeremonyHistory, release: Release): Files {
-  const [root] = deployment.level === 'logged' ? proposedRoots(history) : [];
+export function loggedFiles(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): Files {
+  const [root] = deployment.level === 'logged' ? proposedRoots(ceremonies) : [];
   if (root === undefined) return {};
   const { witness, cosigners } = readPartners(deployment);
   const takeover = takeoverFor(deployment, root);
@@ -47,11 +47,11 @@ export function loggedFiles(deployment: Deployment, history: CeremonyHistory, re
     cosigners: cosigners.map(({ type: _, log: __, ...cosigner }) => cosigner),
     ...(takeover && { takeover }),
   });
-  const place = history.locationOf(LOGGED_ROLES.publishing[1]);
+  const place = ceremonies.locationOf(LOGGED_ROLES.publishing[1]);
   return {
     [REQUEST_FILE]: jsonText(request),
-    ...(history.tpmCustody.length > 0 && {
-      [PROPOSALS_FILE]: jsonText(proposalsOf(deployment, history, release)),
+    ...(ceremonies.tpmCustody.length > 0 && {
+      [PROPOSALS_FILE]: jsonText(proposalsOf(deployment, ceremonies, release)),
     }),
     ...within(OPERATOR, {
       ...(witness.authority !== undefined && { 'witness-ca.pem': witness.authority }),
@@ -66,29 +66,29 @@ export function loggedFiles(deployment: Deployment, history: CeremonyHistory, re
 /** @param path spells a path; by default it stays absolute */
 export function fleetConfig(
   deployment: Deployment,
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   measurements: readonly string[],
   path = (file: string): string => file,
 ): FleetConfig {
-  const { ceremonies, tpmCustody, policy, records } = history;
+  const { tpmCustody, policy, records } = ceremonies;
   // During an upgrade the file names the new image first.
   const waiting =
     tpmCustody.length > 0 && new Set(measurements).size > 1 ? measurements.slice(0, 1).map(toId) : [];
   const transcriptOf = ({ folder }: Ceremony): string => path(join(folder, TRANSCRIPT_FILE));
   const transcripts = (what: 'entry' | 'custody'): string[] =>
-    ceremonies.filter(({ verified }) => verified?.[what]).map(transcriptOf);
+    ceremonies.all.filter(({ verified }) => verified?.[what]).map(transcriptOf);
   const { attestationsUrl } = deployment.logged ?? {};
   const attestations = globSync('*/*', { cwd: deployment.at(ATTESTATIONS) }).sort();
   if (attestations.length > 0 && attestationsUrl === undefined)
     fail('configuration', `${deployment.file}: logged.attestationsUrl: say where ${ATTESTATIONS}/ is served`);
   return {
     transcript: transcripts('entry')[0] ?? '',
-    successions: ceremonies
+    successions: ceremonies.all
       .filter(({ verified }) => changedSuccessions(verified).length > 0)
       .map(transcriptOf),
     custody: transcripts('custody'),
     waiting,
-    ...(policy && { policy, proposed: proposedChanges(deployment, history) }),
+    ...(policy && { policy, proposed: proposedChanges(deployment, ceremonies) }),
     ...(records.firmwares.length > 0 && { firmwares: records.firmwares }),
     ...(records.destroyed.length > 0 && { destroyed: records.destroyed }),
     ...(transcripts('entry').length > 1 && { hosts: transcripts('entry').at(-1) }),
@@ -105,12 +105,12 @@ export function fleetConfig(
   };
 }
 
-function proposedChanges({ sites }: Deployment, history: CeremonyHistory): FleetConfig['proposed'] {
-  const policy = history.records.nextPolicy;
-  const spares = sites.flatMap((site) => history.proposedSpareOf(site)?.change ?? []);
+function proposedChanges({ sites }: Deployment, ceremonies: CeremonyHistory): FleetConfig['proposed'] {
+  const policy = ceremonies.records.nextPolicy;
+  const spares = sites.flatMap((site) => ceremonies.proposedSpareOf(site)?.change ?? []);
   const firmwares = sites.flatMap(({ name }) => {
-    const { inForce, spare = '' } = history.tokensOf(name);
-    return [inForce, spare].flatMap((token) => history.records.nextFirmwareOf(token) ?? []);
+    const { inForce, spare = '' } = ceremonies.tokensOf(name);
+    return [inForce, spare].flatMap((token) => ceremonies.records.nextFirmwareOf(token) ?? []);
   });
   return [...spares, ...firmwares, ...(policy ? [{ kind: 'policy', policy } as const] : [])];
 }
@@ -139,38 +139,47 @@ export const measurementsOf = (deployment: Deployment, { measurement }: Release)
 ];
 
 /** What the witness must approve before it admits the next entry. */
-export function proposalsOf(deployment: Deployment, history: CeremonyHistory, release: Release): Proposal[] {
-  if (history.tpmCustody.length === 0) return [];
-  const changes = changesOf(fleetConfig(deployment, history, measurementsOf(deployment, release)));
-  return history.entry.fleets.flatMap(({ fleet }) => changes.map((change) => ({ fleet: fleet.id, change })));
+export function proposalsOf(
+  deployment: Deployment,
+  ceremonies: CeremonyHistory,
+  release: Release,
+): Proposal[] {
+  if (ceremonies.tpmCustody.length === 0) return [];
+  const changes = changesOf(fleetConfig(deployment, ceremonies, measurementsOf(deployment, release)));
+  return ceremonies.entry.fleets.flatMap(({ fleet }) =>
+    changes.map((change) => ({ fleet: fleet.id, change })),
+  );
 }
 
 /** operator.json with all fleets, by its absolute path. Empty until the operator has signed a root. */
 export function operatorConfigFile({ all }: FleetLineage): Files {
   const members = all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
   const [publisher] = members;
-  if (publisher === undefined || proposedRoots(publisher.history).length === 0) return {};
+  if (publisher === undefined || proposedRoots(publisher.ceremonies).length === 0) return {};
   return { [publisher.deployment.at(OPERATOR_CONFIG)]: jsonText(operatorConfig(publisher, members)) };
 }
 
-function memberConfig({ deployment, history, state }: Member, path: (file: string) => string): FleetConfig {
+function memberConfig(
+  { deployment, ceremonies, state }: Member,
+  path: (file: string) => string,
+): FleetConfig {
   const { measurements, urls } = summaryOf(deployment);
   return {
-    ...fleetConfig(deployment, history, measurements, path),
+    ...fleetConfig(deployment, ceremonies, measurements, path),
     ...((state === 'retiring' || state === 'retired') && { state }),
     ...(Object.keys(urls).length > 0 && { urls }),
   };
 }
 
-function operatorConfig({ deployment, history }: Member, members: readonly Member[]): object {
+function operatorConfig({ deployment, ceremonies }: Member, members: readonly Member[]): object {
   const { at } = deployment;
   const newest = members.at(-1)?.deployment ?? deployment;
   const { url, log, authority } = readPartners(deployment).witness;
   const path = (file: string): string => relative(at(OPERATOR), at(file));
   const tokenOf = (name: string) =>
     tokenConfig(
-      { name, token: history.locationOf(name) },
-      history.custodyOf(name).ceremony,
+      { name, token: ceremonies.locationOf(name) },
+      ceremonies.custodyOf(name).ceremony,
       'desk/custodians',
     );
   const [entries, operator] = LOGGED_ROLES.publishing;

@@ -33,10 +33,10 @@ export async function machineRecipient(deployment: Deployment): Promise<string> 
 /** Writes what is missing or outdated, once a ceremony has made the operator's tokens. */
 export async function writeOperatorSecrets(
   deployment: Deployment,
-  { ceremonies }: CeremonyHistory,
+  ceremonies: CeremonyHistory,
 ): Promise<void> {
   const path = (name: string): string => deployment.at(`${OPERATOR}/${name}`);
-  const pinFile = ceremonies
+  const pinFile = ceremonies.all
     .flatMap(({ folder, verified }) =>
       verified ? join(folder, machinePinFile(LOGGED_ROLES.publishing[1])) : [],
     )

@@ -39,14 +39,14 @@ export async function rootCeremony(
   renew: boolean,
   nowMs: number,
 ): Promise<{ readonly kind: string; readonly parameters: object } | undefined> {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   requirePublisher(deployment);
-  const [last] = proposedRoots(history);
+  const [last] = proposedRoots(ceremonies);
   const kind = last === undefined ? OPERATOR_KEYS : 'next-root';
-  if (history.unfinished?.plan === kind) {
+  if (ceremonies.unfinished?.plan === kind) {
     // Only new tokens can be corrected. The partners' files may have changed meanwhile, and do not count.
     const corrected = kind === OPERATOR_KEYS && deployment.logged && { tokens: newTokensOf(deployment) };
-    return { kind, parameters: { ...history.unfinished.parameters, ...corrected } };
+    return { kind, parameters: { ...ceremonies.unfinished.parameters, ...corrected } };
   }
   if (last === undefined) {
     requirePublishable(context);
@@ -71,15 +71,15 @@ export async function rootCeremony(
 }
 
 /** As `publish` drafts them for a first entry. */
-function draftedFleets(deployment: Deployment, history: CeremonyHistory): readonly EntryFleet[] {
-  const { namespace, validFrom: nowMs } = history.entry;
-  const fleets = plannedOf(fleetConfig(deployment, history, []));
+function draftedFleets(deployment: Deployment, ceremonies: CeremonyHistory): readonly EntryFleet[] {
+  const { namespace, validFrom: nowMs } = ceremonies.entry;
+  const fleets = plannedOf(fleetConfig(deployment, ceremonies, []));
   return nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets;
 }
 
 /** The deployment file's rules have checked the spread. */
-function requirePublishable({ deployment, history }: Context): void {
-  for (const fleet of draftedFleets(deployment, history)) {
+function requirePublishable({ deployment, ceremonies }: Context): void {
+  for (const fleet of draftedFleets(deployment, ceremonies)) {
     const violation = checkAttested(fleet);
     if (violation !== undefined) fail('configuration', violation.message, violation.evidence);
   }
@@ -98,16 +98,16 @@ function spreadOf(folder: Folder): Spread {
   return readFleetLineage(folder).all.some(isCrowded) ? 'regions' : 'regions-and-operators';
 }
 
-function partnerKeys(deployment: Deployment, history: CeremonyHistory) {
+function partnerKeys(deployment: Deployment, ceremonies: CeremonyHistory) {
   const { witness, cosigners } = readPartners(deployment);
-  const fleets = history.tpmCustody.length > 0 ? draftedFleets(deployment, history) : [];
+  const fleets = ceremonies.tpmCustody.length > 0 ? draftedFleets(deployment, ceremonies) : [];
   const closed = fleets.filter((fleet) => checkTpmCustody(fleet) === undefined).map(({ fleet }) => fleet.id);
-  const standby = standbyWitnessInFile(deployment, history);
+  const standby = standbyWitnessInFile(deployment, ceremonies);
   return {
     ...(standby && { standby }),
     ...(closed.length > 0 && { tpmCustody: closed }),
     namespace: deployment.name,
-    spread: spreadOf({ deployment, history }),
+    spread: spreadOf({ deployment, ceremonies }),
     log: witness.log.vkey,
     witness: witness.vkey,
     witnessRootKey: witness.log.rootKey,
@@ -129,9 +129,9 @@ const newTokensOf = (deployment: Deployment): FirstRoot['tokens'] => ({
 
 /** Makes new keys for entries and countersignatures, without the old tokens or their cards. The next root names them. */
 export async function publishingKeysParameters(context: Context): Promise<object> {
-  const { deployment, history } = context;
+  const { deployment, ceremonies } = context;
   requirePublisher(deployment);
-  if (proposedRoots(history).length === 0)
+  if (proposedRoots(ceremonies).length === 0)
     fail('missing', 'there are no keys to replace yet: leave out --new-keys');
   const keyed = (name: string, key: 'entries' | 'operator') => ({
     ...locate(deployment, name, key),
@@ -160,10 +160,10 @@ function newPublishingKeysOf({ newPublishingKeys }: CeremonyHistory) {
 }
 
 /** Also before there is a fleet. Its ceremony then finds out whether the root can demand TPM custody. */
-export async function firstRootOf({ deployment, history }: Context, nowMs: number): Promise<FirstRoot> {
+export async function firstRootOf({ deployment, ceremonies }: Context, nowMs: number): Promise<FirstRoot> {
   requirePublisher(deployment);
   return {
-    ...partnerKeys(deployment, history),
+    ...partnerKeys(deployment, ceremonies),
     expires: isoSeconds(nowMs + VALID_MS),
     tokens: newTokensOf(deployment),
     machine: await machineRecipient(deployment),
@@ -171,8 +171,8 @@ export async function firstRootOf({ deployment, history }: Context, nowMs: numbe
 }
 
 /** The operator's keys of `last`, with the partners in the file. */
-function bytesAfter({ deployment, history }: Context, last: Root, version: number, expiresMs: number) {
-  const { witnessRootKey, ...partners } = partnerKeys(deployment, history);
+function bytesAfter({ deployment, ceremonies }: Context, last: Root, version: number, expiresMs: number) {
+  const { witnessRootKey, ...partners } = partnerKeys(deployment, ceremonies);
   return makeRoot({
     ...partners,
     cosigners: partners.thirdParties,
@@ -184,7 +184,7 @@ function bytesAfter({ deployment, history }: Context, last: Root, version: numbe
     threshold: last.threshold,
     release: { threshold: last.release.threshold, keys: last.release.keys.map(({ text }) => text) },
     operator: last.operator.text,
-    ...newPublishingKeysOf(history),
+    ...newPublishingKeysOf(ceremonies),
   });
 }
 

@@ -23,11 +23,12 @@ export function signedRoots(deployment: Deployment): readonly Root[] {
 }
 
 /** The roots as the operator signed them, newest first. */
-export const proposedRoots = (history: CeremonyHistory): Root[] => history.files(ROOT_FILE).map(parseRoot);
+export const proposedRoots = (ceremonies: CeremonyHistory): Root[] =>
+  ceremonies.files(ROOT_FILE).map(parseRoot);
 
 /** The root that waits for the witness's signature, if there is one. */
-export function pendingRoot(deployment: Deployment, history: CeremonyHistory): Root | undefined {
-  const [newest] = deployment.level === 'logged' ? proposedRoots(history) : [];
+export function pendingRoot(deployment: Deployment, ceremonies: CeremonyHistory): Root | undefined {
+  const [newest] = deployment.level === 'logged' ? proposedRoots(ceremonies) : [];
   return newest !== undefined && newest.version > signedRoots(deployment).length ? newest : undefined;
 }
 
@@ -36,8 +37,8 @@ export function pendingRoot(deployment: Deployment, history: CeremonyHistory): R
  * the same bytes.
  * @throws `missing` while the witness has not signed; `unreachable`; `alarm` if it serves another root
  */
-export async function fetchSignedRoots(deployment: Deployment, history: CeremonyHistory): Promise<void> {
-  while (pendingRoot(deployment, history) !== undefined) {
+export async function fetchSignedRoots(deployment: Deployment, ceremonies: CeremonyHistory): Promise<void> {
+  while (pendingRoot(deployment, ceremonies) !== undefined) {
     const { url, authority } = readPartners(deployment).witness;
     const before = signedRoots(deployment).at(-1);
     const name = `${(before?.version ?? 0) + 1}.root.json`;
@@ -49,13 +50,13 @@ export async function fetchSignedRoots(deployment: Deployment, history: Ceremony
         `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`,
       );
     const root = openRoot(fromUtf8(bytes));
-    const isOurs = proposedRoots(history).some((proposed) =>
+    const isOurs = proposedRoots(ceremonies).some((proposed) =>
       equalBytes(proposed.signedBytes, root.signedBytes),
     );
     if (!isOurs || name !== `${root.version}.root.json`)
       fail('alarm', `the witness serves a ${name} that no ceremony of this deployment signed`);
     if (before !== undefined) verifyNextRoot(before, root);
-    // Without the advance signature, the standby would fail only when it is needed.
+    // Without the advance signature, the standby witness would fail only when it is needed.
     if (standbyWitnessOf(root)) takeoverOf(root);
     writeAtomically(deployment.at(`${ROOTS}/${name}`), root.text, { isPublic: true });
   }

@@ -18,7 +18,7 @@ interface Hosts {
 
 /** Listeners may be tunnels, so only its answer says which site one belongs to. */
 export async function inspectHosts(
-  { deployment, history }: Context,
+  { deployment, ceremonies }: Context,
   snapshot: Id,
   sites: readonly PlannedSite[],
   listeners: readonly SnapshotNode[],
@@ -32,7 +32,8 @@ export async function inspectHosts(
     if (state.snapshot !== snapshot) return 'lacks the approval';
     // Nodes name only the snapshot. With different approvals of it they would wait for different peers.
     if (!hasChangedApproval(deployment)) return undefined;
-    const isCurrent = (await runningEntry(deployment, name)) === nodeEntryOf({ deployment, history }).digest;
+    const isCurrent =
+      (await runningEntry(deployment, name)) === nodeEntryOf({ deployment, ceremonies }).digest;
     return isCurrent ? undefined : 'does not show the latest approval at its public address';
   };
 

@@ -29,8 +29,8 @@ export interface PlannedSite extends RunningToken {
  * the next spare.
  * @throws `not-allowed` if no restore is needed or possible, and as `planRestoreBy`
  */
-export function planFromHistory(
-  history: CeremonyHistory,
+export function planFromCeremonies(
+  ceremonies: CeremonyHistory,
   snapshot: ScannedSnapshot,
   { dead, without }: Losses,
 ): { plan: RestorePlan; sites: PlannedSite[] } {
@@ -45,19 +45,19 @@ export function planFromHistory(
       'not-allowed',
       'so many sites are left that "holdfast deploy replace" repairs the fleet, at no cost to users. If more are lost, name them all in --dead or --without',
     );
-  const sites = present.map((node) => planSite(history, snapshot, node, dead.includes(node.name)));
+  const sites = present.map((node) => planSite(ceremonies, snapshot, node, dead.includes(node.name)));
   return { plan: planRestoreBy(snapshot, sites), sites };
 }
 
 function planSite(
-  history: CeremonyHistory,
+  ceremonies: CeremonyHistory,
   { recipients, takenMs }: ScannedSnapshot,
   node: EntryNode,
   isDead: boolean,
 ): PlannedSite {
   const { name } = node;
-  const { replaced } = history.tokensOf(name);
-  const keys = (history.successionOf(name)?.incarnations ?? [node]).map(({ sealingKey }) => sealingKey);
+  const { replaced } = ceremonies.tokensOf(name);
+  const keys = (ceremonies.successionOf(name)?.incarnations ?? [node]).map(({ sealingKey }) => sealingKey);
   const opening = keys.findIndex((key) => recipients.some(({ to }) => equalBytes(to, key)));
   const incarnation = isDead ? opening : replaced;
   const sealingKey = keys[incarnation];
@@ -71,16 +71,16 @@ function planSite(
     node: node.id,
     sealingKey,
     // Only its node knows whether it has resynchronised since.
-    isNewSuccessor: (history.lastTakeoverOf(name)?.endedMs ?? 0) > takenMs,
-    token: history.nameOf(name, incarnation),
+    isNewSuccessor: (ceremonies.lastTakeoverOf(name)?.endedMs ?? 0) > takenMs,
+    token: ceremonies.nameOf(name, incarnation),
     needsTakeover: incarnation > replaced,
   };
 }
 
 /** Sites whose spares open with the same cards share a ceremony. */
-export function groupByCards(history: CeremonyHistory, sites: readonly PlannedSite[]): string[][] {
+export function groupByCards(ceremonies: CeremonyHistory, sites: readonly PlannedSite[]): string[][] {
   const groups = Map.groupBy(sites, ({ token }) => {
-    const { role, threshold, shares } = history.custodyOf(token);
+    const { role, threshold, shares } = ceremonies.custodyOf(token);
     return JSON.stringify([role, threshold, shares.map(({ recipient }) => recipient).sort()]);
   });
   return [...groups.values()].map((group) => group.map(({ name }) => name));

@@ -39,7 +39,7 @@ function without(copies: readonly Signed[] = [], known: readonly Signed[] = []):
   return copies.filter((copy) => !known.some(({ bytes }) => equalBytes(bytes, copy.bytes)));
 }
 
-/** A snapshot may have caught the record before its shares were copied. */
+/** A fleet snapshot may have caught the record before its shares were copied. */
 export function hasFurtherCopies(fleet: Fleet, kept: KeptRecord, status: SlotStatus): boolean {
   const isSame = status.registration?.digest === registrationOf(kept, fleet).digest;
   return isSame && !status.locked && without(kept.copies, status.copies).length > 0;

@@ -80,7 +80,7 @@ function withoutLock({ lock: _lock, grace: _grace, erased: _erased, ...rest }: S
 /**
  * Tells whether a success is from before the fleet was restored. The old tokens may have answered ten guesses
  * since, so the readmission must raise the count again. Otherwise a hostile server could keep a confirmation that
- * the snapshot lacks, and replay it in the restored fleet to refill the guesses.
+ * the fleet snapshot lacks, and replay it in the restored fleet to refill the guesses.
  */
 function isFromBeforeRestore({ restore }: Member, votes: readonly Signed[]): boolean {
   return restore !== undefined && sideOfRestore(restore, { votes }, 'node/attempt-vote') === 'before';

@@ -1,4 +1,4 @@
-/** What members do differently after a restore from a snapshot (docs/spec/restore.md). */
+/** What members do differently after a restore from a fleet snapshot (docs/spec/restore.md). */
 
 import type { Id } from '../../base/bytes.ts';
 import { maxFaulty } from '../certificate.ts';
@@ -29,7 +29,7 @@ export function* restoreLeftMs(
   return 1000 * Math.min(seconds, coolingOff.maxSeconds) - restore.passedMs;
 }
 
-/** Learns a proof of a snapshot. @throws as `learn` */
+/** Learns a proof of a fleet snapshot. @throws as `learn` */
 export function* importProof(member: Member, proof: Proof): Machine<void> {
   // Even without its own share, a member must know who owns the account.
   yield* learn(member, proof, true);
@@ -42,7 +42,7 @@ export function* importProof(member: Member, proof: Proof): Machine<void> {
 }
 
 /**
- * Takes over the counters of a slot whose record the snapshot lacks, so that the account does not look empty.
+ * Takes over the counters of a slot whose record the fleet snapshot lacks, so that the account does not look empty.
  * @param reports one of each node that has lost it
  */
 export function* importLostSlot({ fleet }: Member, slot: Id, reports: readonly LostSlot[]): Machine<void> {

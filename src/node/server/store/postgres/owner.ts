@@ -1,5 +1,5 @@
 /**
- * Makes sure that one process at a time uses a store in a database. A standby on another host, with the same
+ * Makes sure that one process at a time uses a store in a database. A standby host on another host, with the same
  * token and database, takes the store when its owner falls silent.
  *
  * - The owner writes at least four times in `silenceMs`, even if the batch is empty. Others watch the batch
@@ -9,7 +9,7 @@
  * - Every statement names its owner, so the database refuses one that was replaced, however late it wakes up.
  *
  * The token has an owner of its own (src/hsm/counters). A process takes the store first, and then the token.
- * So a standby that must wait does not take the token from the owner.
+ * So a standby host that must wait does not take the token from the owner.
  */
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
