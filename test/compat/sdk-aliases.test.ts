@@ -1,6 +1,8 @@
 /** The SDK's options and results work under their old names as under the standard ones. */
+
 import { expect, test, vi } from 'vitest';
 import * as sdk from '../../src/client/index.ts';
+import { nonceFor } from '../../src/client/login/id-token.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { signReset } from '../../src/protocol/codec/reset-order.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
@@ -63,7 +65,13 @@ test('a client takes `pass`, `renewPass` and `memos`', async () => {
   const { login, fetch, clock, profile } = fleet.optionsFor('alice');
   const clientKey = await sdk.generateClientKey();
   const renewPass = vi.fn(
-    async () => new Secret(await login({ nonce: '', clientKey: sdk.clientKeyJwk(clientKey.publicKey) })),
+    async () =>
+      new Secret(
+        await login({
+          nonce: nonceFor(clientKey.publicKey),
+          clientKey: sdk.clientKeyJwk(clientKey.publicKey),
+        }),
+      ),
   );
   const memos = sdk.memoryMemos();
   const save = vi.spyOn(memos, 'save');

@@ -8,8 +8,11 @@ export interface AboutMethod<Method> {
   readonly way: Method;
 }
 
+/** Unlike `Omit`, this keeps the members of a union apart. */
+type WithoutOldName<T> = { [K in keyof T as Exclude<K, 'way'>]: T[K] };
+
 export function withOldMethodName<const T extends { readonly method: unknown }>(
   result: T,
-): Omit<T, 'way'> & AboutMethod<T['method']> {
+): WithoutOldName<T> & AboutMethod<T['method']> {
   return { ...result, way: result.method };
 }
