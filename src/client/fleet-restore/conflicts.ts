@@ -7,10 +7,12 @@ import type { PendingStore } from '../device-state/pending-store.ts';
 /** @param account the slot of its passcode */
 export const reconciledKeyOf = (account: Id): Id => hash(utf8(`reconciled ${account}`));
 
-/** If the store fails, the device only compares its records again. */
+export const NOT_RECONCILED: Reconciled = { tokens: [], conflicts: [] };
+
+/** @throws if the store fails: an app that hears of no conflict may discard a key */
 export async function loadReconciled(pendingStore: PendingStore, account: Id): Promise<Reconciled> {
-  const pending = await pendingStore.load(reconciledKeyOf(account)).catch(() => undefined);
-  return pending?.reconciled ?? { tokens: [], conflicts: [] };
+  const pending = await pendingStore.load(reconciledKeyOf(account));
+  return pending.reconciled ?? NOT_RECONCILED;
 }
 
 /** Returns the member `conflicts` of a result, which is absent if there are none. */

@@ -27,7 +27,7 @@ import { isSuccessorOf } from '../attachments/key-history.ts';
 import { saveKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
-import { loadReconciled } from './conflicts.ts';
+import { loadReconciled, NOT_RECONCILED } from './conflicts.ts';
 import { keepRecord, loadRecord, type Reader, saveReconciled, slotAt } from './records.ts';
 import { restoreAfter } from './restore.ts';
 
@@ -76,7 +76,9 @@ const hasMet = ({ tokens }: Reconciled, token: SiteToken): boolean =>
 async function isDue(reader: Reader, status: SlotStatus): Promise<boolean> {
   const successors = successorsIn(status);
   if (successors.length === 0) return false;
-  const reconciled = await loadReconciled(reader.pendingStore, slotAt(reader, PASSCODE));
+  const reconciled = await loadReconciled(reader.pendingStore, slotAt(reader, PASSCODE)).catch(
+    () => NOT_RECONCILED,
+  );
   if (successors.some((token) => !hasMet(reconciled, token))) return true;
   return reconciled.conflicts.some(({ state }) => state === 'missing') || isBehind(reader, status);
 }
@@ -92,7 +94,9 @@ async function reconcile(reader: Reader, status: SlotStatus): Promise<boolean> {
   const { pendingStore } = reader;
   const account = slotAt(reader, PASSCODE);
   const outcomes = await sendAll(reader);
-  const reconciled = await loadReconciled(pendingStore, account);
+  const reconciled = await loadReconciled(pendingStore, account).catch(() => undefined);
+  // A failing store must not keep the person from their key. But to save now would drop the conflicts in it.
+  if (reconciled === undefined) return outcomes.length > 0;
   const conflicts = await conflictsAfter(reader, reconciled, outcomes);
   const isDecided = outcomes.every(({ comparison }) => comparison !== 'undecided');
   const met = isDecided ? successorsIn(status).filter((token) => !hasMet(reconciled, token)) : [];

@@ -14,7 +14,7 @@ import { isByLaterTokens, registrationOf } from '#protocol/votes';
 import { keepSeen, loadKept, saveKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import type { RunAt } from '../low-level/session.ts';
-import { loadReconciled, reconciledKeyOf } from './conflicts.ts';
+import { loadReconciled, NOT_RECONCILED, reconciledKeyOf } from './conflicts.ts';
 
 export interface Reader {
   readonly pendingStore: PendingStore;
@@ -66,9 +66,9 @@ export function saveReconciled(
   );
 }
 
-/** Call it when this device has written the slot. */
+/** Call it when this device has written the slot. If the store fails, the conflict stays. */
 export async function endConflict(pendingStore: PendingStore, account: Id, slot: Id): Promise<void> {
-  const { tokens, conflicts } = await loadReconciled(pendingStore, account);
+  const { tokens, conflicts } = await loadReconciled(pendingStore, account).catch(() => NOT_RECONCILED);
   const others = conflicts.filter((conflict) => conflict.slot !== slot);
   if (others.length < conflicts.length)
     await saveReconciled(pendingStore, account, { tokens, conflicts: others });

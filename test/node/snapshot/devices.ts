@@ -1,4 +1,5 @@
 /** Devices with the real SDK. Their requests reach the operations of a node's server without a socket. */
+import type { TextStorage } from '../../../src/client/index.ts';
 import { connect, type Fetch, type Vault } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { performerOf } from '../../../src/node/server/http/public-routes.ts';
@@ -44,6 +45,7 @@ export interface Network {
 export interface Device {
   readonly vault: Vault;
   readonly network: Network;
+  readonly storage: TextStorage;
 }
 
 /** @param firstSite the node that it asks first, in place of a random one */
@@ -78,8 +80,9 @@ function fetchFrom({ first: nodes }: SparedFleet, user: string, network: Network
 export async function newDevice(fleet: SparedFleet, user: string, firstSite = 0): Promise<Device> {
   const network: Network = { requestsLeft: Infinity };
   const exp = Math.floor(Date.now() / 1000) + YEAR_SECONDS;
+  const options = defaults.optionsFor(user);
   const vault = await connect({
-    ...defaults.optionsFor(user),
+    ...options,
     profile: { tenant: NAME, entry: fleet.entry.line, allowSimulated: true },
     login: ({ nonce }) =>
       `e30.${toBase64url(utf8(JSON.stringify({ iss: NAME, sub: user, exp, cnf: { jkt: nonce } })))}.`,
@@ -87,5 +90,5 @@ export async function newDevice(fleet: SparedFleet, user: string, firstSite = 0)
     clock: () => Date.now() + fleet.first.laterMs,
     verify,
   });
-  return { vault, network };
+  return { vault, network, storage: options.storage };
 }

@@ -2,9 +2,12 @@
  * Laws 7 to 11 of docs/spec/restore.md. Fleets are dear and accounts are cheap, so many accounts live through one
  * restore, each with its own script. The tests build on each other.
  */
+
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { reconciledKeyOf } from '../../../src/client/fleet-restore/conflicts.ts';
 import { generateKey, PASSCODE, RECOVERY_CODE } from '../../../src/client/index.ts';
+import type { Device } from './devices.ts';
 import { Disaster, type Fate } from './disaster.ts';
 import { type Script, script } from './scripts.ts';
 import { type Credentials, generationIn, User } from './user.ts';
@@ -111,6 +114,20 @@ async function expectNoticeAndKey(user: User, takenMs: number): Promise<void> {
   expect(await vault.recover(credentials.passcode), `${user}`).toMatchObject({ key: credentials.key });
 }
 
+/** An app discards a key when it hears of no conflict. */
+async function keepsUnreadableConflicts({ vault, storage }: Device): Promise<void> {
+  const conflicts = await vault.account.conflicts();
+  const { getItem } = storage;
+  const failing = vi.spyOn(storage, 'getItem').mockImplementation(async (name) => {
+    if (name.endsWith(reconciledKeyOf(vault.account.id))) throw new Error('locked');
+    return getItem(name);
+  });
+  expect(await vault.client.registration(PASSCODE)).toBeDefined();
+  await expect(vault.account.conflicts()).rejects.toMatchObject({ code: 'device-storage' });
+  failing.mockRestore();
+  expect(await vault.account.conflicts()).toEqual(conflicts);
+}
+
 async function changeThenComeBack(user: User): Promise<void> {
   const restored = generationIn(await user.record(PASSCODE));
   const key = (await inForce(user))?.key ?? generateKey();
@@ -130,6 +147,7 @@ async function changeThenComeBack(user: User): Promise<void> {
         conflicts.map(({ kind }) => kind),
         `${user}`,
       ).toContain('passcode');
+    if (conflicts.length > 0) await keepsUnreadableConflicts(await user.device(role));
     await late.account.dismissConflicts();
     expect(await late.status(), `${user}`).not.toHaveProperty('conflicts');
   }

@@ -143,7 +143,7 @@ export class AccountManager {
   /**
    * Lists the changes that this device knows of, and that a restored fleet lacks. It sends no request.
    * @returns what earlier calls have found. While there is any, discard no key.
-   * @throws only as every call
+   * @throws `device-storage`, `device-storage-damaged`
    * @example
    * const mustKeepKeys = (await vault.account.conflicts()).length > 0;
    */
