@@ -5,7 +5,7 @@ import { codec } from './schema-encode.ts';
 type Names = Readonly<Record<string, string>>;
 
 /** Each member of a union is renamed by itself. */
-type Renamed<T, N extends Names> = { [K in keyof T as K extends keyof N ? N[K] : K]: T[K] };
+export type Renamed<T, N extends Names> = { [K in keyof T as K extends keyof N ? N[K] : K]: T[K] };
 
 /**
  * Reads an object with `json`, and gives its members the program's names. `encode` restores those of the format.

@@ -34,7 +34,7 @@ export {
 } from 'valibot';
 export { codec, encode, oneOf } from './schema-encode.ts';
 export { decodeJson, describeIssue, examine, explain, parse, parseJson } from './schema-parse.ts';
-export { renamed, renameMembers } from './schema-rename.ts';
+export { type Renamed, renamed, renameMembers } from './schema-rename.ts';
 
 /** Reads a value of the type T from JSON. */
 export type Schema<T = unknown, Json = unknown> = v.GenericSchema<Json, T>;

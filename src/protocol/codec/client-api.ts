@@ -58,7 +58,12 @@ export const authorised = { ...caller, request: signedStatement };
 
 export const registration = binary(REGISTRATION_BYTES_MAX);
 
-export const requestBody = <const E extends Readonly<Record<string, v.Schema>>>(members: E) =>
+type Members = Readonly<Record<string, v.Schema>>;
+type BodyJson<E extends Members> = ReturnType<typeof v.strictObject<E>>;
+
+export const requestBody = <const E extends Members>(
+  members: E,
+): v.Schema<v.Renamed<v.Output<BodyJson<E>>, typeof WIRE_NAMES>, v.Input<BodyJson<E>>> =>
   v.renamed(WIRE_NAMES, v.strictObject(members));
 
 /**
