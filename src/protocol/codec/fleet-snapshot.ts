@@ -16,6 +16,7 @@ import { type Message, typeOf } from '../statements/message.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import { decodeText, encodeText } from './json.ts';
 import { binary, id, NODES_MAX, point, proofParts, signedStatement } from './values.ts';
+import { WIRE_NAMES } from './wire-names.ts';
 
 const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';
 
@@ -67,7 +68,7 @@ const lostSlot = v.strictObject({ slot: id, generation: count, wrongGuesses: cou
 /** What a page has of one slot. */
 export type PageItem = Proof & { readonly lost?: LostSlot };
 export const pageItems: v.Schema<readonly PageItem[]> = v.array(
-  v.strictObject({ ...proofParts, lost: v.exactOptional(lostSlot) }),
+  v.renamed(WIRE_NAMES, v.strictObject({ ...proofParts, lost: v.exactOptional(lostSlot) })),
 );
 
 export interface VerifiedPart extends SnapshotPart, Message<'node/partial-snapshot'> {}

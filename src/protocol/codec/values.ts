@@ -139,6 +139,7 @@ export const cancelled: v.Schema<Cancelled> = v.strictObject({ by: place, cancel
 /** The depositor's statement, and two of each member (quorum/copies.ts). */
 export const copies: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX + 1));
 
+/** Under their names in JSON, so an object of them needs `v.renamed`. */
 export const proofParts = {
   standing: v.exactOptional(provenRegistration),
   attempt: v.exactOptional(certified),
