@@ -3,7 +3,7 @@
  * fleets.
  */
 
-import { type Id, systemClock, systemRandom } from '#protocol/base';
+import { fail, type Id, systemClock, systemRandom } from '#protocol/base';
 import {
   activeFleet,
   type EntryFleet,
@@ -28,9 +28,8 @@ type Account = Omit<SlotAddress, 'method'>;
 export interface OpenedSession {
   readonly session: Session;
   readonly account: Account;
-  readonly state: EntryFleet['state'];
-  /** Only if the keys came over the air. */
-  readonly learned?: LearnedFleet;
+  /** As `VaultClient.requireRegistering`. */
+  readonly requireRegistering: () => void;
 }
 
 /**
@@ -95,7 +94,15 @@ export function openSession(options: AnyClientOptions): OpenedSession {
       elsewhere: [],
     })),
   };
-  return { session, account, state: chosen.state, ...(learned && { learned }) };
+  return { session, account, requireRegistering: () => requireRegistering(chosen, learned) };
+}
+
+function requireRegistering({ state, fleet }: EntryFleet, learned: LearnedFleet | undefined): void {
+  if (state !== 'active')
+    fail('not-allowed', `this fleet is ${state}, and takes no registrations: move to the newer one first`, {
+      fleet: fleet.id,
+    });
+  learned?.requireRegistering();
 }
 
 function chooseFleet(options: AnyClientOptions): {

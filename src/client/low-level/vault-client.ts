@@ -3,7 +3,7 @@
  * with a login. It believes only what the keys in the fleet entry have signed.
  */
 
-import { fail, type Id, type Secret } from '#protocol/base';
+import type { Id, Secret } from '#protocol/base';
 import {
   type AccountEvents,
   type Announced,
@@ -21,7 +21,6 @@ import {
   type Recovered,
   type SlotStatus,
 } from '#protocol/client';
-import type { EntryFleet } from '#protocol/fleet';
 import {
   PASSCODE,
   type RecoveryMethodId,
@@ -30,7 +29,6 @@ import {
   slotId,
 } from '#protocol/registration';
 import { type Verify, verifyP256 } from '#protocol/statements';
-import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { objectorOf, type WithOldNames, withOldNames } from '../old-names.ts';
 import { abortable } from '../transport/abort.ts';
 import type { Depositor } from './depositor.ts';
@@ -46,7 +44,7 @@ import type { Inputs, Session } from './session.ts';
  * one finishes it.
  *
  * The methods list their own errors. Where a method lists `no-quorum`, it throws the refusal of the nodes
- * instead if most of them give the same one, such as `pass-refused`. Errors of your store of pending operations and client key
+ * instead if most of them give the same one, such as `pass-refused`. Errors of your store and client key
  * pass through.
  * @example
  * const client = new VaultClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
@@ -58,8 +56,7 @@ export class VaultClient {
   #session: Session;
   readonly #account: Omit<SlotAddress, 'method'>;
   readonly #verify: Verify;
-  readonly #learned: LearnedFleet | undefined;
-  readonly #state: EntryFleet['state'];
+  readonly #requireRegistering: () => void;
   #recoveries = new Recoveries();
   #signal: AbortSignal | undefined;
 
@@ -71,12 +68,11 @@ export class VaultClient {
    *   `allowSimulated`; `untrusted-bundle` if a check of the learned bundle fails for `fleet`
    */
   constructor(options: AnyClientOptions) {
-    const { session, account, state, learned } = openSession(options);
+    const { session, account, requireRegistering } = openSession(options);
     this.#options = options;
     this.#session = session;
     this.#account = account;
-    this.#state = state;
-    this.#learned = learned;
+    this.#requireRegistering = requireRegistering;
     this.#verify = options.verify ?? verifyP256;
   }
 
@@ -359,13 +355,7 @@ export class VaultClient {
    * const passcode = await choosePasscode(await askForPasscode());
    */
   requireRegistering(): void {
-    if (this.#state !== 'active')
-      fail(
-        'not-allowed',
-        `this fleet is ${this.#state}, and takes no registrations: move to the newer one first`,
-        { fleet: this.fleet },
-      );
-    this.#learned?.requireRegistering();
+    this.#requireRegistering();
   }
 
   /** Runs one protocol machine against the fleet. Subclasses add operations with it. */

@@ -6,4 +6,5 @@ export { nativeArgon2id } from './argon2id.ts';
 export { connect } from './connect.ts';
 export { fetchWith, type Web } from './fetch.ts';
 export { fileStorage, stateFolder } from './files.ts';
-export { filePendingStore, memoFiles } from './pending-files.ts';
+export { memoFiles } from './old-exports.ts';
+export { filePendingStore } from './pending-files.ts';

@@ -36,6 +36,3 @@ export function filePendingStore(directory: string): PendingStore {
     save: async (slot, pending) => void (await files.setItem(`${slot}.json`, serialisePending(pending))),
   };
 }
-
-/** @deprecated Use `filePendingStore`. */
-export const memoFiles: typeof filePendingStore = filePendingStore;

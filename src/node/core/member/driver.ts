@@ -60,15 +60,9 @@ export class Driver {
   /** While the store lacks records, the member does not vote. */
   isHealing = false;
   #membership: Membership = 'none';
-  /**
-   * Whether enough others have reported what they remember since this process started. tasks/rejoin.ts sets
-   * it.
-   */
+  /** Whether enough others have reported what they remember since this start. tasks/rejoin.ts sets it. */
   merged = false;
-  /**
-   * When this process found that the token had lost a start, in milliseconds since 1970. tasks/rejoin.ts sets
-   * it.
-   */
+  /** The time at which this process found that the token had lost a start. tasks/rejoin.ts sets it. */
   startLostMs: number | undefined;
   /** Whether a successor of this token has started. tasks/rejoin.ts sets it. */
   isReplaced = false;
