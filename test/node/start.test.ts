@@ -2,6 +2,7 @@
  * A node as a process, as a service manager runs it: what it refuses to start with, how it stops, and that
  * only nodes of the fleet can talk to its peer listener.
  */
+
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
@@ -14,11 +15,14 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
+import { createServer } from 'node:http';
 import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { connect, type PeerCertificate } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { Anchor, NO_ANCHOR } from '../../src/appliance/agent/anchor.ts';
 import { P11 } from '../../src/hsm/pkcs11/binding/constants.ts';
 import { createNodeKeys } from '../../src/hsm/provisioning/creation.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
@@ -111,6 +115,32 @@ describe('a core in TPM custody never runs with unguarded counters', () => {
     const starting = startCore(readConfig(first.config), AbortSignal.abort(), { heal: false });
     await expect(starting).rejects.toThrow('HOLDFAST_ANCHOR names an agent');
   });
+});
+
+test('a core in TPM custody records its clean stop although its server overruns its time', async () => {
+  let sealed = NO_ANCHOR;
+  const anchor = new Anchor(
+    async (change) => {
+      sealed = change(sealed);
+    },
+    () => 0,
+    Date.now,
+  );
+  const socket = join(folder, 'agent');
+  const agent = createServer(async ({ url = '' }, response) => {
+    const [name, sequence] = url.slice(1).split('?') as ['start' | 'stop', string];
+    response.end(JSON.stringify((await anchor[name](sequence)) ?? {}));
+  }).listen(socket);
+  onTestFinished(() => void agent.close());
+  const node = changed(() => ({ shutdownMs: 500 }), { environment: { HOLDFAST_ANCHOR: socket } });
+  await until(async () => node.output.includes('"msg":"started"'), node);
+  const server = node.serverPid!;
+  process.kill(server, 'SIGSTOP');
+  const ended = node.end('SIGTERM');
+  // A server has ten seconds beyond shutdownMs.
+  await pause(12_000);
+  process.kill(server, 'SIGCONT');
+  expect([await ended, sealed.stopped]).toEqual([0, expect.any(String)]);
 });
 
 describe('a node refuses to start, naming the configuration key,', () => {

@@ -22,6 +22,12 @@ export interface NodeOptions {
   readonly exitOnChange?: boolean | undefined;
 }
 
+/**
+ * In TPM custody the core records a clean stop only after its server has ended, which may take all of the usual
+ * time. A core that is cut off before that starts in quarantine, and uses one of its host's few unclean starts.
+ */
+const CLEAN_STOP_MS = 120_000;
+
 /** Runs the core until it is stopped. With `start` it also starts the server. Prints its errors. */
 export async function runCore(
   verb: 'start' | 'core',
@@ -57,7 +63,7 @@ export async function runCore(
           if (isAsked) rmSync(request);
           return core;
         }),
-      config.public.drainMs + config.shutdownMs,
+      config.public.drainMs + config.shutdownMs + (agent ? CLEAN_STOP_MS : 0),
       () => `core of ${config.self}: the token is open`,
       config.token.pin?.custodians && ['token-unavailable', 'configuration', 'disk-full'],
     );
