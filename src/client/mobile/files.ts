@@ -11,8 +11,8 @@ export interface DeviceFiles {
   list(folder: string): readonly string[];
   /** Its parent exists. */
   makeFolder(path: string): void;
-  /** Gives fewer bytes only at the end of the file. */
-  read(path: string, offset: number, length: number): Uint8Array;
+  /** Gives fewer bytes only at the end of the file. They may come later, but an error is thrown at once. */
+  read(path: string, offset: number, length: number): Uint8Array | Promise<Uint8Array>;
   /** Makes the file only if the offset is 0, and never shortens it. */
   write(path: string, offset: number, bytes: Uint8Array): void;
   /** Replaces what has the new name. */
@@ -99,7 +99,7 @@ export function fileSystemOf(device: DeviceFiles, sha256: (data: Uint8Array) => 
       if (kind !== 'file') fail('path', `${path} is not a regular file`);
       for (let offset = 0; offset < bytes; ) {
         await yieldToEventLoop();
-        const piece = device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));
+        const piece = await device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));
         // It has shrunk, which its fingerprint shows.
         if (piece.length === 0) return;
         offset += piece.length;

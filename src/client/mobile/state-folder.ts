@@ -25,7 +25,7 @@ export function textsIn(files: DeviceFiles, folder: string): TextStorage {
       await makeFolder();
       const path = `${folder}/${name}`;
       const info = unlessMissing(() => files.stat(path, true));
-      return info && fromUtf8(files.read(path, 0, info.bytes));
+      return info && fromUtf8(await files.read(path, 0, info.bytes));
     },
     setItem(name, text) {
       const path = `${folder}/${name}`;

@@ -136,13 +136,13 @@ it('sees an abort while it reads what has not changed', async () => {
 
 it.each([57, 59] as const)(
   "Expo's files, version %i, delete no full folder, and call no locked one empty",
-  (version) => {
+  async (version) => {
     const folder = join(newFolder(), 'a b/100% #?');
     const device = filesOf(expoFileSystem(files, version));
     fileSystemOf(device, primitives.sha256).makeFolders(folder);
     expect(device.list(folder)).toEqual([]);
     device.write(`${folder}/x`, 0, Buffer.from('abcd'));
-    device.write(`${folder}/x`, 1, device.read(`${folder}/x`, 3, 9));
+    device.write(`${folder}/x`, 1, await device.read(`${folder}/x`, 3, 9));
     expect(() => device.remove(folder)).toThrow('ENOTEMPTY');
     expect(readFileSync(`${folder}/x`, 'utf8')).toBe('adcd');
     const locked = filesOf(expoFileSystem({ ...files, list: () => expect.unreachable('locked') }, version));
@@ -164,6 +164,17 @@ it('stops reading a file that has shrunk', async () => {
     expect(piece.length).toBeGreaterThan(0);
     writeFileSync(path, '');
   }
+});
+
+it('awaits bytes that the host promises', async () => {
+  const device: DeviceFiles = { ...nodeDevice, read: (...args) => Promise.resolve(nodeDevice.read(...args)) };
+  const folder = newFolder();
+  writeFileSync(join(folder, 'state'), 'text');
+  expect(await textsIn(device, folder).getItem('state')).toBe('text');
+  const system = fileSystemOf(device, primitives.sha256);
+  let text = '';
+  for await (const piece of system.read(join(folder, 'state'))) text += Buffer.from(piece).toString();
+  expect(text).toBe('text');
 });
 
 it('keeps nothing of a longer state that a crash has left', async () => {
