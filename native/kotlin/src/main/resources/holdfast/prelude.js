@@ -1,7 +1,8 @@
 // Makes `holdfastHost` from the functions that Engine.kt binds. It avoids three faults of quickjs-kt 1.0.14:
 // - It passes the whole buffer of a view to Kotlin. So views are copied.
 // - It spoils characters beyond U+FFFF. So only ASCII crosses.
-// - It never frees its copy of an array that Kotlin returns. So bytes come back in base64, which QuickJS decodes natively.
+// - It never frees its copy of an array that Kotlin returns. So bytes come through ScriptFunction.kt.
+//   Only short results, such as hashes, come in base64.
 {
   const toKotlin = (value) => {
     if (!ArrayBuffer.isView(value)) return value;
@@ -15,7 +16,13 @@
     return result;
   };
 
-  const givingBytes = (call) => (...args) => Uint8Array.fromBase64(call(...args));
+  const resolvers = new Map();
+
+  const givingBytes = (call) => (...args) => {
+    const result = call(...args);
+    if (typeof result === 'string') return Uint8Array.fromBase64(result);
+    return new Promise((resolve) => resolvers.set(result, resolve));
+  };
 
   const takingPaths = (call) => (...args) =>
     call(...args.map((value) => (typeof value === 'string' ? encodeURIComponent(value) : value)));
@@ -36,9 +43,15 @@
     },
   };
 
-  globalThis.holdfastDeliver = () => {
-    const payload = plain('payload')();
-    Holdfast.receive(plain('text')(), payload === null ? undefined : Uint8Array.fromBase64(payload));
-    plain('delivered')();
+  globalThis.holdfastDeliver = (buffer) => {
+    const bytes = buffer && new Uint8Array(buffer);
+    const subject = holdfastKotlin('subject');
+    if (typeof subject === 'string') {
+      Holdfast.receive(subject, bytes);
+    } else {
+      resolvers.get(subject)(bytes);
+      resolvers.delete(subject);
+    }
+    holdfastKotlin('delivered');
   };
 }

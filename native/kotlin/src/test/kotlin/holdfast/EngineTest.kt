@@ -16,7 +16,7 @@ class EngineTest {
     @get:Rule
     val folder = TemporaryFolder()
 
-    private val root = Remote(bridgeTo("run: ({ code, path }) => String(eval(code))"))
+    private val root = Remote(bridgeTo("run: async ({ code, path }) => String(await eval(code))"))
 
     private suspend fun evaluate(code: String, path: File? = null) =
         root.call("run", "code" to "const { files, primitives } = holdfastHost; $code", "path" to path) {
@@ -48,13 +48,22 @@ class EngineTest {
     }
 
     @Test
+    fun `gives overlapping calls their own bytes`() = suspending {
+        val bytes = Primitives.random(70_000)
+        val file = folder.newFile().apply { writeBytes(bytes) }
+        val lengths = listOf(70_000, 1, 5000, 0, 30_000)
+        val reads = "Promise.all($lengths.map(async (length) => (await files.read(path, 0, length)).toHex()))"
+        assertEquals(lengths.map { bytes.copyOf(it).toHexString() }, evaluate(reads, file).split(","))
+    }
+
+    @Test
     fun `does not leak the bytes that the script gets`() = suspending {
         val status = File("/proc/self/status")
         assumeTrue(status.exists())
         fun residentMiB() = status.readLines().single { "VmRSS" in it }.filter(Char::isDigit).toLong() / 1024
         val file = folder.newFile().apply { writeBytes(ByteArray(1 shl 20)) }
         val before = residentMiB()
-        repeat(200) { evaluate("files.read(path, 0, 1 << 20).length", file) }
+        repeat(200) { assertEquals("1048576", evaluate("files.read(path, 0, 1 << 20).then((it) => it.length)", file)) }
         assertTrue(residentMiB() - before < 150)
     }
 }
