@@ -1,6 +1,7 @@
 package holdfast
 
 import holdfast.internal.Argon2id
+import holdfast.internal.LanePool
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
 import kotlinx.coroutines.runBlocking
@@ -8,10 +9,14 @@ import kotlinx.serialization.json.buildJsonObject
 import kotlinx.serialization.json.put
 import org.bouncycastle.crypto.generators.Argon2BytesGenerator
 import org.bouncycastle.crypto.params.Argon2Parameters
+import java.lang.ref.WeakReference
 import java.util.Base64
 import kotlin.random.Random
 import kotlin.test.Test
 import kotlin.test.assertContentEquals
+import kotlin.test.assertNotSame
+import kotlin.test.assertNull
+import kotlin.test.assertSame
 
 class Argon2idTest {
     private val base64 = Base64.getUrlEncoder().withoutPadding()
@@ -42,6 +47,23 @@ class Argon2idTest {
             }
             assertContentEquals(expected, Argon2id.hash(request), "$request")
         }
+    }
+
+    @Test
+    fun `reuses a lane once, and wiped`() {
+        val lane = LongArray(8) { -1 }
+        LanePool.wipeAndRelease(arrayOf(lane))
+        assertContentEquals(LongArray(8), lane)
+        assertSame(lane, LanePool.take(2, 8).first())
+        assertNotSame(lane, LanePool.take(2, 8).first())
+    }
+
+    @Test
+    fun `keeps no lane from the garbage collector`() {
+        fun releasedLane() = WeakReference(LanePool.take(1, 8).also(LanePool::wipeAndRelease).single())
+        val lane = releasedLane()
+        System.gc()
+        assertNull(lane.get())
     }
 
     @Test

@@ -53,7 +53,11 @@ class PrimitivesTest {
         val pair = KeyPairGenerator.getInstance("EC").apply { initialize(256) }.generateKeyPair()
         val point = pair.public.encoded.takeLast(65).toByteArray()
         val signature = Signature.getInstance("SHA256withECDSAinP1363Format").apply { initSign(pair.private) }.sign()
-        assertTrue(P256.verify(point, ByteArray(0), signature))
+        // Bouncy Castle changes its algorithm for a key that it meets often.
+        repeat(40) { assertTrue(P256.verify(point, ByteArray(0), signature)) }
+        for (other in listOf(point.spoiled(), P256.publicKey(Primitives.random(32)))) {
+            assertFalse(P256.verify(other, ByteArray(0), signature))
+        }
         for (bad in listOf(signature.spoiled(), signature + 0, ByteArray(64), ByteArray(64) { -1 })) {
             assertFalse(P256.verify(point, ByteArray(0), bad))
         }
@@ -61,6 +65,7 @@ class PrimitivesTest {
 
     @Test
     fun `refuses an Argon2id that would fill the heap`() = suspending {
-        assertFailsWith<HostException> { Argon2id.hash(jsonOf("memoryKiB" to Runtime.getRuntime().maxMemory() / 1024)) }
+        val request = jsonOf("memoryKiB" to Runtime.getRuntime().maxMemory() / 1024, "passes" to 1, "parallelism" to 4)
+        assertFailsWith<HostException> { Argon2id.hash(request) }
     }
 }

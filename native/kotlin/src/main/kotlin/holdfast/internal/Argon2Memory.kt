@@ -24,7 +24,7 @@ internal class Argon2Memory(private val memoryKiB: Int, private val passes: Int,
 
     private val segmentBlocks = memoryKiB / (ARGON2_SLICES * laneCount)
     private val laneBlocks = ARGON2_SLICES * segmentBlocks
-    private val lanes = Array(laneCount) { LongArray(laneBlocks * BLOCK_WORDS) }
+    private val lanes = LanePool.take(laneCount, Math.multiplyExact(laneBlocks, BLOCK_WORDS))
 
     fun begin(password: ByteArray, salt: ByteArray) {
         val parameters = words(lanes.size, TAG_BYTES, memoryKiB, passes, VERSION, TYPE_ID)
@@ -66,7 +66,7 @@ internal class Argon2Memory(private val memoryKiB: Int, private val passes: Int,
     }
 
     override fun close() {
-        lanes.forEach { it.fill(0) }
+        LanePool.wipeAndRelease(lanes)
         // A thread that has just finished its segment may still hold this object when the next hash needs the heap.
         lanes.fill(LongArray(0))
     }

@@ -22,10 +22,9 @@ internal object Argon2id {
     suspend fun hash(request: JsonElement): ByteArray = turn.withLock {
         withContext(threads) {
             val memoryKiB = request["memoryKiB"].asLong()
-            requireHeap(memoryKiB)
             val passes = request["passes"].asLong().toInt()
             val lanes = request["parallelism"].asLong().toInt()
-            Argon2Memory(memoryKiB.toInt(), passes, lanes).use { memory ->
+            Argon2Memory(Math.toIntExact(memoryKiB), passes, lanes).use { memory ->
                 memory.begin(request["password"].asByteArray(), request["salt"].asByteArray())
                 for (pass in 0..<passes) {
                     for (slice in 0..<ARGON2_SLICES) {
@@ -35,14 +34,5 @@ internal object Argon2id {
                 memory.tag()
             }
         }
-    }
-
-    /** A full heap could throw on any thread of the app, and crash it. */
-    private fun requireHeap(memoryKiB: Long) {
-        val runtime = Runtime.getRuntime()
-        val neededKiB = memoryKiB + memoryKiB / 8
-        fun fits() = (runtime.maxMemory() - runtime.totalMemory() + runtime.freeMemory()) / 1024 >= neededKiB
-        if (!fits()) runtime.gc()
-        if (!fits()) throw HostException("Argon2id needs ${neededKiB / 1024} MiB of free Java heap")
     }
 }
