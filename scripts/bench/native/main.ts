@@ -16,7 +16,7 @@ const ROOT = join(import.meta.dirname, '../../..');
 const RELEASE_0_5 = 'c297bf8a';
 const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
 
-/** A JVM's compilers stay busy for many rounds. */
+/** A JVM's compilers stay busy for many rounds. Both scripts get as many, so that they are equally warm. */
 const VAULT_ROUNDS = { kotlin: 24, swift: 6 };
 
 /** The median of the later half, when a JVM is warm. */
@@ -45,11 +45,16 @@ async function measureVault(backend: Backend, app: Command, rounds: number): Pro
   const run = (step: string, user: string, more: object) =>
     runApp(app, step, { ...backend.newDevice(user), ...more });
   const today = await run('vault', 'today', { rounds });
-  const earlier = await run('vault', 'earlier', { rounds: Math.ceil(rounds / 4), script });
+  const earlier = await run('vault', 'earlier', { rounds, script });
   const { ms } = await run('argon2id', 'hasher', { rounds, ...DEFAULT_KDF });
   return {
     ...compared('recover', today.recoverMs, earlier.recoverMs),
     ...compared('rotate', today.rotateMs, earlier.rotateMs),
+    // Shows how much of the above is left to a JVM's compilers and its collector.
+    ...(today.recoverThreadsMs && {
+      ...compared('recoverThreads', today.recoverThreadsMs, earlier.recoverThreadsMs),
+      ...compared('rotateThreads', today.rotateThreadsMs, earlier.rotateThreadsMs),
+    }),
     ...compared('argon2id', ms, Array.from({ length: rounds }, referenceArgon2Ms)),
   };
 }
