@@ -1,4 +1,3 @@
-import { messageOf } from '#protocol/trust';
 import { fail } from '../base/errors.ts';
 import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
 import type { Verify } from '../statements/signed.ts';
@@ -26,7 +25,7 @@ import {
   checkLogConsistency,
   FRESHNESS_MS,
 } from './log-checks.ts';
-import { minCosignersOf } from './old-names.ts';
+import { messageOf, minCosignersOf } from './old-names.ts';
 import type { Root } from './root.ts';
 import { openRootsWith } from './root-chain.ts';
 import { type Seen, viewOf } from './seen.ts';
