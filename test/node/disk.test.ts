@@ -108,12 +108,10 @@ test("a node skips what does not verify in a peer's feed, and learns the rest", 
   const [vote, ...votes] = record.activeRegistration.votes;
   const forged = { ...vote!, signature: vote!.signature.map((byte, i) => (i === 9 ? byte ^ 1 : byte)) };
   for (const node of [0, 1])
-    await fleet
-      .store(node)
-      .save(fay.slot, {
-        ...record,
-        activeRegistration: { ...record.activeRegistration, votes: [forged, ...votes] },
-      });
+    await fleet.store(node).save(fay.slot, {
+      ...record,
+      activeRegistration: { ...record.activeRegistration, votes: [forged, ...votes] },
+    });
   // A node that is asked for one proof checks it itself. Whole pages go out as the disk has them.
   for (const node of [0, 1])
     vi.spyOn(fleet.service(node).member, 'changes').mockImplementation((after, limit) =>

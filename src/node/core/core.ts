@@ -9,7 +9,7 @@ import { fail, type Id, NO_ID, systemRandom, toBase64url } from '#protocol/base'
 import { nodeOf } from '#protocol/fleet';
 import { requireNoTakeover, signStatement, startsId } from '#protocol/member';
 import { ALL_METHODS, slotId } from '#protocol/registration';
-import { type Message, type Signed } from '#protocol/statements';
+import type { Message, Signed } from '#protocol/statements';
 import { readWithdrawal } from '#protocol/votes';
 import type { MethodReport } from './accounts/support.ts';
 import { CounterLists } from './counters/counter-lists.ts';
