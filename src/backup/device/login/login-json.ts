@@ -8,5 +8,6 @@ export const loginJson = v.renamed(
     untilMs: v.number(),
     refresh: v.exactOptional(v.string()),
     name: v.string(),
+    endAt: v.exactOptional(v.string()),
   }),
 );

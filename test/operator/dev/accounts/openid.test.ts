@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createLocalJWKSet, jwtVerify } from 'jose';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { loginJson } from '../../../../src/backup/device/login/login-json.ts';
 import { type Provider, refreshLogin } from '../../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../../src/client/login/client-key.ts';
@@ -14,6 +15,7 @@ import {
   startAccounts,
 } from '../../../../src/operator/dev/accounts/service.ts';
 import { freePorts } from '../../../../src/operator/local/ports.ts';
+import * as v from '../../../../src/protocol/base/schema.ts';
 import { clientKeyId } from '../../../../src/protocol/registration/client-key.ts';
 
 const PAGE = 'https://app.example.org';
@@ -102,6 +104,14 @@ describe('signing in', () => {
     const { status, headers } = await fetch(login.endAt ?? '', { redirect: 'manual' });
     expect([status, headers.get('location')]).toEqual([303, BACK]);
     expect(await refreshLogin(provider, key, login)).toBeUndefined();
+  });
+
+  it('is stored whole, with its logout URL', async () => {
+    const { login } = await signIn();
+    const { accessToken, ...rest } = login;
+    const stored = v.encode(loginJson, login);
+    expect(stored).toEqual({ ...rest, pass: accessToken, endAt: expect.any(String) });
+    expect(v.parse(loginJson, stored)).toEqual(login);
   });
 
   it('never redirects to another site after sign-out', async () => {
