@@ -91,12 +91,19 @@ function reading(
   const note = (_: Id, count: number) => {
     behind = count;
   };
+  const dropped = vi.fn();
   const how = { intervalMs: INTERVAL_MS, limitMs: 5000, vary: (ms: number) => ms, behind: note };
-  const turn = catchUpTask(body, floor, peer, { ...how, isUrgent: () => false, backlog: {}, ...more });
+  const turn = catchUpTask(body, floor, peer, {
+    ...how,
+    dropped,
+    isUrgent: () => false,
+    backlog: {},
+    ...more,
+  });
   const later = (ms: number) => {
     nowMs += ms;
   };
-  return { turn: () => turn(never), traces, taught, later, behind: () => behind };
+  return { turn: () => turn(never), traces, taught, later, dropped, behind: () => behind };
 }
 
 const changesFrom = (after: number, count: number) =>
@@ -334,6 +341,7 @@ test.each(['token-full', 'timeout'] as const)(
     const full = reading(feed, (slot) => (slot === slotOf(2) ? (answers.pop() ?? 'token-full') : undefined));
     for (const _ of [1, 2, 3]) await full.turn();
     expect(full.taught).toEqual([slotOf(1), slotOf(3)]);
+    expect(full.dropped).toHaveBeenCalledOnce();
     const withRoom = reading(feed, () => undefined);
     await withRoom.turn();
     expect(withRoom.taught).toContain(slotOf(2));

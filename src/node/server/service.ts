@@ -57,6 +57,8 @@ export class NodeService implements ServicePort, ServerPort {
   readonly #progress: RepairProgress;
   /** Runs while this node heals. */
   #healing: Loop | undefined;
+  /** It stays until the next start, because only that reads those records again. */
+  #droppedRecords: Health['droppedRecords'];
 
   constructor(dependencies: ServiceDependencies) {
     this.fleet = dependencies.fleet;
@@ -87,7 +89,10 @@ export class NodeService implements ServicePort, ServerPort {
       this.#healing?.wake();
     };
     const isUrgent = () => this.#healing !== undefined;
-    const options = { intervalMs, limitMs, vary: jitter(random), behind, isUrgent, backlog: {} };
+    const dropped = (): void => {
+      this.#droppedRecords ??= this.#healing === undefined ? 'in-service' : 'while-healing';
+    };
+    const options = { intervalMs, limitMs, vary: jitter(random), behind, dropped, isUrgent, backlog: {} };
     for (const peer of this.members.others)
       this.#tasks.start('catch-up', catchUpTask(this.#dependencies, this.members, peer, options), intervalMs);
     this.#healing = healing && this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
@@ -103,8 +108,12 @@ export class NodeService implements ServicePort, ServerPort {
     const read = behind.filter((changes) => changes === 0).length;
     if (read < needed) return this.#timing.rejoinIntervalMs;
     this.#progress.update(0);
-    await healing.done();
-    this.#dependencies.logEvent('healed', { read });
+    // Without all records, the next start heals on. The member votes meanwhile, because the other accounts need it,
+    // and its token has never voted on a slot for which it has no room.
+    if (this.#droppedRecords === undefined) {
+      await healing.done();
+      this.#dependencies.logEvent('healed', { read });
+    }
     await this.#dependencies.core.healed();
     this.#healing = undefined;
     return undefined;
@@ -181,6 +190,7 @@ export class NodeService implements ServicePort, ServerPort {
       peers,
       ...(healing && { repairs: [healing] }),
       ...(recordsToFetch && { recordsToFetch }),
+      ...(this.#droppedRecords && { droppedRecords: this.#droppedRecords }),
     };
   }
 

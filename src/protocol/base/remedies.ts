@@ -15,6 +15,8 @@ const OF_TROUBLES = {
   'certificate-expired': RENEW_CERTIFICATE,
   'shares-lost':
     'If the old token still exists, keep it. Run "holdfast operator shares". To accept the loss, set "lostSharesAccepted" to that number.',
+  'records-dropped':
+    'Move the counters of the node to its disk ("countersDir"), or free space there. Then restart its server. Until then, heal or replace no other node.',
   'certificate-ends': RENEW_CERTIFICATE,
   'token-fills':
     'Add "node: { countersDir: /var/lib/holdfast/core/counters }" to the deployment file, and run "holdfast deploy generate". Then install the hosts again, one at a time.',

@@ -31,6 +31,7 @@ export function stateProblem(node: NodeState) {
   const isExplained = !node.ready && names.some(explainsOutage);
   // A server that has not started yet knows nothing of its token.
   const isStarted = !names.some((name) => name.startsWith('waits-for-'));
+  const mayLackOnlyRecords = names.includes('records-dropped') && !names.includes('peer-unreachable');
   const checks = [
     ['node-silent', node.silent !== undefined],
     ['token-unavailable', node.token === false && isStarted],
@@ -39,7 +40,7 @@ export function stateProblem(node: NodeState) {
     ['quarantined', node.membership === 'quarantined'],
     ['replaced', node.membership === 'replaced'],
     ['starting', node.membership === 'starting'],
-    ['too-few-peers', !node.ready],
+    ['too-few-peers', !node.ready && !mayLackOnlyRecords],
     ['metrics-unreadable', node.metricsFault !== undefined],
     ['token-full', node.hasRoom === false],
     ['catching-up', (node.behind ?? 0) > 0],

@@ -1,7 +1,10 @@
 /** Healing ends only when n-q+1 feeds are read to their heads (src/node/server/service.ts). */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { type NodeHealth, readinessOf, troublesIn } from '../../../src/node/server/http/readiness.ts';
 import { NodeService, type ServiceDependencies } from '../../../src/node/server/service.ts';
-import type { Id } from '../../../src/protocol/base/bytes.ts';
+import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { type Code, fail } from '../../../src/protocol/base/errors.ts';
+import { stateProblem } from '../../../src/protocol/codec/node-state.ts';
 import type { ChangePage } from '../../../src/protocol/quorum/record.ts';
 import { Bench } from '../../protocol/quorum/bench.ts';
 
@@ -10,13 +13,10 @@ afterEach(() => void vi.useRealTimers());
 
 const atHead = async (): Promise<ChangePage> => ({ changes: [], next: 0, head: 0 });
 
-test.each([
-  ['does not answer', () => Promise.reject(new Error('nothing listens'))],
-  ['has one more change', async () => ({ changes: [], next: 0, head: 1 })],
-])('a node of three goes on healing while one peer %s', async (_, unread) => {
+/** @param refusal what the core says to each record */
+async function startHealing(lastFeed: (after: number) => Promise<ChangePage>, refusal: Code = 'malformed') {
   const { fleet } = new Bench();
   const [self, , last] = fleet.nodes.map(({ id }) => id);
-  let lastFeed: () => Promise<ChangePage> = unread;
   const steps: string[] = [];
   const service = new NodeService({
     fleet,
@@ -28,14 +28,72 @@ test.each([
       return () => clearTimeout(timeout);
     },
     peers: { at: (node: Id) => ({ changes: node === last ? lastFeed : atHead }) },
-    core: { requests: 0, start: vi.fn(), cursor: async () => 0, healed: () => steps.push('votes') },
+    core: {
+      requests: 0,
+      start: vi.fn(),
+      cursor: async () => 0,
+      keepCursor: vi.fn(),
+      member: { learn: async () => fail(refusal, 'as the test says') },
+      health: async () => ({ peerMeasurements: new Map(), store: true, membership: 'voting' }),
+      healed: () => steps.push('votes'),
+    },
     healing: { done: () => steps.push('done') },
   } as unknown as ServiceDependencies);
   await service.start();
+  onTestFinished(() => service.close());
+  return { service, steps };
+}
+
+test.each([
+  ['does not answer', () => Promise.reject(new Error('nothing listens'))],
+  ['has one more change', async () => ({ changes: [], next: 0, head: 1 })],
+])('a node of three goes on healing while one peer %s', async (_, unread) => {
+  let lastFeed: () => Promise<ChangePage> = unread;
+  const { steps } = await startHealing(() => lastFeed());
   await vi.advanceTimersByTimeAsync(60_000);
   expect(steps).toEqual([]);
   lastFeed = atHead;
   await vi.advanceTimersByTimeAsync(600_000);
   expect(steps).toEqual(['done', 'votes']);
-  await service.close();
+});
+
+/** What `/ready` and doctor say, if nothing else is wrong with the node. */
+async function shownBy(vault: NodeService) {
+  const state = await readinessOf({
+    vault,
+    token: { state: 'up' },
+    tenants: { accountServices: () => [], notices: () => [] },
+    clock: () => 0,
+    stopping: () => false,
+    clocks: { aheadMs: new Map() },
+    deaf: () => undefined,
+    surroundings: { certificate: { endsMs: 1, lifeMs: 1 }, descriptorsUsed: 0 },
+    publication: {},
+  } as unknown as NodeHealth);
+  return { ready: state.ready, troubles: troublesIn(state), otherProblem: stateProblem(state) };
+}
+
+const oneRecord = async (after: number): Promise<ChangePage> => ({
+  changes: after === 0 ? [{ cursor: 1, slot: NO_ID, proof: {} }] : [],
+  next: 1,
+  head: 1,
+});
+
+test.each([
+  ['token-full', ['votes'], { ready: false, troubles: ['records-dropped'] }],
+  ['not-certified', ['done', 'votes'], { ready: true, troubles: [] }],
+] as const)('after a record that is refused with %s, the steps are %j', async (code, expected, shown) => {
+  const { service, steps } = await startHealing(oneRecord, code);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(steps).toEqual(expected);
+  expect(await shownBy(service)).toEqual(shown);
+});
+
+test('a token that fills up later does not undo the healing', async () => {
+  let feed: typeof oneRecord = atHead;
+  const { service } = await startHealing((after) => feed(after), 'token-full');
+  await vi.advanceTimersByTimeAsync(60_000);
+  feed = oneRecord;
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(await shownBy(service)).toEqual({ ready: true, troubles: ['records-dropped'] });
 });

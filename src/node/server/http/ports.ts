@@ -21,6 +21,8 @@ import type { MemberHealth } from '../../core/ports.ts';
 export interface Health extends Omit<MemberHealth, 'peerMeasurements'> {
   /** Lost records that a peer may still bring. */
   readonly recordsToFetch?: number;
+  /** When the token first had no room for a peer's record. */
+  readonly droppedRecords?: 'while-healing' | 'in-service';
   readonly peers: readonly {
     readonly node: Id;
     /**

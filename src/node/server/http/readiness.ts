@@ -101,10 +101,12 @@ export async function readinessOf(node: NodeHealth): Promise<Readiness> {
 const lacksShares = ({ lostSharesAccepted = 0 }: NodeHealth, { lostShares = 0 }: Health): boolean =>
   lostShares > lostSharesAccepted;
 
-/** Damage to one account must not take all nodes out of service. */
+/** Neither damage to one account, nor tokens that fill up together, must take all nodes out of service. */
 function lacksWhatPeersHave({ lostSharesAccepted = 0 }: NodeHealth, health: Health): boolean {
-  const { lostShares = 0, lostKeys = 0, recordsToFetch = 0 } = health;
-  return lostShares - lostKeys > lostSharesAccepted || recordsToFetch > 0;
+  const { lostShares = 0, lostKeys = 0, recordsToFetch = 0, droppedRecords } = health;
+  return (
+    lostShares - lostKeys > lostSharesAccepted || recordsToFetch > 0 || droppedRecords === 'while-healing'
+  );
 }
 
 const tell = (what: Trouble, message: string): string => `${what}: ${message}`;
@@ -126,6 +128,9 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
     ...(node.token.isDiskFull ? [tell('disk-full', 'the counters take no writes')] : []),
     ...(lacksShares(node, health)
       ? [tell('shares-lost', `shares that this token lacks, and an earlier one had: ${health.lostShares}`)]
+      : []),
+    ...(health.droppedRecords
+      ? [tell('records-dropped', 'the token had no room for records of its peers')]
       : []),
     ...hostTroubles(node),
     ...(node.token.pinNotStored ? [tell('pin-not-stored', node.token.pinNotStored)] : []),

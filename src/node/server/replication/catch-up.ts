@@ -22,6 +22,8 @@ export interface CatchUpOptions {
 
   /** Called after each page with the number of changes that are left. */
   readonly behind: (peer: Id, changes: number) => void;
+  /** Called when a full token refuses a verified record. That is not among the changes that are left. */
+  readonly dropped: () => void;
   /** Whether this member cannot vote before it has read the feed. */
   readonly isUrgent: () => boolean;
   /** Shared by the tasks of all peers: whose feed brings whole pages of new proofs now, and the work on its page. */
@@ -132,11 +134,16 @@ export function catchUpTask(
     deferred.set(slot, Math.min(cursor, deferred.get(slot) ?? cursor));
   };
 
+  const drop = (cursor: number): void => {
+    firstWithoutRoom = Math.min(firstWithoutRoom, cursor);
+    options.dropped();
+  };
+
   const retryDeferred = async (signal: AbortSignal): Promise<void> => {
     for (const [slot, cursor] of [...deferred]) {
       const proof = await members.at(peer, signal).proofOf(slot);
       const outcome = proof && (await learn(slot, proof));
-      if (outcome === 'noRoom') firstWithoutRoom = Math.min(firstWithoutRoom, cursor);
+      if (outcome === 'noRoom') drop(cursor);
       if (outcome !== 'busy') deferred.delete(slot);
     }
   };
@@ -158,7 +165,7 @@ export function catchUpTask(
       const outcome = summary === undefined ? await learn(slot, proof) : 'known';
       outcomes[outcome] += 1;
       if (outcome === 'busy') defer(slot, cursor);
-      if (outcome === 'noRoom') firstWithoutRoom = Math.min(firstWithoutRoom, cursor);
+      if (outcome === 'noRoom') drop(cursor);
       return outcome === 'learnt';
     };
     // An objection verifies under the key of another slot, which an earlier change may bring and a later one
