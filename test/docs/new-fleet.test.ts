@@ -214,19 +214,22 @@ describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
     await expectRefusal(first, command, 'no recent snapshot');
     const snapshot = 'rm -f moved.snapshot; holdfast deploy snapshot moved.snapshot';
     await expect.poll(async () => (await second.try(snapshot)).code, PATIENT).toBe(0);
+    const counting = first.try(command, first.room.person);
+    await expect.poll(() => first.screen, PATIENT).toContain('Now stop');
+    await first.stop();
+    const counted = await counting;
+    expectShown(counted.screen, ['from after the old nodes stopped']);
+    await second.type(snapshot);
     let asked = 0;
-    const cut = first.try(command, (shown) => {
+    const { screen } = await first.try(command, (shown) => {
       if (asked === 2) return undefined;
       if (shown.includes('no node has run since') && shown.endsWith('> ')) asked += 1;
       return asked === 2 ? '\x03' : first.room.person(shown);
     });
-    await expect.poll(() => first.screen, PATIENT).toContain('Now stop');
-    await first.stop();
-    const { screen } = await cut;
     expect(asked, screen).toBe(2);
     first.room.excuses = /interrupt/;
     const rest = await first.type(command, first.room.person);
-    expectShown(screen + rest, RETIRE.lines.slice(0, isPinned ? undefined : 3));
+    expectShown(counted.screen + rest, RETIRE.lines.slice(0, isPinned ? undefined : 3));
     await (isPinned ? second.install() : publish(first));
     await bob.restore();
     const dave = device('dave');

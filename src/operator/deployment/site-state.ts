@@ -1,5 +1,5 @@
 /** Asks a site's node at its public address, which every deployment file has. */
-import { HttpClient } from '#platform/http';
+import { HttpClient, type HttpResponse } from '#platform/http';
 import { decodeText, nodeStatement } from '#protocol/api';
 import { type Id, systemRandom, toHex } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
@@ -11,15 +11,31 @@ import { readAuthority } from './layout.ts';
 
 const ANSWER_MS = 10_000;
 
-/** @returns undefined unless it answers with status 200 */
-async function ask({ at, tls, sites }: Deployment, name: string, path: string): Promise<string | undefined> {
+type Outcome = HttpResponse<Buffer> | 'refused' | 'unreachable';
+
+async function request({ at, tls, sites }: Deployment, name: string, path: string): Promise<Outcome> {
   const url = sites.find((site) => site.name === name)?.url;
-  if (url === undefined || isExample(hostOf(url))) return undefined;
+  if (url === undefined || isExample(hostOf(url))) return 'unreachable';
   const ca = tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile');
   const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
-  const answer = await client.read(`${url}${path}`).catch(() => undefined);
+  const outcome = await client
+    .read(`${url}${path}`)
+    .catch(
+      ({ code }: NodeJS.ErrnoException): Outcome => (code === 'ECONNREFUSED' ? 'refused' : 'unreachable'),
+    );
   await client.close();
-  return answer?.status === 200 ? answer.body.toString() : undefined;
+  return outcome;
+}
+
+/** @returns undefined unless it answers with status 200 */
+async function ask(deployment: Deployment, name: string, path: string): Promise<string | undefined> {
+  const outcome = await request(deployment, name, path);
+  return typeof outcome === 'object' && outcome.status === 200 ? outcome.body.toString() : undefined;
+}
+
+/** Whether its host says that nothing listens. A node that is only out of reach may still serve others. */
+export async function isStopped(deployment: Deployment, name: string): Promise<boolean> {
+  return (await request(deployment, name, '/ready')) === 'refused';
 }
 
 /** A ready node has a token that works, and a quorum in reach. Silence proves nothing. */

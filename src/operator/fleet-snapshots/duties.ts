@@ -58,9 +58,12 @@ export async function snapshotDuties(
   ];
 }
 
-/** The sites whose present spare opens a snapshot that is not overdue. */
-export async function sitesWithRecentSnapshot(endpoints: readonly Endpoint[]): Promise<string[]> {
-  const sinceMs = Date.now() - KINDS.snapshotMs.days * DAY_MS;
+/** The sites whose present spare opens a snapshot that is not overdue, and began after `afterMs`. */
+export async function sitesWithRecentSnapshot(
+  endpoints: readonly Endpoint[],
+  afterMs: number,
+): Promise<string[]> {
+  const sinceMs = Math.max(afterMs, Date.now() - KINDS.snapshotMs.days * DAY_MS);
   const sites = (await askAll(endpoints, '/snapshots', siteAges)).flat();
   return sites.filter(({ snapshotMs }) => snapshotMs > sinceMs).map(({ name }) => name);
 }

@@ -17,12 +17,13 @@ import { firstParameters } from '../../../src/operator/deployment/first-ceremony
 import { readFleetLineage } from '../../../src/operator/deployment/fleet-lineage/lineage.ts';
 import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/fleet-lineage/links.ts';
 import {
+  dropLastCount,
   retirementParameters,
   setOutdatedAside,
 } from '../../../src/operator/deployment/fleet-lineage/retirement.ts';
 import { requireCompatible } from '../../../src/operator/deployment/fleet-lineage/rules.ts';
 import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
-import { isReady } from '../../../src/operator/deployment/site-state.ts';
+import { isReady, isStopped } from '../../../src/operator/deployment/site-state.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
@@ -132,12 +133,14 @@ test("whatever is edited or lost, no command drops a fleet or changes a node's e
 
 /** Gives each site a metrics listener. @returns what these report, for the test to change */
 async function serveCounts(name: string) {
-  const reported = { moved: 0, lostRecords: 0, snapshotMs: 0 };
+  const reported = { moved: 0, lostRecords: 0, snapshotMs: 0, countsLeft: Number.POSITIVE_INFINITY };
   const { sites } = contentOf(name);
   const { nodes } = (await loaded(name)).ceremonies.entry.fleets[0]!;
   for (const site of sites) {
     const node = nodes.find((one) => one.name === site.name)!.id;
     const server = createServer(({ url = '' }, response) => {
+      if (reported.countsLeft <= 0) return void response.destroy();
+      if (url === '/shares') reported.countsLeft -= 1;
       const pages: Record<string, object> = {
         '/snapshot/restoreState': {
           node,
@@ -177,6 +180,45 @@ test('a retirement is refused while the old snapshots may have the last copy of 
   await retire({ ...options, acceptRisk: true });
   old.moved = 1;
   await expect(retire(options)).rejects.toThrow('keys that have not moved: 1');
+});
+
+test.each([true, false])(
+  'no token is destroyed before a later snapshot, or while the nodes are only out of reach (seen stopped: %s)',
+  async (isSeen) => {
+    const { deployment } = await loaded('old');
+    vi.mocked(isReady).mockImplementation(async (_, name) => name.startsWith('new'));
+    vi.mocked(isStopped).mockImplementation(
+      async (_, name) => name === 'old-0' || (isSeen && name === 'old-1'),
+    );
+    onTestFinished(() => {
+      for (const mocked of [isReady, isStopped]) vi.mocked(mocked).mockReset();
+      dropLastCount(deployment);
+    });
+    Object.assign(await serveCounts('old'), { moved: 2, countsLeft: 3 });
+    const successor = await serveCounts('new');
+    successor.snapshotMs = Date.now() - 1000;
+    const options = { file: deployment.file, lost: ['old-0', 'old-1', 'old-2'], prompter };
+    await expect(retire(options)).rejects.toThrow('from after the old nodes stopped');
+    successor.snapshotMs = Date.now() + 1;
+    vi.mocked(isStopped).mockResolvedValue(true);
+    const again = retire({ ...options, check: true });
+    await (isSeen ? again : expect(again).rejects.toThrow('old-1, old-2 went out of reach'));
+    await retire({ ...options, check: true, abandon: 'unknown' });
+  },
+);
+
+test('only a refused connection shows that a node has stopped', async () => {
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const { deployment } = await loaded('old');
+  const site = {
+    ...deployment.sites[0]!,
+    url: `https://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  };
+  const ask = () => isStopped({ ...deployment, sites: [site] }, site.name);
+  const whileBroken = await ask();
+  await once(server.close(), 'close');
+  expect([whileBroken, await ask()]).toEqual([false, true]);
 });
 
 test('a retirement that cannot open its tokens begins again without them', async () => {

@@ -27,6 +27,8 @@ export const lastCount = v.strictObject({
   left: v.union([v.int(0), v.literal('unknown')]),
   /** When the last node stopped answering. */
   stopped: v.isoTime(),
+  /** The sites that were not seen stopped then, if they are a quorum. */
+  unreachable: v.exactOptional(v.array(v.string())),
 });
 export type LastCount = v.Output<typeof lastCount>;
 

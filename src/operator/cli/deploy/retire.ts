@@ -33,6 +33,7 @@ import {
   saveLastCount,
   setOutdatedAside,
 } from '../../deployment/fleet-lineage/retirement.ts';
+import { possibleQuorum, stopRisks } from '../../deployment/fleet-lineage/stop-risks.ts';
 import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
@@ -58,7 +59,10 @@ export function defineRetire(command: Command): void {
   command
     .option('--abandon <keys>', 'destroy up to this many keys that have not moved, or "unknown"', parseLeft)
     .option('--lost <token...>', 'tokens and spares that are dead, or whose cards are lost')
-    .option('--accept-risk', 'go on although a later fleet lacks a node, records or a recent snapshot')
+    .option(
+      '--accept-risk',
+      'go on although a later fleet lacks a node, records or a recent snapshot, or the old nodes are out of reach',
+    )
     .option('--metrics <url...>', METRICS_HELP)
     .action(retire);
 }
@@ -89,7 +93,7 @@ export async function retire(options: RetireOptions): Promise<void> {
   let count = readLastCount(deployment);
   const left = count?.left ?? (await firstCount(context, listeners, excused, options));
   requireAbandoned(left, options.abandon);
-  await requireSafeSuccessors(lineage, options);
+  await requireNoRisk(lineage, count, options);
   if (options.check) return hold(context, RETIREMENT, parametersFor(left), options);
 
   if (count === undefined) {
@@ -99,9 +103,12 @@ export async function retire(options: RetireOptions): Promise<void> {
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
     count = now(await countUntilStopped(fleet, left, options.abandon));
+    const unreachable = await possibleQuorum(context);
+    if (unreachable !== undefined) count = { ...count, unreachable };
     // Otherwise a machine that has lost its network would take the nodes for stopped.
     await requireWorkingSuccessor(lineage);
     saveLastCount(deployment, count);
+    await requireNoRisk(lineage, count, options);
   }
   setOutdatedAside(context, lost, count);
   const current = { ...context, ceremonies: new CeremonyHistory(deployment) };
@@ -138,12 +145,18 @@ async function requireWorkingSuccessor(lineage: FleetLineage): Promise<void> {
     );
 }
 
-async function requireSafeSuccessors(lineage: FleetLineage, { acceptRisk }: RetireOptions): Promise<void> {
-  const risks = await successorRisks(lineage);
+/** @param count undefined while the old nodes run */
+async function requireNoRisk(
+  lineage: FleetLineage,
+  count: LastCount | undefined,
+  { acceptRisk, abandon }: RetireOptions,
+): Promise<void> {
+  const risks = await successorRisks(lineage, count?.stopped);
+  if (count !== undefined && abandon !== 'unknown') risks.push(...(await stopRisks(lineage.own, count)));
   if (risks.length > 0 && !acceptRisk)
     fail(
       'not-allowed',
-      `${risks.join('\n')}\nThe old snapshots may have the last copy of keys that have moved. To give them up, add --accept-risk`,
+      `${risks.join('\n')}\nThe old fleet may have the last copy of some keys. Mend that and run this again, or add --accept-risk`,
     );
   for (const risk of risks) say(`warning: ${risk}`);
 }

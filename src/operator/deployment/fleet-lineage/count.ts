@@ -17,7 +17,7 @@ import type { Deployment } from '../deployment.ts';
 import { CEREMONIES, SNAPSHOT_SECRET } from '../layout.ts';
 import { reachSites } from '../node-access.ts';
 import { unfinishedRestore } from '../restore/progress.ts';
-import { isReady, runningEntry, servedEntry } from '../site-state.ts';
+import { isReady, isStopped, runningEntry, servedEntry } from '../site-state.ts';
 import { isPinned } from '../snapshots.ts';
 import { nodeEntryOf } from './entries.ts';
 import { type Folder, readFleetLineage, shortId } from './lineage.ts';
@@ -91,6 +91,9 @@ export const readySites = ({ deployment }: Folder): Promise<string[]> =>
 
 export const runningSites = ({ deployment }: Folder): Promise<string[]> =>
   sitesWhere(deployment, async (name) => (await runningEntry(deployment, name)) !== undefined);
+
+export const sitesNotSeenStopped = ({ deployment }: Folder): Promise<string[]> =>
+  sitesWhere(deployment, async (name) => !(await isStopped(deployment, name)));
 
 /** The sites that do not show the fleets and states of this lineage, also the unreachable ones. */
 export function outdatedSites(folder: Folder): Promise<string[]> {

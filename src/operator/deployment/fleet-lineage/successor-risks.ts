@@ -4,12 +4,15 @@ import { sitesWithRecentSnapshot } from '../../fleet-snapshots/duties.ts';
 import { countRemaining, listedFleet, listenersOf } from './count.ts';
 import { type FleetLineage, type Folder, shortId, takesUsers } from './lineage.ts';
 
-/** @returns why keys may not be safe in the later fleets */
-export async function successorRisks({ later }: FleetLineage): Promise<string[]> {
-  return (await Promise.all(later.filter(takesUsers).map(risksOf))).flat();
+/**
+ * @param stopped when the old nodes stopped, if they have. Keys could move until then.
+ * @returns why keys may not be safe in the later fleets
+ */
+export async function successorRisks({ later }: FleetLineage, stopped?: string): Promise<string[]> {
+  return (await Promise.all(later.filter(takesUsers).map((folder) => risksOf(folder, stopped)))).flat();
 }
 
-async function risksOf(folder: Folder): Promise<string[]> {
+async function risksOf(folder: Folder, stopped?: string): Promise<string[]> {
   const risks: string[] = [];
   const listeners = await listenersOf(folder);
   // A count fails if a node is unreachable or has lost records.
@@ -18,10 +21,12 @@ async function risksOf(folder: Folder): Promise<string[]> {
     risks.push(error.message);
   });
   const { fleet, nodes } = listedFleet(folder);
-  const saved = await sitesWithRecentSnapshot(listeners.flatMap(({ endpoint }) => endpoint ?? []));
+  const endpoints = listeners.flatMap(({ endpoint }) => endpoint ?? []);
+  const saved = await sitesWithRecentSnapshot(endpoints, stopped === undefined ? 0 : Date.parse(stopped));
+  const since = stopped === undefined ? '' : `, from after the old nodes stopped at ${stopped}`;
   if (nodes.filter(({ name }) => saved.includes(name)).length < fleet.quorum)
     risks.push(
-      `fleet ${shortId(folder)} shows no recent snapshot that its spares can restore: run "holdfast deploy snapshot" in ${folder.deployment.folder}`,
+      `fleet ${shortId(folder)} shows no recent snapshot that its spares can restore${since}: run "holdfast deploy snapshot" in ${folder.deployment.folder}`,
     );
   return risks;
 }
