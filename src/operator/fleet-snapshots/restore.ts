@@ -1,6 +1,7 @@
 /** Sends an approved snapshot to the nodes, and waits until they vote. It may be cut short and run again. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fail } from '#protocol/base';
+import type { FleetSnapshot } from '#protocol/fleet-snapshots';
 import type { SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 
@@ -14,8 +15,9 @@ export async function restoreSnapshot(
   path: string,
   nodes: readonly SnapshotNode[],
   say: (line: string) => void,
-): Promise<void> {
-  const { digest, parts, entryFleet } = await scanSnapshot(path);
+): Promise<FleetSnapshot> {
+  const scanned = await scanSnapshot(path);
+  const { digest, parts, entryFleet } = scanned;
   const { quorum } = entryFleet.fleet;
   if (nodes.length < quorum) fail('no-quorum', `a restore needs ${quorum} running nodes`);
   const pending: SnapshotNode[] = [];
@@ -51,4 +53,5 @@ export async function restoreSnapshot(
         );
       await sleep(POLL_MS);
     }
+  return scanned;
 }

@@ -8,6 +8,8 @@ import { join } from 'node:path';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { SlotIndex } from '../../../src/node/core/counters/slot-index.ts';
+import { endRestore } from '../../../src/operator/cli/operator/snapshot.ts';
+import { restoreSnapshot } from '../../../src/operator/fleet-snapshots/restore.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 import { Person } from '../person.ts';
 import { Disaster } from './disaster.ts';
@@ -136,6 +138,18 @@ test('after a restore no lost account looks empty, and the other key opens', asy
       code: 'record-lost',
     });
   expect(await intact.recover('right')).toMatchObject({ kind: 'opened' });
+});
+
+test('the restore ends with exit code 9, also when it is repeated', async () => {
+  onTestFinished(() => {
+    process.exitCode = undefined;
+  });
+  const running = disaster.running.map((site) => disaster.fleet.node(site));
+  const restored = await restoreSnapshot(disaster.fleet.file, running, () => undefined);
+  endRestore({ ...restored, lostRecords: 0 });
+  expect(process.exitCode).toBeUndefined();
+  endRestore(restored);
+  expect(process.exitCode).toBe(9);
 });
 
 test('a record that a device brings back opens, with no more guesses than it had', async () => {

@@ -43,7 +43,7 @@ const accounts: { name: string; passcode: string; left: number }[] = [];
 const later = new Map<string, Proof>();
 
 const nodes = (): SnapshotNode[] => SPARES.map((site) => fleet.node(site, next));
-const restore = (at = nodes()): Promise<void> => restoreSnapshot(fleet.file, at, () => undefined);
+const restore = (at = nodes()): Promise<unknown> => restoreSnapshot(fleet.file, at, () => undefined);
 const deposit = async (at: TestFleet, name: string, passcode: string) =>
   (await Person.of(at, name)).deposit(passcode, KEY);
 const recover = async (name: string, passcode: string) => (await Person.of(next, name)).recover(passcode);

@@ -19,7 +19,7 @@ import { planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots
 import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
 import { publish, refresh } from '../../publish/publish.ts';
 import { runPublishing } from '../operator/publish.ts';
-import { RESTORED, showPlan } from '../operator/snapshot.ts';
+import { endRestore, showPlan } from '../operator/snapshot.ts';
 import { isApproved } from './publishing.ts';
 import { type RestoreOptions, RestoreRun } from './restore-run.ts';
 import { startSpares } from './restore-takeover.ts';
@@ -143,7 +143,7 @@ async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
   }
   run.record(plan, 'finished');
 
-  print(RESTORED);
+  endRestore(run.request.snapshot);
   if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(run.context));
   // Later nodes end it by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))

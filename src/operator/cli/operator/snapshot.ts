@@ -17,7 +17,6 @@ import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
 import { type Taken, takeSnapshot } from '../../fleet-snapshots/take.ts';
 import { selectFleet } from './select-fleet.ts';
 
-export const RESTORED = 'The fleet is restored. Take a new snapshot as soon as its new spares are current.';
 const SECRET_HELP = 'the secret whose SHA-256 the nodes have as "snapshotSecretDigest"';
 const ACCESS =
   '--secret-file snapshot.secret --metrics http://10.0.1.5:9464 http://10.0.2.5:9464 http://10.0.3.5:9464';
@@ -115,8 +114,7 @@ function restore(): Command {
   )
     .argument('<file>', 'the snapshot')
     .action(async (file: string, access: NodeAccess) => {
-      await restoreSnapshot(file, snapshotNodes(access), say);
-      print(RESTORED);
+      endRestore(await restoreSnapshot(file, snapshotNodes(access), say));
     });
 }
 
@@ -136,6 +134,15 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
       `It lacks records that the nodes have lost: ${taken.lostRecords}. Keep the last snapshot that lacked none too.`,
     );
   if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
+}
+
+export function endRestore({ lostRecords }: FleetSnapshot): void {
+  print('The fleet is restored. Take a new snapshot as soon as its new spares are current.');
+  if (lostRecords === 0) return;
+  say(
+    `Records that the snapshot lacks, because the nodes had lost them: ${lostRecords}. Keep the older snapshots, and ask people to run "holdfast status" on their devices.`,
+  );
+  process.exitCode = EXIT.incomplete;
 }
 
 export function showPlan(
