@@ -125,6 +125,8 @@ describe.each(['pinned', 'over-the-air'] as const)('a fleet that is %s', { timeo
   test('comes back from two spares, once that is approved', async () => {
     await onDevice('laptop', ['rotate'], { passcode, 'new-passcode': ROTATED });
     await fleet.kill(1, 2, 3);
+    const mistyped = await holdfast('dev', 'start-spare', 'node-1', 'node-9', '--dir', fleet.folder);
+    expect(mistyped.err).toContain('node-9 is no node');
     await type('dev', 'start-spare', 'node-1', 'node-2', '--dir', fleet.folder);
     const restore = ['operator', 'restore', at('snapshot'), ...access(2)];
     expect((await holdfast(...restore)).err).toContain('approves no restore');

@@ -94,12 +94,16 @@ export function replaceNode(
 export function startSpares(folder: string, names: readonly string[], output: Output): Promise<void> {
   const layout = requireLayout(folder);
   return withFolderLock(folder, async () => {
-    for (const name of new Set(names)) {
+    // Check all first. After a refusal halfway, the same command would discard the spares that have taken over.
+    const checked = [...new Set(names)].map((name) => {
       const site = siteOf(folder, name);
       const member = memberOf(layout, name);
       if (site.spares === 0) fail('not-allowed', `${name} has no spare`);
       if (pidOf(member) !== undefined)
         fail('not-allowed', `${name} runs. To give up its token and store: holdfast dev stop ${name}`);
+      return { site, member };
+    });
+    for (const { site, member } of checked) {
       await holdCeremony(layout, site, false, output);
       await startMember(layout, member);
     }
