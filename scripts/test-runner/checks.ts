@@ -1,5 +1,7 @@
 /** The static checks: types, lint, import directions and dead code. */
 import { execFile } from 'node:child_process';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 export interface CheckResult {
   readonly name: string;
@@ -26,6 +28,21 @@ export async function runChecks(signal: AbortSignal): Promise<CheckResult[]> {
     results.push(result);
   }
   return results;
+}
+
+const SAVED = 'checks.json';
+
+export function saveChecks(folder: string, results: readonly CheckResult[]): void {
+  writeFileSync(join(folder, SAVED), JSON.stringify(results));
+}
+
+/** Checks without a saved result have not passed. */
+export function readChecks(folder: string): CheckResult[] {
+  try {
+    return JSON.parse(readFileSync(join(folder, SAVED), 'utf8')) as CheckResult[];
+  } catch {
+    return Object.keys(CHECKS).map((name) => checkFrom(name, ['not run to its end']));
+  }
 }
 
 /** For a check that needs no program. */

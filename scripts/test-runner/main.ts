@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type CheckResult, checkFrom, runChecks } from './checks.ts';
+import { type CheckResult, checkFrom, readChecks, runChecks, saveChecks } from './checks.ts';
 import { parseOptions } from './options.ts';
 import { RESULTS, readResult, whyNotPassed } from './results.ts';
 import { currentRevision } from './revision.ts';
@@ -64,18 +64,33 @@ async function runFiles(files: readonly string[], resultsFolder: string): Promis
   return runs.every(Boolean);
 }
 
+const includesChecks = (files: readonly string[]): boolean =>
+  options.runsChecks && files.length === suiteFiles.length;
+
+const checkSuites = (): CheckResult => checkFrom('every test file has a suite', tableErrors());
+
+async function runAndSaveChecks(resultsFolder: string): Promise<CheckResult[]> {
+  const checks = await runChecks(signal);
+  if (options.resumes && !signal.aborted && currentRevision() === revision) saveChecks(resultsFolder, checks);
+  return checks;
+}
+
+function report(files: readonly string[], resultsFolder: string): Omit<Outcome, 'results'> {
+  const saved = includesChecks(files) ? readChecks(resultsFolder) : [];
+  return { checks: [...saved, checkSuites()], hasSucceeded: true };
+}
+
 async function run(files: readonly string[], resultsFolder: string): Promise<Omit<Outcome, 'results'>> {
   const pending = files.filter((file) => whyNotPassed(readResult(resultsFolder, file)) !== undefined);
   if (options.resumes)
     console.log(`${pending.length} of ${files.length} files have yet to pass on ${revision}.`);
-  const checking = options.runsChecks && files.length === suiteFiles.length ? runChecks(signal) : [];
+  const checking = includesChecks(files) ? runAndSaveChecks(resultsFolder) : [];
   // With --all, the files that do not need a missing tool are still worth their run.
   const hasTools = await installTools(pending, options.isStrict && !options.resumes, signal);
   const hasSucceeded = (hasTools || options.resumes) && (await runFiles(pending, resultsFolder));
   const checks: CheckResult[] = await checking;
   if (!hasTools) checks.push(checkFrom('the tools are installed', ['See the messages of the set-up above.']));
-  if (options.suites.length > 0 || options.resumes)
-    checks.push(checkFrom('every test file has a suite', tableErrors()));
+  if (options.suites.length > 0 || options.resumes) checks.push(checkSuites());
   if (signal.aborted) console.log('The run was interrupted.');
   return {
     checks: signal.aborted ? [] : checks,
@@ -86,7 +101,7 @@ async function run(files: readonly string[], resultsFolder: string): Promise<Omi
 const files = selectFiles(suiteFiles);
 if (files.length === 0) console.log('No test file matches these arguments. See scripts/test --help.');
 const resultsFolder = makeResultsFolder();
-const ending = options.onlyReports ? { checks: [], hasSucceeded: true } : await run(files, resultsFolder);
+const ending = options.onlyReports ? report(files, resultsFolder) : await run(files, resultsFolder);
 const results = new Map(files.map((file) => [file, readResult(resultsFolder, file)]));
 if (!options.resumes) rmSync(resultsFolder, { recursive: true });
 
