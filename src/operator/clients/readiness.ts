@@ -11,7 +11,7 @@ export const probeClient = (ca: string | undefined): HttpClient =>
   new HttpClient({ tls: { ca }, timeoutMs: READINESS_TIMEOUT_MS });
 
 /**
- * The fields that are shown, of the answers of nodes (codec/client-api.ts, `readiness`) and of the account
+ * The fields that are shown, of the answers of nodes (codec/health-api.ts, `readiness`) and of the account
  * service.
  */
 const answer = v.object({

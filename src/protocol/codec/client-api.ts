@@ -193,36 +193,6 @@ export const errorBody = v.object({
   error: v.object({ code, message: v.text(1024), evidence, next: v.text(512) }),
 });
 
-/** GET /health */
-export const health = v.strictObject({ alive: v.boolean() });
-
-/** GET /ready: 200 while `ready`, else 503. */
-export const readiness = v.strictObject({
-  ready: v.boolean(),
-  /** Whether the security module answers. */
-  token: v.boolean(),
-  /** The function of the security module that answers every call with an error, and that error (CKR_*). */
-  failing: v.optional(v.strictObject({ call: v.text(64), returned: v.text(64) })),
-  /** Only there while the node's store does not answer, or its disk is full. */
-  store: v.optional(v.literal(false)),
-  /** The node was asked to stop, and serves for a little longer. */
-  stopping: v.optional(v.literal(true)),
-  /**
-   * What needs the operator: names that have a section in docs/troubleshooting.md, as `clock-differs`. The
-   * listener of the metrics also says whom or what it concerns.
-   */
-  troubles: v.optional(v.pipe(v.array(v.text(512)), v.maxLength(1024))),
-  membership: v.picklist(['voting', 'starting', 'quarantined', 'replaced']),
-  /** Number of nodes heard of lately, with this one. The node needs a quorum. */
-  inReach: v.int(),
-  quorum: v.int(),
-  /**
-   * The measurement of the running code; zeros in development. It helps to compare nodes, and proves nothing.
-   */
-  measurement: id,
-});
-export type Readiness = v.Output<typeof readiness>;
-
 /**
  * Reads the body of an error response.
  * @returns undefined if it is something else, such as the page of a proxy

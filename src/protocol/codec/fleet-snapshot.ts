@@ -15,7 +15,8 @@ import { INCARNATION_MAX } from '../statements/chain.ts';
 import { type Message, typeOf } from '../statements/message.ts';
 import { hash, type Verify } from '../statements/signed.ts';
 import { decodeText, encodeText } from './json.ts';
-import { binary, id, NODES_MAX, point, proofParts, signedStatement } from './values.ts';
+import { proofParts } from './member-values.ts';
+import { binary, id, NODES_MAX, point, signedStatement } from './values.ts';
 import { WIRE_NAMES } from './wire-names.ts';
 
 const SNAPSHOT_FORMAT = 'holdfast-snapshot/1';

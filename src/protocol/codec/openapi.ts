@@ -8,7 +8,8 @@ import { codes } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { quoteSchema } from '../fleet/quote-format.ts';
 import { BUNDLE_HEADER, bundleReceipt, candidate, nodeStatement } from './bundle-api.ts';
-import { envelope, errorBody, health, publicOperations, readiness, requests } from './client-api.ts';
+import { envelope, errorBody, publicOperations, requests } from './client-api.ts';
+import { health, readiness } from './health-api.ts';
 import { id, signedStatement } from './values.ts';
 
 /** `standing` is the old name of `membership`. */

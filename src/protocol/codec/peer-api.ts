@@ -13,6 +13,7 @@ import {
   registration,
   requestBody,
 } from './client-api.ts';
+import { helloReply, memory, proof } from './member-values.ts';
 import {
   assertion,
   binary,
@@ -20,14 +21,11 @@ import {
   checked,
   confirmed,
   copies,
-  helloReply,
   id,
-  memory,
   NODES_MAX,
   owners,
   place,
   point,
-  proof,
   provenRegistration,
   recoveryMethodId,
   signedStatement,

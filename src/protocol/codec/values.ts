@@ -9,12 +9,10 @@ import { HoldfastError } from '../base/errors.ts';
 import * as v from '../base/schema.ts';
 import { CHECKED_BYTES } from '../oprf/checked.ts';
 import type { Assertion } from '../quorum/assertion.ts';
-import type { Cancelled, Certified, Confirmed, Proof, ProvenRegistration } from '../quorum/record.ts';
-import type { HelloReply } from '../quorum/requests.ts';
+import type { Cancelled, Confirmed, ProvenRegistration } from '../quorum/record.ts';
 import { PASSKEYS_MAX, type SlotAddress } from '../registration/slot.ts';
 import { INCARNATION_MAX, LINK_BYTES, WITHDRAWALS_MAX } from '../statements/chain.ts';
 import type { Signed } from '../statements/signed.ts';
-import { WIRE_NAMES } from './wire-names.ts';
 
 const base64url = v.rawTransform<string, Uint8Array>(({ dataset, addIssue, NEVER }) => {
   try {
@@ -91,16 +89,6 @@ export const withdrawals: v.Schema<readonly (readonly Signed[])[]> = v.pipe(
 /** node/owners statements: as many as needed from each other fleet, at most four each. */
 export const owners: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(4 * NODES_MAX));
 
-/** The latest start and the latest used vote of each member of a fleet. */
-export const memory: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX));
-
-/** The answer to a hello, with what the answering member remembers. */
-export const helloReply: v.Schema<HelloReply> = v.codec(
-  v.strictObject({ ...signed.entries, memory }),
-  v.transform(({ signed: bytes, ...rest }): HelloReply => ({ bytes, ...rest })),
-  ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
-);
-
 export const recoveryMethodId = v.strictObject({
   kind: v.picklist(['passcode', 'recovery-code', 'passkey', 'contacts', 'secrets', 'key-history']),
   name: binary(32),
@@ -126,8 +114,6 @@ export const provenRegistration: v.Schema<ProvenRegistration> = v.strictObject({
   activation: statement,
 });
 
-const certified: v.Schema<Certified> = v.strictObject({ votes });
-
 export const confirmed: v.Schema<Confirmed> = v.strictObject({
   confirm: statement,
   votes,
@@ -138,15 +124,3 @@ export const cancelled: v.Schema<Cancelled> = v.strictObject({ by: place, cancel
 
 /** The depositor's statement, and two of each member (quorum/copies.ts). */
 export const copies: v.Schema<readonly Signed[]> = v.pipe(v.array(statement), v.maxLength(2 * NODES_MAX + 1));
-
-/** Under their names in JSON, so an object of them needs `v.renamed`. */
-export const proofParts = {
-  standing: v.exactOptional(provenRegistration),
-  attempt: v.exactOptional(certified),
-  confirmation: v.exactOptional(confirmed),
-  lock: v.exactOptional(votes),
-  cancels: v.exactOptional(v.pipe(v.array(cancelled), v.maxLength(32))),
-  copies: v.exactOptional(copies),
-};
-
-export const proof: v.Schema<Proof> = v.renamed(WIRE_NAMES, v.strictObject(proofParts));

@@ -17,28 +17,15 @@ export {
   PUBLIC_BODY_BYTES_MAX,
   type PublicOperation,
   publicOperations,
-  type Readiness,
   type RequestOf,
-  readiness,
   refusalIn,
   requests,
 } from '../codec/client-api.ts';
 export { history, parseEvents, slotEvent } from '../codec/events.ts';
+export { type Readiness, readiness } from '../codec/health-api.ts';
 export { decodeJson, decodeText, encodeJson, encodeText } from '../codec/json.ts';
+export { helloReply, memory, proof, proofParts } from '../codec/member-values.ts';
 export { type NodeState, stateProblem } from '../codec/node-state.ts';
 export { newRequestId, REQUEST_ID_HEADER, requestIdIn, traceparentOf } from '../codec/request-id.ts';
-export {
-  binary,
-  helloReply,
-  id,
-  memory,
-  NODES_MAX,
-  place,
-  point,
-  proof,
-  proofParts,
-  signedStatement,
-  votes,
-  withdrawals,
-} from '../codec/values.ts';
+export { binary, id, NODES_MAX, place, point, signedStatement, votes, withdrawals } from '../codec/values.ts';
 export { WIRE_NAMES } from '../codec/wire-names.ts';

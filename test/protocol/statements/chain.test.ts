@@ -6,12 +6,12 @@ import { withoutChains, withoutReplacements } from '../../../src/node/server/htt
 import { concatBytes, NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { envelope } from '../../../src/protocol/codec/client-api.ts';
 import { decodeText, encodeText } from '../../../src/protocol/codec/json.ts';
+import { helloReply } from '../../../src/protocol/codec/member-values.ts';
 import {
   encodeSuccession,
   parseSuccession,
   verifySuccession,
 } from '../../../src/protocol/codec/succession.ts';
-import { helloReply } from '../../../src/protocol/codec/values.ts';
 import { verifyCertificate, verifyNodeStatement } from '../../../src/protocol/quorum/certificate.ts';
 import { fetchSpares } from '../../../src/protocol/quorum/client/deposit.ts';
 import { fetchStatus } from '../../../src/protocol/quorum/client/status.ts';

@@ -1,0 +1,43 @@
+/** The JSON of what only nodes exchange. Apps load values.ts, and need none of this. */
+import * as v from '../base/schema.ts';
+import type { Certified, Proof } from '../quorum/record.ts';
+import type { HelloReply } from '../quorum/requests.ts';
+import type { Signed } from '../statements/signed.ts';
+import {
+  cancelled,
+  confirmed,
+  copies,
+  NODES_MAX,
+  provenRegistration,
+  signed,
+  signedStatement,
+  votes,
+} from './values.ts';
+import { WIRE_NAMES } from './wire-names.ts';
+
+/** The latest start and the latest used vote of each member of a fleet. */
+export const memory: v.Schema<readonly Signed[]> = v.pipe(
+  v.array(signedStatement),
+  v.maxLength(2 * NODES_MAX),
+);
+
+/** The answer to a hello, with what the answering member remembers. */
+export const helloReply: v.Schema<HelloReply> = v.codec(
+  v.strictObject({ ...signed.entries, memory }),
+  v.transform(({ signed: bytes, ...rest }): HelloReply => ({ bytes, ...rest })),
+  ({ bytes, ...rest }) => ({ signed: bytes, ...rest }),
+);
+
+const certified: v.Schema<Certified> = v.strictObject({ votes });
+
+/** Under their names in JSON, so an object of them needs `v.renamed`. */
+export const proofParts = {
+  standing: v.exactOptional(provenRegistration),
+  attempt: v.exactOptional(certified),
+  confirmation: v.exactOptional(confirmed),
+  lock: v.exactOptional(votes),
+  cancels: v.exactOptional(v.pipe(v.array(cancelled), v.maxLength(32))),
+  copies: v.exactOptional(copies),
+};
+
+export const proof: v.Schema<Proof> = v.renamed(WIRE_NAMES, v.strictObject(proofParts));
