@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parseSettings } from '../../src/appliance/settings/settings.ts';
-import type { LearnOptions } from '../../src/client/index.ts';
+import { type LearnOptions, learnFleet, memoryKnown } from '../../src/client/index.ts';
 import { readConfig } from '../../src/node/core/config/config.ts';
 import { readOperatorConfig } from '../../src/operator/config.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
@@ -91,6 +91,22 @@ test('a program builds and reads values with only the old names', () => {
   expect(reportOf(findings, []).outcome).toBe('bad');
 });
 
+test('the options of learnFleet may be a class with the old names', async () => {
+  class OwnOptions implements LearnOptions {
+    root = root;
+    urls = ['https://node.example'];
+    known = memoryKnown();
+    purpose = { kind: 'register' } as const;
+    fetch = async () => new Response(line);
+    get policy() {
+      return { thirdParties: 1, allowSimulated: false };
+    }
+  }
+  const own = new OwnOptions();
+  await learnFleet(own);
+  expect(await own.known.load()).toMatchObject({ seen: { sequence: 1 } });
+});
+
 describe('--third-parties', () => {
   const pinned = ['--root', written('root.json', root)];
 
@@ -163,6 +179,16 @@ test.each([
   expect(() => read({ thirdParties: value, [key]: value })).toThrow(`either this key or ${key}`);
   expect(() => read({ thirdParties: 'two' })).toThrow('thirdParties: ');
 });
+
+test.each(['thirdParties', 'minCosigners'])(
+  'a deployment file passes transparency.%s to its nodes',
+  (key) => {
+    const node = { transparency: { rootFile: 'root.json', [key]: 2 } };
+    const logged = { witness: 'witness.json', thirdParties: ['first.json', 'second.json'] };
+    const file = written('holdfast.yaml', { ...example(), level: 'logged', logged, node });
+    expect(readDeployment(file).node).toEqual(node);
+  },
+);
 
 test.each(['thirdParties', 'minCosigners'])("an appliance's sealed digest is the same with %s", (key) => {
   const appliance = { url: 'https://host.example', ticket: 'a', sealPin: true, replaced: 0, timeServers: [] };

@@ -79,6 +79,9 @@ export interface TrustPolicy extends BundlePolicy {
   readonly thirdParties: number;
 }
 
+const trustStoreOf = (options: LearnFleetOptions | LearnOptions): TrustStore =>
+  'known' in options ? options.known : options.trustStore;
+
 /** A bundle that did not verify. */
 export interface RefusedBundle {
   /** The node that sent it. */
@@ -117,11 +120,10 @@ const RECEIVED_MAX = 8;
  * const policy = { minCosigners: 1, allowSimulated: false };
  * const learned = await learnFleet({ root, urls, trustStore, policy, purpose: { kind: 'register' } });
  */
-export async function learnFleet(given: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
-  const options = 'known' in given ? { ...given, trustStore: given.known } : given;
+export async function learnFleet(options: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
+  const trustStore = trustStoreOf(options);
   const {
     urls,
-    trustStore,
     purpose,
     report,
     fetch: fetchUrl = (url, init) => fetch(url, init),
@@ -183,7 +185,7 @@ function distinct<T extends Pick<Candidate, 'text'>>(candidates: readonly T[]): 
 }
 
 function verifyOptions(
-  { root, policy, clock = systemClock, verify = verifyP256 }: LearnFleetOptions,
+  { root, policy, clock = systemClock, verify = verifyP256 }: LearnFleetOptions | LearnOptions,
   seen: VerifyBundleOptions['seen'],
 ) {
   return { roots: root, policy, nowMs: clock(), seen, verify };
@@ -220,13 +222,13 @@ export class LearnedFleet {
    * Registration stops.
    */
   readonly split: Split | undefined;
-  readonly #options: LearnFleetOptions;
+  readonly #options: LearnFleetOptions | LearnOptions;
   readonly #candidate: Candidate;
   readonly #received = new Set<string>();
   #newest: VerifiedBundle;
 
   /** @internal Applications call `learnFleet`. */
-  constructor(options: LearnFleetOptions, best: VerifiedBundle, split: Split | undefined) {
+  constructor(options: LearnFleetOptions | LearnOptions, best: VerifiedBundle, split: Split | undefined) {
     this.trusted = best.trusted;
     this.verdict = best.verdict;
     this.split = split;
@@ -290,7 +292,8 @@ export class LearnedFleet {
   async hear(text: string, from: string): Promise<void> {
     if (this.#received.has(text) || this.#received.size >= RECEIVED_MAX) return;
     this.#received.add(text);
-    const { trustStore, report } = this.#options;
+    const { report } = this.#options;
+    const trustStore = trustStoreOf(this.#options);
     const { seen } = (await trustStore.load()) ?? { seen: this.trusted.seenAfter };
     const fleet = this.trusted.fleet.fleet.id;
     const checkOptions = verifyOptions(this.#options, seen);
