@@ -49,7 +49,7 @@ export class Account {
   readonly #code = newCode();
   readonly #devices = new Map<string, PasskeyClient>();
   /** What each device keeps from one login to the next. */
-  readonly #pendingStore = new Map<string, PendingStore>();
+  readonly #pendingStores = new Map<string, PendingStore>();
   /** All devices of the person share this authenticator. */
   readonly #authenticators = new SoftwareAuthenticator();
   /**
@@ -89,11 +89,11 @@ export class Account {
     for (const [first, device] of devices.entries()) {
       const isNoted = (slot: Id) => device !== NEWER && slot === this.#client(device).slot(PASSCODE);
       const pendingStore =
-        this.#pendingStore.get(device) ??
+        this.#pendingStores.get(device) ??
         recordingStore(isNoted, (line) => this.#history.write({ ...line, person: this.name, device }));
       const fetch = network.ofDevices(device === GREEDY ? hidingLocks(web.fetch) : web.fetch);
       const there = device === NEWER && { entry: both, fleet: idOf(newer) };
-      this.#pendingStore.set(device, pendingStore);
+      this.#pendingStores.set(device, pendingStore);
       this.#devices.set(
         device,
         await fleet.device(this.name, first, {
@@ -126,7 +126,7 @@ export class Account {
   recover(device: string, passcode: string, isForged = false): Promise<Recovered | undefined> {
     const [client, pendingStore, input] = [
       this.#client(device),
-      this.#pendingStore.get(device),
+      this.#pendingStores.get(device),
       normalisePasscode(passcode),
     ];
     const recover = async () => {

@@ -122,10 +122,10 @@ function digestAt(node: Node, slot: Id): Id | undefined {
 function isSplit(simulation: Simulation, slot: Id): boolean {
   const { fleet, plan } = simulation;
   if (plan.compromised.length < 2 * fleet.quorum - fleet.nodes.length) return false;
-  const activeRegistration = honest(simulation).map(
+  const registrations = honest(simulation).map(
     (node) => `${node.view(slot).counters.active} ${digestAt(node, slot)}`,
   );
-  return new Set(activeRegistration).size > new Set(activeRegistration.map((one) => one.split(' ')[0])).size;
+  return new Set(registrations).size > new Set(registrations.map((one) => one.split(' ')[0])).size;
 }
 
 /** Law 2: an acknowledged registration is not lost. Only a later one can replace it. */
@@ -304,9 +304,9 @@ function agree(simulation: Simulation, slot: Id): void {
   const views = all.filter((view) => view.digest !== undefined);
   const unlocked = views.filter((view) => !view.locked);
   const cleared = new Set(unlocked.map((view) => view.cleared));
-  const activeRegistration = new Set(views.map((view) => `${view.active} ${view.digest}`));
+  const registrations = new Set(views.map((view) => `${view.active} ${view.digest}`));
   nobodyIsLockedAlone(simulation, views.length - unlocked.length, unlocked.length);
-  if (activeRegistration.size > 1 || cleared.size > 1) {
+  if (registrations.size > 1 || cleared.size > 1) {
     throw new LawBroken(
       'convergence',
       views

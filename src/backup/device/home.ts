@@ -6,7 +6,7 @@
  *   HOME/device.json   0600: the profile (state.ts has the formats)
  *   HOME/login.json    0600: the login at an OpenID provider (login/login.ts)
  *   HOME/key64.json    0600: the recipient of a 64-digit key, for backups without a fleet
- *   HOME/backups.json  0600: when this device last backed up which folder (backups/history.ts)
+ *   HOME/backups.json  0600: when this device last backed up which folder (backups/backup-log.ts)
  *   HOME/rotation.json 0600: the encrypted new key of an unfinished rotation (rotation/pending-keys.ts)
  *   HOME/fleets/       the fleet keys seen under each root, with the last bundle that verified
  *   HOME/memos/FLEET/  unfinished operations (client/device-state/pending-store.ts); by fleet, because slots share their ids

@@ -155,7 +155,7 @@ export class Vault extends RecoveryCalls {
    */
   async earlierKeys(key: Key, options: CallOptions = {}): Promise<readonly string[]> {
     const read = async (account: Account) => (await changes()).readEarlierKeys(account, secretOf(key));
-    return (await this.#connection.inTurn(options, read)).map((secret) => toHex(secret.reveal()));
+    return (await this.#connection.inTurn(options, read)).map((backupKey) => toHex(backupKey.reveal()));
   }
 
   /**

@@ -31,9 +31,9 @@ export type EventName =
   | 'readmission'
   /** This member was readmitted and votes again. */
   | 'readmitted'
-  /** This token has imported a whole snapshot (snapshot/importer.ts). */
+  /** This token has imported a whole snapshot (fleet-snapshots/importer.ts). */
   | 'restored'
-  /** The fleet was restored without this token, which now resynchronises (snapshot/absence.ts). */
+  /** The fleet was restored without this token, which now resynchronises (fleet-snapshots/absence.ts). */
   | 'restore-missed'
   /** It had a record that the restored fleet has overruled. */
   | 'record-dropped'
@@ -67,7 +67,7 @@ export type EventName =
   | 'erased'
   /** Every share that this token held at its start has a copy for its spare (tasks/copies.ts). */
   | 'copies-current'
-  /** Nobody can make a TLS handshake with this node, or somebody can again (tasks/self-check.ts). */
+  /** Nobody can make a TLS handshake with this node, or somebody can again (monitoring/self-check.ts). */
   | 'deaf'
   | 'hears-again'
   /** The clocks of this node and of another one began to differ, or agree again. */
@@ -77,7 +77,7 @@ export type EventName =
   /** The keys of an account service cannot be fetched. The cached keys stay valid for a while. */
   | 'account-service-away'
   | 'account-service-back'
-  /** The service of a tenant does not accept notices, so they queue up (server/notices.ts). */
+  /** The service of a tenant does not accept notices, so they queue up (webhooks/notices.ts). */
   | 'notices-wait'
   | 'notices-taken'
   /** The service of a tenant answered one notice with errors for too long. */

@@ -1,4 +1,4 @@
-/** Has a node count the shares and spares of its fleet (server/share-counts.ts). */
+/** Has a node count the shares and spares of its fleet (monitoring/share-counts.ts). */
 
 import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';

@@ -138,7 +138,7 @@ export const peerOperations = {
   },
   /**
    * What this member holds of each slot, in the order of the slots. The operator counts shares with it
-   * (server/share-counts.ts).
+   * (monitoring/share-counts.ts).
    */
   inventory: {
     request: v.strictObject({ after: v.exactOptional(id), limit: v.int(1, HOLDINGS_MAX) }),

@@ -211,7 +211,7 @@ export type EventKind =
 /** In place of the time of an event that a member learned of later, from another member's proof. */
 export const UNKNOWN_TIME = 0;
 
-/** One line of a slot's history, as this member recorded it (member/history.ts). */
+/** One line of a slot's history, as this member recorded it (member/slot-events.ts). */
 export interface SlotEvent {
   /** What happened. */
   readonly kind: EventKind;

@@ -182,7 +182,7 @@ const shapes = {
   /** A successor in TPM custody votes, and lacks this many shares that an earlier token of its node had. */
   'node/takeover': { incarnation: u32, lacking: u32 },
   /**
-   * The member's part of a snapshot (codec/snapshot.ts), begun at `time` (seconds since 1970). `first` and `last` are
+   * The member's part of a snapshot (codec/fleet-snapshot.ts), begun at `time` (seconds since 1970). `first` and `last` are
    * the ends of its hash chain. Some spare cannot open `incomplete` registrations, and too few `unrestorable` ones.
    */
   'node/snapshot': snapshot,

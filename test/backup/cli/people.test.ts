@@ -413,12 +413,12 @@ describe(
   () => {
     it('is finished by the next command, with the passcode that was chosen then', async () => {
       const dave = await device('dave', 'laptop');
-      const pendingStore = join(dave.home, 'memos');
+      const pendingFolder = join(dave.home, 'memos');
       const begun = () =>
-        existsSync(pendingStore) &&
-        (readdirSync(pendingStore, { recursive: true }) as string[]).some(
+        existsSync(pendingFolder) &&
+        (readdirSync(pendingFolder, { recursive: true }) as string[]).some(
           (name) =>
-            name.endsWith('.json') && readFileSync(join(pendingStore, name), 'utf8').includes('"deposit"'),
+            name.endsWith('.json') && readFileSync(join(pendingFolder, name), 'utf8').includes('"deposit"'),
         );
       await dave.kill(['passcode', 'set'], { passcode: PIN }, begun);
       await dave.json(backup('dave'), { passcode: NEW_PIN });

@@ -18,7 +18,7 @@ const FLOOR = NO_ID;
 const slotOf = (name: Id): Id => hash(concatBytes(RESERVED, idToBytes(name)));
 const namesIn = (fleet: Fleet): readonly Id[] => [FLOOR, ...fleet.nodes.map(({ id }) => id)];
 
-/** See snapshot/restore-state.ts. */
+/** See fleet-snapshots/restore-state.ts. */
 export const RESTORE_SLOTS = {
   imported: slotOf(hash(utf8('restore imported'))),
   clock: slotOf(hash(utf8('restore clock'))),

@@ -110,7 +110,7 @@ export class SnapshotImporter {
   /** These have no proof, so they count only once the parts have ended in their signed digests. */
   async #importLostSlots(cursors: readonly Cursor[]): Promise<ReadonlySet<Id>> {
     const reports = cursors.flatMap(({ part: { signer }, lost }) =>
-      lost.map((record) => ({ ...record, signer })),
+      lost.map((lostSlot) => ({ ...lostSlot, signer })),
     );
     const bySlot = Map.groupBy(reports, ({ slot }) => slot);
     for (const slot of reservedSlots(this.#dependencies.fleet)) bySlot.delete(slot);

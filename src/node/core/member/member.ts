@@ -47,7 +47,7 @@ const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
   'assert',
 ]);
 /**
- * Coordinators admit only what a quorum can serve (server/admission.ts). A slower token would fall ever
+ * Coordinators admit only what a quorum can serve (overload/admission.ts). A slower token would fall ever
  * further behind, and work for callers that have left.
  */
 const TOKEN_WAIT_MAX_MS = 2_500;

@@ -40,7 +40,7 @@ function rowsOver(call: Call<ServerOperations>): Rows {
     }
   }
   return {
-    // The server knows these two, and checks them before it calls the core (server/core-client.ts).
+    // The server knows these two, and checks them before it calls the core (core-socket/core-client.ts).
     isCurrent: true,
     isFull: false,
     slots: async (names) => {

@@ -1,6 +1,6 @@
 /**
  * The checks of a core that need no PIN. They run before custodians are asked for their cards, and in
- * `holdfast doctor`. Each throws `configuration` naming the key. server/preflight.ts has the server's.
+ * `holdfast doctor`. Each throws `configuration` naming the key. server/startup/preflight.ts has the server's.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -137,7 +137,7 @@ class Records implements StoreWithOutbox {
     for (const { node, ...seen } of newer)
       stored.set(node, { ...seen, cursor: stored.get(node)?.cursor ?? 0 });
     this.#members = stored;
-    if (newer.length > 0) await this.#tables.write(newer.map((record) => this.#rowOf(record)));
+    if (newer.length > 0) await this.#tables.write(newer.map((seen) => this.#rowOf(seen)));
   }
 
   get answers(): boolean {
@@ -274,7 +274,7 @@ class Records implements StoreWithOutbox {
   async saw(evidence: readonly Seen[]): Promise<void> {
     const newer = evidence.filter(({ node, sequence }) => sequence > this.#known(node).sequence);
     if (newer.length === 0) return;
-    await this.#tables.write(newer.map((record) => this.#rowOf(record)));
+    await this.#tables.write(newer.map((seen) => this.#rowOf(seen)));
     // Only when the data is durable, because callers act on it.
     for (const { node, sequence, by } of newer) {
       const known = this.#known(node);

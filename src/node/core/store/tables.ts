@@ -95,7 +95,7 @@ export interface Tables {
   bundle(): Promise<string | undefined>;
   mark(): Promise<Blob | undefined>;
   count(): Promise<number>;
-  /** Whether the node must read the records of the others before it votes (server/healing.ts). */
+  /** Whether the node must read the records of the others before it votes (replication/healing.ts). */
   isHealing(): Promise<boolean>;
   keepHealing(isHealing: boolean): Promise<void>;
   /**

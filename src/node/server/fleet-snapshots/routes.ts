@@ -1,5 +1,5 @@
 /**
- * POST /snapshot/OPERATION at the metrics listener (core/snapshot/api.ts). A snapshot keeps shares that nodes
+ * POST /snapshot/OPERATION at the metrics listener (core/fleet-snapshots/api.ts). A snapshot keeps shares that nodes
  * erase later, so being able to read metrics is not enough: each request shows the operator's secret.
  */
 import type { Page } from '#platform/server';

@@ -29,7 +29,7 @@ export interface NoticesHealth {
   readonly trouble: string | undefined;
 }
 
-/** The host resources that a node depends on (server/host-health.ts). */
+/** The host resources that a node depends on (monitoring/host-health.ts). */
 export interface HostHealth {
   /**
    * The public listener's TLS certificate. `isShown` is true if devices see this certificate instead of a

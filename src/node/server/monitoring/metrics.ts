@@ -7,7 +7,7 @@
  *   GET /ready     as the public listener answers it, with details, even while the HSM signs no handshake
  *   POST /account  what support may know of an account, for people whose keys the tenant names (core/accounts/support.ts)
  *   POST /copies   sealed shares for the drill of a spare, for the server's own user (copies-export.ts)
- *   POST /snapshot/...  for whoever has the operator's secret (snapshot-routes.ts)
+ *   POST /snapshot/...  for whoever has the operator's secret (fleet-snapshots/routes.ts)
  *   GET /snapshots the times of the last snapshot and drills (JSON)
  *   GET /snapshot-job  what the snapshot job last reported (JSON)
  *   GET /repairs   the steps of a repair that are under way, with their progress (JSON)

@@ -1,6 +1,6 @@
 /**
  * `holdfast operator shares`: reports how many backups a fleet that lost nodes can still open. One of its
- * nodes counts them (server/share-counts.ts).
+ * nodes counts them (monitoring/share-counts.ts).
  */
 import { resolve } from 'node:path';
 import { Command } from 'commander';

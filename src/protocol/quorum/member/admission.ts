@@ -113,10 +113,10 @@ function ownersIn(
     .filter(({ bytes }) => decodeMessage('node/owners', bytes).fleet === fleet.id)
     // Attack: replaced tokens come back, and sign that an account from after their time has no owner.
     .filter(
-      (owner) =>
-        incarnationOf(owner) >= fleet.successors.inForce(decodeMessage('node/owners', owner.bytes).signer),
+      (signed) =>
+        incarnationOf(signed) >= fleet.successors.inForce(decodeMessage('node/owners', signed.bytes).signer),
     )
-    .map((owner) => verifyNodeStatement('node/owners', owner, fleet, member.verify))
+    .map((signed) => verifyNodeStatement('node/owners', signed, fleet, member.verify))
     .filter(
       (statement) =>
         statement.slot === slot && Math.abs(nowSeconds - Number(statement.time)) <= OWNERS_LIFETIME_SECONDS,
