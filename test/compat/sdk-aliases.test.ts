@@ -127,3 +127,11 @@ test.each(['evenAsOnlyWayIn', 'evenAsOnlyMethod'])(
     expect(await vault.client.passkeys()).toHaveLength(1);
   },
 );
+
+test('a passkey that an app describes with `way` is removed', async () => {
+  const { vault, key } = await stored();
+  await vault.addPasskey(key, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
+  const { method: _, ...passkey } = (await vault.client.passkeys())[0]!;
+  await vault.client.removePasskey(passkey, new Secret(Uint8Array.from(Buffer.from(key, 'hex'))));
+  expect(await vault.client.passkeys()).toEqual([]);
+});

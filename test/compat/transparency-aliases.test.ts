@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { parseSettings } from '../../src/appliance/settings/settings.ts';
-import { type LearnOptions, learnFleet, memoryKnown } from '../../src/client/index.ts';
+import { type LearnOptions, learnFleet, loadFleetKeys, memoryKnown } from '../../src/client/index.ts';
 import { readConfig } from '../../src/node/core/config/config.ts';
 import { readOperatorConfig } from '../../src/operator/config.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
@@ -105,6 +105,13 @@ test('the options of learnFleet may be a class with the old names', async () => 
   const own = new OwnOptions();
   await learnFleet(own);
   expect(await own.known.load()).toMatchObject({ seen: { sequence: 1 } });
+});
+
+test('loadFleetKeys takes the store `known`', async () => {
+  const known = memoryKnown();
+  const profile = { tenant: 'example', root, urls: ['https://node.example'] };
+  await loadFleetKeys({ profile, stores: { known: () => known }, fetch: async () => new Response(line) });
+  expect(await known.load()).toMatchObject({ seen: { sequence: 1 } });
 });
 
 describe('--third-parties', () => {

@@ -106,6 +106,15 @@ test("a spare's public link does not keep it from being withdrawn", () => {
   expect(mergeWithdrawals(fleet, verify, certificates)).toHaveLength(3);
 });
 
+test('the vote of a replacement counts before the verifier has heard of that replacement', async () => {
+  const voter = (await successorsOf(made, nodes[1]!, 1)).tokens[1]!;
+  const fields = { ...readWithdrawal([request]), signer: nodes[1]!.id };
+  const votes = [request, await voter.says('node/withdrawal', fields)];
+  const fleet = withoutSuccessors(made);
+  fleet.successors.pin(fields.signer, [newPair().publicKey]);
+  expect(mergeWithdrawals(fleet, verify, [votes])).toEqual([votes]);
+});
+
 test('a certificate needs the site and a quorum for the same withdrawal, within the cap', async () => {
   const byBoth = (changes: object) => Promise.all([0, 1].map((node) => voteOf(node, request, changes)));
   const invalid = [

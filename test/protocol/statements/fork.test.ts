@@ -6,14 +6,17 @@ import { memoryPendingStore } from '../../../src/client/device-state/pending-sto
 import { keepSpares } from '../../../src/client/device-state/seen-spares.ts';
 import { generateClientKey } from '../../../src/client/login/client-key.ts';
 import { openSession } from '../../../src/client/low-level/open-session.ts';
+import { publishedSuccession } from '../../../src/operator/ceremony/steps/replacement.ts';
 import { concatBytes, NO_ID, toBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
+import { encodeText, nodeStatement } from '../../../src/protocol/exports/api.ts';
 import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { withoutSuccessors } from '../../../src/protocol/fleet/fleet.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
 import { followChain, linkStatement } from '../../../src/protocol/statements/chain.ts';
 import type { Fork } from '../../../src/protocol/statements/successor-keys.ts';
+import { auditLive } from '../../../src/transparency/audit/live.ts';
 import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
 import { successorsOf } from '../../node/server/http/successors.ts';
 import { refused } from '../../refusal.ts';
@@ -109,20 +112,24 @@ test('a device keeps the chain that it has seen, and copies for no other after a
   expect(await keepSpares(start(), verify)).toEqual([later]);
 });
 
-test.each([
-  ['as parsed', (entry: FleetEntry) => entry],
-  ['cloned', (entry: FleetEntry) => structuredClone(entry)],
-])('an app hears of a fork once, with its proof: entry %s', async (_, pass) => {
+function entryWith(members: object = {}): FleetEntry {
   const template = entryFleet(made.namespace, nodes.length);
   const listed = nodes.map(({ id, identityKey, sealingKey }, i) => ({
     ...template.nodes[i]!,
     ...{ id, identityKey: toBase64url(identityKey), sealingKey: toBase64url(sealingKey) },
   }));
   const validity = { validFrom: '2026-01-01T00:00:00Z', validUntil: '2027-01-01T00:00:00Z' };
-  const fleets = [{ ...template, id: made.id, nodes: listed }];
+  const fleets = [{ ...template, id: made.id, nodes: listed, ...members }];
+  return makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets });
+}
+
+test.each([
+  ['as parsed', (entry: FleetEntry) => entry],
+  ['cloned', (entry: FleetEntry) => structuredClone(entry)],
+])('an app hears of a fork once, with its proof: entry %s', async (_, pass) => {
   const forks: Fork[] = [];
   const { session } = openSession({
-    entry: pass(makeEntry({ namespace: made.namespace, sequence: 1, previous: NO_ID, ...validity, fleets })),
+    entry: pass(entryWith()),
     allowSimulated: true,
     tenant: 'example',
     accessToken: new Secret(`e30.${toBase64url(utf8('{"iss":"https://login.example","sub":"ada"}'))}.AA`),
@@ -136,4 +143,23 @@ test.each([
   expect(forks).toEqual([
     { node: member.id, incarnation: 1, known: real[1]!.identityKey, chain: stray[2]!.chain },
   ]);
+});
+
+test('an audit of a cloned entry knows the successors that the entry names', async () => {
+  const { succession } = await successorsOf(made, nodes[0]!, 1);
+  const entry = entryWith({ successions: [publishedSuccession(succession)] });
+  const nonce = new Uint8Array(32);
+  const { says, sequence } = stray[2]!;
+  const signed = await says('node/live', { nonce, measurement: NO_ID, entry: entry.digest, sequence });
+  const [finding] = await auditLive(structuredClone(entry), {
+    fetchText: async () => encodeText(nodeStatement, { node: member.id, signed }),
+    random: () => nonce,
+    verify,
+    allowSimulated: true,
+  });
+  expect(finding).toMatchObject({ result: 'bad', message: expect.stringContaining('second successor') });
+});
+
+test('the successors are frozen, so that Vue wraps them in no proxy', () => {
+  expect(Object.isFrozen(made.successors)).toBe(true);
 });
