@@ -38,7 +38,7 @@ kubernetes:
   disruptionBudget: true # A drain waits if the new pod would need custodians.
 ${STORE_PIN}`,
   appliance: `appliance
-appliance: { vendors: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
+appliance: { makers: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
 network: the network of the hosts # The ceremony enrols them.`,
 };
 
