@@ -12,15 +12,12 @@ import { promisify } from 'node:util';
 import { ARCHIVE_FILE } from '../../src/backup/format/header.ts';
 import { x25519IdentityOf, x25519RecipientOf } from '../../src/backup/format/key.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
-import { commitOf } from '../../test/compat/releases.ts';
-import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { builtProgram } from './built.ts';
 import { temporaryFolder } from './cleanup.ts';
 import { logProgress, report, round } from './report.ts';
 
 const run = promisify(execFile);
 const PROJECT = join(import.meta.dirname, '../..');
-const RELEASE = '0.4';
 const MIB = 2 ** 20;
 const CHUNK_BYTES = 65_536;
 const TURNS = 3;
@@ -121,7 +118,7 @@ const ratesOf = (ms: Readonly<Record<string, number>>, sizeMiB: number): Record<
   Object.fromEntries(Object.entries(ms).map(([name, spent]) => [name, round((1000 * sizeMiB) / spent)]));
 
 /** Does all that `holdfast backup` and `holdfast restore` do with the data. Each restores the other's backup. */
-export async function backupBesideRelease(sizeMiB: number): Promise<void> {
+export async function backupBesideRelease(checkout: string, sizeMiB: number): Promise<void> {
   const { folder, remove } = temporaryFolder();
   const source = join(folder, 'source');
   const key = new Secret(new Uint8Array(randomBytes(32)));
@@ -134,19 +131,18 @@ export async function backupBesideRelease(sizeMiB: number): Promise<void> {
   };
   await writeSource(source, sizeMiB);
   const now = await prepare(PROJECT, join(folder, 'now'));
-  const before = await prepare(checkOut(commitOf(RELEASE)), join(folder, 'before'));
+  const before = await prepare(checkout, join(folder, 'before'));
   const ms = await fastest(join(folder, 'output'), {
     backupBefore: before.backUp,
     backup: now.backUp,
     restoreBefore: (to) => before.restore(now.made, to, nothing),
     restore: (to) => now.restore(before.made, to, nothing),
   });
-  report('backup-release', {
+  report('last-release-backup', {
     sizeMiB,
-    version: RELEASE,
     mibPerSecond: ratesOf(ms, sizeMiB),
-    backupSpeedUp: round(ms.backupBefore / ms.backup),
-    restoreSpeedUp: round(ms.restoreBefore / ms.restore),
+    backupRatio: round(ms.backupBefore / ms.backup),
+    restoreRatio: round(ms.restoreBefore / ms.restore),
   });
   await remove();
 }

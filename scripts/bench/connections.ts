@@ -1,36 +1,22 @@
-/**
- * Compares the built program of today with that of release 0.4: the TLS handshakes of a node whose token is slow,
- * and recoveries over connections that are open already.
- */
+/** Measures the TLS handshakes of a built node whose token is slow. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { commitOf } from '../../test/compat/releases.ts';
-import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { builtProgram } from './built.ts';
 import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
-import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
-import { rateOf, sumOf } from './interleave.ts';
-import { type LoadResult, requireAllDone } from './load.ts';
-import { logProgress, percentile, report, round } from './report.ts';
+import { type FleetLoad } from './fleet-recoveries.ts';
+import { sumOf } from './interleave.ts';
+import { type LoadResult } from './load.ts';
+import { percentile, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
 
-const VERSION = '0.4';
 const SLOW = { deviceMs: 20, sessions: 16, atOnce: 40 };
 const ASK_EVERY_MS = 10;
 const CROWD_MS = 5_000;
-const TURNS = 4;
-/** Lets a fleet catch up before the other one has its turn. */
-const SETTLE_MS = 2_000;
 
 export async function connections(options: FleetLoad): Promise<void> {
-  const today = await builtProgram(join(import.meta.dirname, '../..'));
-  const earlier = await builtProgram(checkOut(commitOf(VERSION)));
-  const [now, before] = [await handshakes(options, today), await handshakes(options, earlier)];
-  const ratio = round(now.perSecond / before.perSecond);
-  report('handshakes', { ...SLOW, ...now, version: VERSION, before, ratio });
-  await reusedConnections(options, [today, earlier]);
+  const main = await builtProgram(join(import.meta.dirname, '../..'));
+  report('handshakes', { ...SLOW, ...(await handshakes(options, main)) });
 }
 
 interface Handshakes {
@@ -73,40 +59,4 @@ async function handshakes({ nodes }: FleetLoad, main: string): Promise<Handshake
   } finally {
     await at.remove();
   }
-}
-
-/** The fleets take turns, so that other programs on the machine slow both down alike. */
-async function reusedConnections(options: FleetLoad, mains: readonly string[]): Promise<void> {
-  const { nodes, inFlight, warmUpMs, durationMs } = options;
-  const sides: { at: DevelopmentFleet; clients: Child; turns: LoadResult[] }[] = [];
-  for (const main of mains) {
-    const at = await DevelopmentFleet.make(nodes, moduleAt(0), {}, main);
-    await at.up();
-    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
-    await clients.call('prepare', clientSetupOf(at, { ...options, reusesConnections: true }));
-    // A few at a time, because release 0.4 may drop a first crowd.
-    requireAllDone(await clients.call('register', { inFlight: 8 }));
-    await clients.call('recover', { inFlight, durationMs: warmUpMs });
-    sides.push({ at, clients, turns: [] });
-  }
-  logProgress('both fleets recover in turn');
-  const spentBefore = sides.map(({ at }) => at.spent().nodes);
-  for (let turn = 0; turn < TURNS; turn += 1)
-    for (const { clients, turns } of sides) {
-      await sleep(SETTLE_MS);
-      turns.push(await clients.call('recover', { inFlight, durationMs: durationMs / 3 }));
-    }
-  const [now = 0, before = 0] = sides.map(({ turns }) => round(rateOf(turns).perSecond));
-  const [nodeCpuMsEach, nodeCpuMsBefore] = sides.map(({ at, turns }, i) =>
-    round((1000 * (at.spent().nodes - (spentBefore[i] ?? 0))) / sumOf(turns, ({ done }) => done)),
-  );
-  report('reused-connections', {
-    recoveriesPerSecond: now,
-    version: VERSION,
-    before,
-    ratio: round(now / before),
-    nodeCpuMsEach,
-    nodeCpuMsBefore,
-  });
-  for (const { at, clients } of sides) await clients.end().finally(() => at.remove());
 }

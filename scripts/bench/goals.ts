@@ -87,21 +87,33 @@ const GOALS: readonly Goal[] = [
     goal: '<= 20',
   },
   {
-    measure: 'handshakes at 20 ms a call: now / release 0.4',
-    bench: 'handshakes',
-    figure: 'ratio',
-    goal: '>= 3',
-  },
-  {
     measure: 'ms that an open connection waits meanwhile',
     bench: 'handshakes',
     figure: 'openWaitMs',
     goal: '< 200',
   },
   {
-    measure: 'recoveries on reused connections: now / release 0.4',
-    bench: 'reused-connections',
+    measure: 'recoveries: now / last release',
+    bench: 'last-release-recoveries',
     figure: 'ratio',
+    goal: '>= 0.9',
+  },
+  {
+    measure: 'speed of healing: now / last release',
+    bench: 'last-release-heal',
+    figure: 'ratio',
+    goal: '>= 0.9',
+  },
+  {
+    measure: 'speed of a backup: now / last release',
+    bench: 'last-release-backup',
+    figure: 'backupRatio',
+    goal: '>= 0.9',
+  },
+  {
+    measure: 'speed of a restore: now / last release',
+    bench: 'last-release-backup',
+    figure: 'restoreRatio',
     goal: '>= 0.9',
   },
   {

@@ -1,7 +1,5 @@
 /** Measures how long a node takes to heal an empty store, and to go on with its spare. */
 import { join } from 'node:path';
-import { commitOf } from '../../test/compat/releases.ts';
-import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { Child } from './child.ts';
 import type { DevelopmentFleet } from './development-fleet.ts';
 import { fillFleet } from './fill-fleet.ts';
@@ -16,13 +14,10 @@ import {
   repair,
   whileRunning,
 } from './repair-fleet.ts';
-import { logProgress, report, round } from './report.ts';
+import { report, round } from './report.ts';
 
 const PROJECT = join(import.meta.dirname, '../..');
-const RELEASE = '0.4';
 const SLICE_MS = 5_000;
-/** The release needs a minute to replace a token with 1,000 slots. */
-const COMPARED_SLOTS_MAX = 10_000;
 
 interface RepairLoad extends FleetLoad {
   readonly kinds: readonly RepairKind[];
@@ -60,39 +55,22 @@ export async function heal(
   await at.remove();
 }
 
-/**
- * Repairs one fleet with the release and with today's program.
- * @param isLong also with today's among peers of the release, and with the release however long it takes
- */
-export async function healBesideRelease(
-  { deviceMs, kinds }: RepairLoad,
-  slots: number,
-  isLong: boolean,
-): Promise<void> {
-  const [now, release] = [await programOf(PROJECT), await programOf(checkOut(commitOf(RELEASE)))];
+/** Heals the same store with the program of a release's checkout, and with today's. */
+export async function healBesideRelease(checkout: string, deviceMs: number, slots: number): Promise<void> {
+  const now = await programOf(PROJECT);
+  const release = await programOf(checkout);
   const at = await fleetWithSpare(release, deviceMs);
-  const floor = await fillFleet(at, 0, slots);
-  for (const kind of kinds) {
-    logProgress(`${kind}, with each program`);
-    const run = (own: Program, peers: Program) => whileRunning(at, peers, () => repair(at, kind, own));
-    const isCompared = isLong || kind === 'heal' || slots <= COMPARED_SLOTS_MAX;
-    const before = isCompared && (await run(release, release));
-    const today = await run(now, now);
-    const mixed = isLong && (await run(now, release));
-    report('heal-release', {
-      kind,
-      deviceMs,
-      ...figuresOf(today, slots, floor[kind]),
-      ...(before && {
-        version: RELEASE,
-        secondsBefore: round(before.seconds),
-        speedUp: round(before.seconds / today.seconds),
-        votesSpeedUp: round(before.votesSeconds / today.votesSeconds),
-        cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
-        ...(mixed && { mixedSpeedUp: round(before.seconds / mixed.seconds) }),
-      }),
-    });
-  }
+  await fillFleet(at, 0, slots);
+  const healWith = (program: Program) => whileRunning(at, program, () => repair(at, 'heal', program));
+  const before = await healWith(release);
+  const today = await healWith(now);
+  report('last-release-heal', {
+    slots,
+    seconds: round(today.seconds),
+    secondsBefore: round(before.seconds),
+    ratio: round(before.seconds / today.seconds),
+    cpuOfBefore: round(today.cpuSeconds / before.cpuSeconds),
+  });
   await at.remove();
 }
 

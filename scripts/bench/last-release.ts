@@ -1,58 +1,64 @@
-/** Measures the built program of today and those of the releases since 0.3, in turn, and reports their ratios. */
+/** The guard against a slower release: recoveries, healing and backups of today, beside those of the last release. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { releasesSince } from '../../test/compat/releases.ts';
+import { fail } from '../../src/protocol/base/errors.ts';
+import { RELEASES } from '../../test/compat/releases.ts';
 import { checkOut } from '../../test/e2e/earlier-releases.ts';
+import { backupBesideRelease } from './backup.ts';
 import { builtProgram } from './built.ts';
+import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
-import { type FleetLoad, fleetRecoveries } from './fleet-recoveries.ts';
-import { hsmCalls } from './hsm-calls.ts';
-import { report, results, round } from './report.ts';
+import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
+import { healBesideRelease } from './heal.ts';
+import { rateOf, sumOf } from './interleave.ts';
+import { type LoadResult, requireAllDone } from './load.ts';
+import { logProgress, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
 
-type Costs = Readonly<Record<string, number>>;
+const PROJECT = join(import.meta.dirname, '../..');
+const TURNS = 4;
+/** Lets a fleet catch up before the other one has its turn. */
+const SETTLE_MS = 2_000;
 
-const latest = (bench: string, figure: string): number =>
-  Number(results.findLast((one) => one['bench'] === bench)?.[figure]);
-
-/** @param restMs how long the nodes idle before their memory is read */
-export async function lastRelease(options: FleetLoad, restMs: number): Promise<void> {
-  const now = await costsOf(
-    { ...options, main: await builtProgram(join(import.meta.dirname, '../..')) },
-    restMs,
-  );
-  for (const { version, commit } of releasesSince('0.3'))
-    compare(now, await costsOf({ ...options, main: await builtProgram(checkOut(commit)) }, restMs), version);
+export async function lastRelease(options: FleetLoad, slots: number, backupMiB: number): Promise<void> {
+  const { version, commit } = RELEASES.at(-1) ?? fail('alarm', 'the table of releases is empty');
+  logProgress(`beside release ${version}`);
+  const checkout = checkOut(commit);
+  await compareRecoveries(options, [await builtProgram(PROJECT), await builtProgram(checkout)]);
+  await healBesideRelease(checkout, options.deviceMs, slots);
+  await backupBesideRelease(checkout, backupMiB);
 }
 
-function compare(now: Costs, before: Costs, version: string): void {
-  for (const [figure, value] of Object.entries(now)) {
-    const then = before[figure] ?? Number.NaN;
-    report('last-release', {
-      figure,
-      version,
-      before: round(then),
-      now: round(value),
-      ratio: round(value / then),
-    });
+/** The fleets take turns, so that other programs on the machine slow both down alike. */
+async function compareRecoveries(options: FleetLoad, mains: readonly string[]): Promise<void> {
+  const { nodes, inFlight, warmUpMs, durationMs } = options;
+  const sides: { at: DevelopmentFleet; clients: Child; turns: LoadResult[] }[] = [];
+  for (const main of mains) {
+    const at = await DevelopmentFleet.make(nodes, moduleAt(0), {}, main);
+    await at.up();
+    const clients = Child.start(new URL('./clients-process.ts', import.meta.url));
+    await clients.call('prepare', clientSetupOf(at, { ...options, reusesConnections: true }));
+    requireAllDone(await clients.call('register', { inFlight: 8 }));
+    await clients.call('recover', { inFlight, durationMs: warmUpMs });
+    sides.push({ at, clients, turns: [] });
   }
-}
-
-async function costsOf(options: FleetLoad, restMs: number): Promise<Costs> {
-  const at = await DevelopmentFleet.make(options.nodes, moduleAt(0), {}, options.main);
-  await at.up();
-  const startCpuSeconds = at.spent().nodes / options.nodes;
-  await sleep(restMs);
-  const idleMiB = Math.max(...at.residentMiB());
-  await at.remove();
-  await hsmCalls({ ...options, accounts: 10 }, 20);
-  await fleetRecoveries(options);
-  return {
-    startCpuSeconds,
-    idleMiB,
-    registrationCalls: latest('hsm-calls', 'registrationCallsAtNode'),
-    loneRegistrationCalls: latest('hsm-calls', 'loneRegistrationCallsAtNode'),
-    registrationCpuMs: latest('fleet-registrations', 'nodeCpuMsEach'),
-    recoveryCpuMs: latest('fleet-recoveries', 'nodeCpuMsEach'),
-  };
+  logProgress('both fleets recover in turn');
+  const spentBefore = sides.map(({ at }) => at.spent().nodes);
+  for (let turn = 0; turn < TURNS; turn += 1)
+    for (const { clients, turns } of sides) {
+      await sleep(SETTLE_MS);
+      turns.push(await clients.call('recover', { inFlight, durationMs: durationMs / 3 }));
+    }
+  const [now = 0, before = 0] = sides.map(({ turns }) => round(rateOf(turns).perSecond));
+  const [nodeCpuMsEach, nodeCpuMsBefore] = sides.map(({ at, turns }, i) =>
+    round((1000 * (at.spent().nodes - (spentBefore[i] ?? 0))) / sumOf(turns, ({ done }) => done)),
+  );
+  report('last-release-recoveries', {
+    recoveriesPerSecond: now,
+    before,
+    ratio: round(now / before),
+    nodeCpuMsEach,
+    nodeCpuMsBefore,
+  });
+  for (const { at, clients } of sides) await clients.end().finally(() => at.remove());
 }

@@ -13,7 +13,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { helpIfAsked } from '../help.ts';
 import { argon2id } from './argon2id.ts';
-import { backup, backupBesideRelease } from './backup.ts';
+import { backup } from './backup.ts';
 import { built } from './built.ts';
 import { closeAll } from './cleanup.ts';
 import { connections } from './connections.ts';
@@ -22,7 +22,7 @@ import { DevelopmentFleet } from './development-fleet.ts';
 import { distance } from './distance.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
-import { heal, healBesideRelease, healUnderLoad } from './heal.ts';
+import { heal, healUnderLoad } from './heal.ts';
 import { history, historyTenfold } from './history/main.ts';
 import { historyNight, historyNightTenfold, historyNightTraffic } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
@@ -108,10 +108,9 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
   overload: () => overload({ ...usual, accounts: deviceMs > 0 || quick ? 128 : 1536 }),
   connections: () => connections(usual),
-  'last-release': () => lastRelease({ ...usual, reusesConnections: true }, quick ? 1_000 : 60_000),
+  'last-release': () => lastRelease(usual, Math.min(...repaired), quick ? 32 : 512),
   slots: () => slots(counts, durationMs, values.postgres),
   heal: () => heal(repairs, repaired),
-  'heal-release': () => healBesideRelease(repairs, Math.min(...repaired), long),
   'heal-load': () => healUnderLoad(repairs, Math.min(...repaired)),
   counters: () => counters(outside, durationMs),
   backup: () => backup(quick ? 32 : 512),
@@ -121,7 +120,6 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'history-night-traffic': () => historyNightTraffic(quick),
   'history-tenfold': () => historyTenfold(quick),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
-  'backup-release': () => backupBesideRelease(quick ? 32 : 512),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
 
@@ -132,9 +130,7 @@ const ON_REQUEST = [
   'connections',
   'last-release',
   'heal',
-  'heal-release',
   'heal-load',
-  'backup-release',
   'history',
   'history-night',
   'history-night-tenfold',

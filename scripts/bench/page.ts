@@ -17,19 +17,19 @@ const SMALL = [
   '--only argon2id,distance --warm-up 5 --seconds 9',
   // Its run without a delay has the headline figures.
   '--only network-hsm --warm-up 20 --seconds 10',
-  '--only connections --warm-up 15 --seconds 10',
+  '--only connections,last-release --warm-up 15 --seconds 10',
   '--only overload --device-ms 20 --warm-up 10',
   '--only overload --warm-up 15 --seconds 10',
-  '--only backup-release',
-  '--only heal-release',
+  '--only heal',
   '--only heal --device-ms 5 --slots 1000',
   '--only heal-load --slots 1000 --warm-up 15 --seconds 5',
 ];
 const OTHERS = [
-  '--only heal-release --slots 40000',
+  '--only heal --slots 40000',
   '--only node --warm-up 8 --seconds 60',
   '--only hsm-calls,backup',
   '--only history,history-night,history-night-tenfold,history-tenfold',
+  '--only kotlin,swift',
   '--only counters --long',
   '--only slots --slots 100000,1000000',
   '--only slots --slots 100000,1000000 --postgres',

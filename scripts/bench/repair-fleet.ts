@@ -116,15 +116,10 @@ export async function repair(
   };
 }
 
-/** Release 0.4 gives up after three minutes, and goes on when it is asked again. */
 function replace(at: DevelopmentFleet, program: Program, onVotes: () => void): Promise<void> {
   // Once the successor votes, the command says that it waits for the spare.
   const say = (line: string): void => void (line.includes('lacks no share') && onVotes());
-  return program
-    .replaceNode(at.folder, NODE, { dead: true }, { ...QUIET, say })
-    .catch((error: { code?: string }) =>
-      error.code === 'timeout' ? replace(at, program, onVotes) : Promise.reject(error),
-    );
+  return program.replaceNode(at.folder, NODE, { dead: true }, { ...QUIET, say });
 }
 
 async function untilReady(node: Member): Promise<void> {
