@@ -46,7 +46,8 @@ export async function anchorCounters(
 ): Promise<AnchoredCounters> {
   const started = await port.start();
   const anchor = BigInt(started.anchor);
-  // Otherwise two copies of the files could both be above the anchor, and each would look current.
+  // Begin an epoch above the anchor's. Otherwise an operator could keep two copies of the files that are both above
+  // the anchor, and each would look current.
   if (epochOf(counters.sequence) <= epochOf(anchor)) await counters.restart(anchor);
   const dependencies = { port, syncToken, writeLimit: new TpmWriteLimit(monotonicMs) };
   return new AnchoredCounters(new FileCounters(counters, anchor, started.stopped, dependencies), port);
@@ -99,10 +100,12 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
     this.hasVoted = anchor > 0n;
     this.#wasAtAnchor = counters.vouchedSequence >= anchor;
     this.#mayGoOnUnverified = this.hasVoted && this.#wasAtAnchor && !counters.quarantined;
-    // The two differ after a start that failed before it came here, and so gave no vote.
+    // `foundSequence` is ahead of `vouchedSequence` if a start opened the token, and failed before it asked the
+    // agent. Such a start gave no vote, so either sequence may match the clean stop.
     const isAtStop = `${counters.foundSequence}` === stopped || `${counters.vouchedSequence}` === stopped;
     // The sequence alone proves nothing. An operator could start an old copy again and again, until it happens to have
-    // the sequence at which the host will stop, and so roll back unnoticed. But nobody has vouched for those starts.
+    // the sequence at which the host will stop, and so roll back unnoticed. Nobody has vouched for those starts, so
+    // that copy fails `#wasAtAnchor`.
     this.#isUnverified = this.hasVoted && !(this.#wasAtAnchor && isAtStop);
   }
 
@@ -126,7 +129,8 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
     // The clock of a restore counts seconds, and losing some only makes owner keys wait longer.
     if (!countsGuess || slot === RESTORE_SLOTS.clock) return super.commit(slot, next);
 
-    // Before the commit. If this failed afterwards, a client could ask again and get the vote, which needs no second commit.
+    // Raise the anchor before the commit. In the other order, if raising failed, a client could repeat the guess
+    // and get a vote that no anchor covers, because a repeated guess needs no commit.
     while (this.#needsRaise(slot)) await this.#raiseWithinLimit();
     try {
       return await super.commit(slot, next);
@@ -137,15 +141,16 @@ class FileCounters extends ForwardingCounters implements FallibleCounters {
   }
 
   override async restart(above: bigint): Promise<bigint> {
-    // These files are vouched for, and would jump above the anchors of the next starts. An operator could keep a copy,
-    // and later roll back to it: it would pass as recent, however many guesses it lacks.
+    // Once the files are vouched for, a new epoch could lift them above the anchors of the next starts. An operator
+    // could keep a copy, and later roll back to it: it would pass as recent, however many guesses it lacks.
     if (this.#phase !== 'starting')
       fail('not-allowed', 'the others know a later start of this token: restart the node');
     return super.restart(above);
   }
 
   override async vouch(): Promise<void> {
-    // First, so that all copies which were vouched for earlier are below the anchor before this one votes.
+    // Raise the anchor first, so that all copies which were vouched for earlier are below the anchor before this
+    // one votes.
     await this.#raise();
     await super.vouch();
     this.#phase = 'voting';

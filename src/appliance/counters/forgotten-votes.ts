@@ -22,6 +22,7 @@ export interface AllowancePort {
 export const LOSS = { none: 0, sinceAnchor: 1, all: 2 } as const;
 export type Loss = (typeof LOSS)[keyof typeof LOSS];
 
+/** Tells whether a commit is this member's own vote for a guess. Only such a commit sets a new guess mark. */
 export const isVote = (before: Counters, next: Counters): boolean =>
   next.guess !== before.guess && next.guess > UNPROVEN;
 
@@ -51,8 +52,8 @@ export class LossRecordingCounters extends ForwardingCounters {
 
   override async commit(slot: Id, next: Counters): Promise<bigint> {
     if (isVote(await this.read(slot), next)) {
-      // Elsewhere a member in quarantine may vote on new generations. But an operator could let replaced hosts
-      // tell it that every generation is new, and would get guesses that no allowance limits.
+      // Outside TPM custody a member in quarantine may vote on new generations. But an operator could let replaced
+      // hosts tell it that every generation is new, and would get guesses that no allowance limits.
       if (this.quarantined) refuseGuess();
       this.#recorded = LOSS.none;
     }

@@ -1,4 +1,7 @@
-/** Makes the secrets of a token that an appliance takes. Pure, given the source of randomness. */
+/**
+ * Makes the PINs and the disk key when an appliance takes an HSM token into TPM custody. Pure, given the source of
+ * randomness.
+ */
 import { generatePin } from '#hsm/config';
 import { fail, type Random, toHex } from '#protocol/base';
 import * as v from '#protocol/schema';

@@ -1,6 +1,7 @@
 /**
- * Writes and reads the text that is sealed. Anybody can seal a text for an image, so the image's own state carries
- * an HMAC of all its members, under a key that the TPM gives only to this image. Pure.
+ * Writes and reads the text that is sealed. Anybody can seal a text for an image, so an operator could plant a
+ * state with a PIN that it knows. A state that the image made itself (`isOwn`) therefore carries an HMAC of all its
+ * members, under a key that the TPM gives only to this image. Pure.
  */
 import { createHmac } from 'node:crypto';
 import type { CustodyState } from './state.ts';

@@ -61,7 +61,7 @@ export const REFUSALS = {
 } as const;
 export type Refusal = keyof typeof REFUSALS;
 
-/** Release 0.4 gave these the code for a refused image. */
+/** These keep the code `release-refused`, which callers of release 0.4 expect. */
 const OF_RELEASE: readonly Refusal[] = [
   'notListed',
   'witnessWait',

@@ -5,7 +5,7 @@ import type { CustodyState } from './state.ts';
 
 export type AnchorPart = Pick<AnchorState, 'anchor' | 'stopped' | 'ranMs'>;
 
-/** With `anchorKey`, its `counters.anchor` is a ceiling that the true anchor has never passed. */
+/** If `anchorKey` is set, the anchor is in a file of its own, and `counters.anchor` is only an upper bound of it. */
 export interface SecretsPart extends CustodyState {
   readonly anchorKey?: string | undefined;
 }

@@ -19,7 +19,7 @@ import type { LogPosition } from './gate.ts';
 import { type Binding, type FixedPolicy, fixedPolicyDigest, witnessOf } from './sealed-policy.ts';
 
 const { slot, serial, hardware, pins } = hsmLocation.entries;
-/** Where the token is. The image decides on the module. */
+/** Where the token is. The PKCS#11 module is part of the image, so the operator cannot name one here. */
 export const slotSchema = v.strictObject({
   storage: v.picklist(['hsm', 'disk']),
   label: v.nonEmptyText(32),

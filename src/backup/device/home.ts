@@ -47,7 +47,7 @@ export class DeviceHome {
       this.withLock(async () => this.#write('rotation.json', change(await this.pendingKeys.load()))),
   };
   /** The profile as this command last read or saved it. */
-  #known: Profile | undefined;
+  #lastRead: Profile | undefined;
 
   /** @param path by default the platform's folder for the state of applications */
   constructor(path?: string) {
@@ -56,9 +56,9 @@ export class DeviceHome {
 
   /** @throws `configuration` */
   async load(): Promise<Profile> {
-    this.#known = await this.#read('device.json', profileSchema);
+    this.#lastRead = await this.#read('device.json', profileSchema);
     return (
-      this.#known ??
+      this.#lastRead ??
       fail(
         'configuration',
         'this device is not set up. Run: holdfast setup --profile FILE --user NAME. Whoever runs your vault gives you the file',
@@ -72,7 +72,7 @@ export class DeviceHome {
    */
   async setUp(from: PublishedProfile, user: string): Promise<void> {
     const before = await this.#read('device.json', profileSchema);
-    this.#known = before;
+    this.#lastRead = before;
     if (before === undefined) return this.save({ ...from, user });
     const had = v.parse(v.object(personalFields), before);
     if (before.user === user && isInV1Fleet(before))
@@ -91,15 +91,15 @@ export class DeviceHome {
 
   /** Saves the fields that this command changed, so that what another one saved meanwhile stays. */
   async save(value: Profile): Promise<void> {
-    const known = this.#known;
+    const lastRead = this.#lastRead;
     const wanted = v.parse(profileSchema, value);
     await this.withLock(async () => {
-      const stored = known && (await this.#read('device.json', profileSchema));
+      const stored = lastRead && (await this.#read('device.json', profileSchema));
       await this.#write(
         'device.json',
-        stored ? v.parse(profileSchema, merge(known, wanted, stored)) : wanted,
+        stored ? v.parse(profileSchema, merge(lastRead, wanted, stored)) : wanted,
       );
-      this.#known = wanted;
+      this.#lastRead = wanted;
     });
   }
 

@@ -42,7 +42,7 @@ export interface Write {
 }
 
 /**
- * Keeps the counters and the marks of a store. If a write fails, the store must be opened and proven again.
+ * Keeps the counters and the `NodeStatus`. If a write fails, the store must be opened and proven again.
  */
 export interface Backend {
   /** Whether there is space for new slots. Existing slots always keep their place. */

@@ -145,6 +145,6 @@ export function describeStatus(
     stopped: 'has stopped for good on this host, which keeps its keys',
     erased: 'has retired on this host, and its keys are destroyed',
   };
-  const words = states[custody?.gate?.phase ?? ''] ?? states[state] ?? state;
-  return `${settings.node.name} ${words} (image ${serial}, ${image})`;
+  const description = states[custody?.gate?.phase ?? ''] ?? states[state] ?? state;
+  return `${settings.node.name} ${description} (image ${serial}, ${image})`;
 }

@@ -37,7 +37,7 @@ export function connectWitness(
     authorityFile === undefined ? undefined : readConfiguredFile(authorityFile, 'witness.authorityFile');
   const who = 'the witness';
   const anonymous = new Web({ authority, who });
-  const known = new Web({ authority, credentials, limitMs: SUBMIT_LIMIT_MS, who });
+  const authenticated = new Web({ authority, credentials, limitMs: SUBMIT_LIMIT_MS, who });
   return {
     checkpoint: async () => {
       const bytes = await anonymous.get(`${url}/checkpoint`);
@@ -51,13 +51,13 @@ export function connectWitness(
       );
     },
     submit: async (note) => {
-      await known.post(`${operatorUrl}/entries`, NOTE_TYPE, note);
+      await authenticated.post(`${operatorUrl}/entries`, NOTE_TYPE, note);
     },
     countersign: async (note) => {
-      await known.post(`${operatorUrl}/cosignatures`, NOTE_TYPE, formatNote(note));
+      await authenticated.post(`${operatorUrl}/cosignatures`, NOTE_TYPE, formatNote(note));
     },
     close: async () => {
-      await Promise.all([anonymous.close(), known.close()]);
+      await Promise.all([anonymous.close(), authenticated.close()]);
     },
   };
 }

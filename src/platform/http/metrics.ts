@@ -80,18 +80,18 @@ export function metricsPage(registry: Registry, refresh: () => Promise<void>): P
 /** Serves pages over HTTP for the operator of the program. By default only this machine can reach them. */
 export function servePages(pages: Readonly<Record<string, Page>>, address: Address): Promise<Listener> {
   const server = createServer((request, response) => {
-    const known = pages[request.url ?? ''];
-    if (known === undefined || request.method !== (known.method ?? 'GET'))
+    const route = pages[request.url ?? ''];
+    if (route === undefined || request.method !== (route.method ?? 'GET'))
       return void response.writeHead(404).end();
     const answer = async () =>
-      known.text({
+      route.text({
         headers: request.headers,
-        body: await readBody(request, known.bytesMax ?? BODY_BYTES_MAX),
+        body: await readBody(request, route.bytesMax ?? BODY_BYTES_MAX),
       });
     answer().then(
       (answer) => {
         const { status, text } = typeof answer === 'string' ? { status: 200, text: answer } : answer;
-        response.writeHead(status, { 'content-type': known.type }).end(text);
+        response.writeHead(status, { 'content-type': route.type }).end(text);
       },
       () => response.writeHead(503).end(),
     );

@@ -38,11 +38,11 @@ export interface Deposit {
   readonly input: Input;
   readonly policy: Policy;
   readonly kdf: KdfParameters;
-  /** Of a passkey. */
+  /** A passkey's credential, or the encrypted data that the slot carries (registration.ts). */
   readonly credential?: Uint8Array;
   /** 16 bytes; by default random. */
   readonly salt?: Uint8Array;
-  /** By default that of the secret. */
+  /** By default the owner key that is derived from `secret`. */
   readonly ownerKey?: Uint8Array;
 }
 

@@ -99,7 +99,10 @@ export function negate(a: Point): Point {
 
 let implementation = (point: Point, scalar: bigint): Point => point.multiply(scalar);
 
-/** Replaces the arithmetic of `multiply` by a faster one with the same results (ecdh.ts). */
+/**
+ * Replaces the arithmetic of `multiply` by a faster one with the same results (ecdh.ts), for the whole process.
+ * Only platform/openssl/multiply.ts and device/native-primitives.ts call this.
+ */
 export function setMultiply(faster: typeof implementation): void {
   implementation = faster;
 }

@@ -12,7 +12,7 @@ import { fail } from '../base/errors.ts';
 import type { Random } from '../base/ports.ts';
 import { Secret } from '../base/secret.ts';
 
-/** Written out, so that the threads of a token need not load the curve. */
+/** Written out, so that the threads that call the HSM token need not load the curve. */
 export const ORDER: bigint = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 const SCALAR_BYTES = 32;
 

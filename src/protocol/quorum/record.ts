@@ -134,7 +134,10 @@ export interface SlotRecord extends Proof {
    */
   readonly heirs?: { readonly owners: readonly Uint8Array[]; readonly waited: WaitProgress };
   readonly attemptVote?: Signed;
-  /** The statuses by which this member counted its last number, if no certificate led to it. */
+  /**
+   * The signed statuses that a client showed to justify this member's last attempt number, if the member had no
+   * certificate of the number before (member/next-number.ts).
+   */
   readonly shown?: readonly Signed[];
   readonly activationAck?: Signed;
   readonly lockStatement?: Signed;

@@ -53,22 +53,26 @@ export interface KeptFor {
  */
 export function sealKept(
   backupKey: Secret<Uint8Array>,
-  owner: KeptFor,
+  keptFor: KeptFor,
   { oprfKey, unlock }: Kept,
   random: Random,
 ): Uint8Array {
   const clear = concatBytes(oprfKey.reveal(), unlock.reveal());
   assert(clear.length === 2 * SCALAR_BYTES, 'an OPRF key and an unlock key have 32 bytes each');
   const salt = random(SALT_BYTES);
-  return concatBytes(salt, cipherOf(backupKey, salt, owner).encrypt(clear));
+  return concatBytes(salt, cipherOf(backupKey, salt, keptFor).encrypt(clear));
 }
 
 /** @returns undefined if `kept` was made under another backup key or for other parts */
-export function openKept(backupKey: Secret<Uint8Array>, owner: KeptFor, kept: Uint8Array): Kept | undefined {
+export function openKept(
+  backupKey: Secret<Uint8Array>,
+  keptFor: KeptFor,
+  kept: Uint8Array,
+): Kept | undefined {
   if (kept.length !== KEPT_BYTES) return undefined;
   let clear: Uint8Array;
   try {
-    clear = cipherOf(backupKey, kept.subarray(0, SALT_BYTES), owner).decrypt(kept.subarray(SALT_BYTES));
+    clear = cipherOf(backupKey, kept.subarray(0, SALT_BYTES), keptFor).decrypt(kept.subarray(SALT_BYTES));
   } catch {
     return undefined;
   }

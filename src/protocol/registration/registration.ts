@@ -25,7 +25,7 @@
  *
  * `credential` is the passkey, if the registration is of one (passkey-credential.ts), or what contacts.ts
  * or src/client/attachments encrypt. In a tombstone it is empty, or the 32-byte id of the fleet to which
- * the key moved. This tells the operator of the old fleet how many people are left.
+ * the key moved. This tells the operator of the old fleet how many accounts have yet to move.
  */
 
 import { concatBytes, equalBytes, type Id, idToBytes } from '../base/bytes.ts';
@@ -278,10 +278,10 @@ export function addShares(registration: Registration, other: Registration, fleet
 }
 
 /** Tells whether one encoded registration has a sealed share that another lacks. @throws `malformed` */
-export function hasNewShares(received: Uint8Array, known: Uint8Array): boolean {
-  if (equalBytes(received, known)) return false;
-  const isKnown = sealedPositions(known);
-  return sealedPositions(received).some((isSealed, i) => isSealed && !isKnown[i]);
+export function hasNewShares(received: Uint8Array, stored: Uint8Array): boolean {
+  if (equalBytes(received, stored)) return false;
+  const isStored = sealedPositions(stored);
+  return sealedPositions(received).some((isSealed, i) => isSealed && !isStored[i]);
 }
 
 function sealedPositions(encoded: Uint8Array): readonly boolean[] {

@@ -19,7 +19,10 @@ const OPTIONS = { prehash: true, lowS: false, format: 'compact' } as const;
 
 let signer: Pick<typeof p256, 'sign'> = p256;
 
-/** Replaces the arithmetic of `signWithUnlock` by a faster one with the same results. */
+/**
+ * Replaces the arithmetic of `signWithUnlock` by a faster one with the same results, for the whole process. Only
+ * device/native-primitives.ts calls this.
+ */
 export function setSigner(faster: typeof signer): void {
   signer = faster;
 }

@@ -31,7 +31,10 @@ export function hash(bytes: Uint8Array): Id {
   return sha256Id(bytes);
 }
 
-/** Replaces the SHA-256 of `hash` by a faster one, for the whole process. */
+/**
+ * Replaces the SHA-256 of `hash` by a faster one, for the whole process. Only platform/openssl/hash.ts and
+ * device/native-primitives.ts call this.
+ */
 export function setHash(faster: (bytes: Uint8Array) => Id): void {
   sha256Id = faster;
 }

@@ -43,7 +43,8 @@ export function openRootsWith({ pinned, seen, chain }: RootSources, ed25519: Ver
     previous = next;
     if (next.version < start.version) continue;
     if (next.version === start.version) {
-      // Attack: a chain that branched off earlier, signed with keys that were replaced since.
+      // Somebody with root keys that were replaced since can sign another root of this version. Refuse a bundle
+      // that carries such a fork.
       if (!equalBytes(next.signedBytes, start.signedBytes))
         fail('not-signed', 'this chain of roots differs from the one that is pinned or was seen', {
           version: next.version,

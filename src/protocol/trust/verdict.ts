@@ -1,3 +1,7 @@
+/**
+ * Runs all checks of a fleet bundle in order (entry-checks.ts, log-checks.ts), and returns the fleet's keys only if
+ * none failed. A recovery needs fewer checks than a deposit (`NEEDED_TO_RECOVER` in check.ts).
+ */
 import { fail } from '../base/errors.ts';
 import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
 import type { Verify } from '../statements/signed.ts';

@@ -2,7 +2,8 @@
  * Long-lived keys: finds them by label and reads them back (hsm/provisioning/new-key.ts creates them). A key
  * is accepted only if the HSM itself says that it was made inside (CKA_LOCAL), never left
  * (CKA_NEVER_EXTRACTABLE) and cannot be read (CKA_SENSITIVE). Otherwise somebody could import a key that they know
- * under our label before the ceremony, and the node would use it.
+ * under our label before the ceremony, and the node would use it. CKA_LOCAL is not required of a token that sets it
+ * on no key at all (`marksLocalKeys`).
  */
 
 import { compress } from '#platform/openssl';

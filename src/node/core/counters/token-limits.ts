@@ -18,7 +18,7 @@ const FLOOR = NO_ID;
 const slotOf = (name: Id): Id => hash(concatBytes(RESERVED, idToBytes(name)));
 const namesIn = (fleet: Fleet): readonly Id[] => [FLOOR, ...fleet.nodes.map(({ id }) => id)];
 
-/** See fleet-snapshots/restore-state.ts. */
+/** The reserved slots in which the token records the progress of a restore (fleet-snapshots/restore-state.ts). */
 export const RESTORE_SLOTS = {
   imported: slotOf(hash(utf8('restore imported'))),
   clock: slotOf(hash(utf8('restore clock'))),
@@ -74,7 +74,9 @@ export class TokenLimits {
 
   async #read(): Promise<void> {
     const read = async (name: Id) => [name, (await this.#counters.read(slotOf(name))).voted] as const;
-    const fences = new Map((await Promise.all(namesIn(this.#fleet).map(read))).filter(([, it]) => it > 0));
+    const fences = new Map(
+      (await Promise.all(namesIn(this.#fleet).map(read))).filter(([, voted]) => voted > 0),
+    );
     const floor = fences.get(FLOOR) ?? 0;
     this.slots = fences.size;
     fences.delete(FLOOR);

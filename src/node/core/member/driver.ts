@@ -1,7 +1,8 @@
 /**
- * Runs a member's protocol machines (quorum/member) with a real token, store and clock. The machines make all
- * decisions. This file only decides what to trust on the disk: it uses a stored registration only if its
- * proof verifies.
+ * Runs a member's protocol machines (quorum/member) with a real token, store and clock. The machines decide on
+ * votes and answers. This file prepares the state that they see. It uses a stored registration only if its proof
+ * verifies. Loading a slot can also commit to the token: it restores lost counters, and raises the guess count
+ * after a readmission (`#refreshed`).
  */
 
 import { fastIsProven } from '#platform/openssl';
@@ -127,7 +128,7 @@ export class Driver {
   /**
    * Runs one machine while it holds the locks of the slots.
    * @param slots all slots that the machine loads in order to change them
-   * @param tenant whose rules hold
+   * @param tenant the tenant whose limits and delays apply
    */
   run<T>(slots: readonly Id[], start: (member: Member) => Machine<T>, tenant?: string): Promise<T> {
     const { fleet, elsewhere = () => [], self, chain, verify, rulesOf, lockDelayMs } = this.#dependencies;
@@ -190,7 +191,7 @@ export class Driver {
     return rest;
   }
 
-  /** Returns what support may know of a slot. */
+  /** Returns what a tenant's support staff may see of a slot. */
   async show(slot: Id): Promise<MethodReport | undefined> {
     const [counters, record] = await Promise.all([
       this.#dependencies.token.counters.read(slot),

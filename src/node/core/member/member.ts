@@ -47,8 +47,8 @@ const BEGINNING: ReadonlySet<StatementRequest['op']> = new Set([
   'assert',
 ]);
 /**
- * Coordinators admit only what a quorum can serve (overload/admission.ts). A slower token would fall ever
- * further behind, and work for callers that have left.
+ * A member refuses new work once calls wait this long for its token. Coordinators admit as much as the fastest
+ * quorum can serve (server/overload/admission.ts), so a slower token would otherwise fall ever further behind.
  */
 const TOKEN_WAIT_MAX_MS = 2_500;
 /** Counters that an inventory reads in one message, so that people's requests reach the token in between. */
@@ -61,7 +61,7 @@ const HEALING_PAGE = 10;
 
 export class MemberService implements MemberPort {
   readonly counters: MemberPort['counters'];
-  /** `CorePort.requests`. */
+  /** How many requests this member has received (`CorePort.requests`). */
   requests = 0;
   readonly #dependencies: MemberDependencies;
   readonly #driver: Driver;
@@ -174,7 +174,7 @@ export class MemberService implements MemberPort {
    * @returns whether this member learned something. A valid proof may be older than what it knows already.
    */
   async learn(proof: Proof): Promise<boolean> {
-    // Most proofs are known. Their activation names the slot, so nobody needs to parse their registration.
+    // Most proofs are stored here already. Taking the slot from the activation saves parsing their registration.
     const [slot] = slotsOf(
       proof,
       ({ activation }) => decodeMessage('unlock/activate', activation.bytes).slot,

@@ -49,7 +49,7 @@ export interface Serving {
 }
 
 export interface Session {
-  /** Whether the server came as far as `start`. */
+  /** Whether the server's call of `start` has succeeded. */
   readonly hasStarted: boolean;
   /** Resolves when the connection has ended, and the core is ready for another server. */
   readonly ended: Promise<void>;

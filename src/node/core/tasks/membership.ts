@@ -1,4 +1,4 @@
-/** Runs the tasks that decide whether this member votes, and keeps their state from one server to the next. */
+/** Runs the tasks that decide whether this member votes, and keeps their state if the server restarts. */
 import { type Id, type Random, systemRandom } from '#protocol/base';
 import { answersToRejoin } from '#protocol/member';
 import { type Readmission, recordReadmission } from '../counters/readmission.ts';
@@ -20,7 +20,7 @@ export interface MembershipDependencies extends MemberDependencies {
   readonly random?: Random;
   /** Syncs the token's files. By default it does nothing, because the token syncs what it writes. */
   readonly syncToken?: () => void;
-  /** On an appliance: see anchored-counters.ts. */
+  /** In TPM custody: asks the host to allow an unverified start (appliance/counters/anchored-counters.ts). */
   readonly allowUnverified?: (() => Promise<boolean>) | undefined;
 }
 

@@ -169,8 +169,8 @@ export function* recover(
 }
 
 /**
- * Guesses by a status that may be outdated, so nothing is concluded from it, nor from refusals. The attempt
- * stays saved, and the next round continues it with a new status.
+ * Sends the guess with a status that was read earlier. That status may be outdated, so anything but t answers
+ * returns undefined. The attempt then stays saved, and the next round continues it with a new status.
  */
 function* guessAtOnce(
   client: Client,
@@ -313,8 +313,10 @@ function* openWithRetries(
     yield* switchCoordinator();
     const reply = yield* ifAnswered(sendAttempt(registration, pending, reports));
     if (reply === undefined) continue;
-    const known = new Set(answers.map(({ node }) => node));
-    const more = verifiedAnswers(client, registration, pending, reply).filter(({ node }) => !known.has(node));
+    const answeredBy = new Set(answers.map(({ node }) => node));
+    const more = verifiedAnswers(client, registration, pending, reply).filter(
+      ({ node }) => !answeredBy.has(node),
+    );
     if (more.length === 0) continue;
     answers = [...answers, ...more];
     votes = reply.votes ?? votes;
@@ -342,7 +344,7 @@ function* finishAttempt(
     // without it, the client would miss the last success, and tell the person that no guess is left.
     const status = yield* ifAnswered(fetchStatus(client));
     const after = status?.reports.filter((report) => report.generation === generation) ?? [];
-    const latest = new Map([...before, ...after].map((vote) => [vote.signer, vote]));
+    const latest = new Map([...before, ...after].map((report) => [report.signer, report]));
     const left = guessesLeft(client.fleet, registration, [...latest.values()], pending.attempt);
     return { kind: 'wrong', sure, guessesLeft: left, waitMs: yield* fetchGuessDelay(client), liars };
   }

@@ -60,22 +60,22 @@ export function* activate(
   const storedAck = isDuplicate
     ? storedStatement(member, 'node/activation-ack', record?.activationAck, { slot, generation, digest })
     : undefined;
-  const known = stored?.digest === digest ? record : undefined;
+  const existing = stored?.digest === digest ? record : undefined;
   // Merge the sealed shares, and never drop a stored one: members that heal need theirs from this record, and a
   // copy for a spare is useless without its share. Otherwise a hostile node could send everybody the registration
   // with shares left out, until it alone has the whole record.
   let merged = registration;
-  if (known && stored) merged = known.erased ? stored : addShares(stored, registration, member.fleet);
+  if (existing && stored) merged = existing.erased ? stored : addShares(stored, registration, member.fleet);
   // No copy outlives the erasure of the shares.
-  const copies = known?.erased ? undefined : mergeCopies(member, merged, known?.copies, received);
-  const activeRegistration = withRegistration((storedAck && known?.activeRegistration) ?? proven, merged);
+  const copies = existing?.erased ? undefined : mergeCopies(member, merged, existing?.copies, received);
+  const activeRegistration = withRegistration((storedAck && existing?.activeRegistration) ?? proven, merged);
   const active = { activeRegistration, ...(copies && { copies }) };
-  if (storedAck !== undefined && known !== undefined) {
-    if (merged === stored && copies === known.copies) return storedAck;
+  if (storedAck !== undefined && existing !== undefined) {
+    if (merged === stored && copies === existing.copies) return storedAck;
     // If the share did not open last time, go on and try again: a successor may just have received the copy that it
     // needs.
     if (decodeMessage('node/activation-ack', storedAck.bytes).opened) {
-      yield* perform('save', { slot, record: { ...known, ...active } });
+      yield* perform('save', { slot, record: { ...existing, ...active } });
       return storedAck;
     }
   }
@@ -83,7 +83,7 @@ export function* activate(
   return yield* supersede(member, state, active, merged);
 }
 
-/** Returns the same object if it can, which need not be parsed and encoded again. */
+/** Returns the same object if the bytes are unchanged, so that its cached parsing and encoding stay valid. */
 function withRegistration(
   activeRegistration: ProvenRegistration,
   { bytes }: Registration,
@@ -153,8 +153,9 @@ function* completeRecord(
 }
 
 /**
- * A member votes only after its share has opened, and the digest covers that share. A successor opens it
- * again: it may have voted with a copy that the activation lacks.
+ * Tells whether this member's share opens. Its own vote proves that without a call to the token, because it votes
+ * only after the share has opened, and the digest covers the share. A successor opens it again: it may have voted
+ * with a copy that the activation lacks.
  */
 function* opens(
   member: Member,

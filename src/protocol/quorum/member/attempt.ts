@@ -186,10 +186,10 @@ function guessableRegistration(
 }
 
 /**
- * Makes a guess at the contacts wait as a replacement does (docs/spec/protocol.md, "Recovery contacts"). The
- * announcement names the blinded element, which only somebody with the contacts' codes can make. Otherwise a thief
- * could let the waiting time pass first, and ask the contacts when the owner has stopped looking. The announcement
- * is stored under the next generation, so that a new registration removes it.
+ * Makes a recovery by contacts wait for an objection, as an announced change does (docs/spec/protocol.md, "Recovery
+ * contacts"). The announcement names the blinded element, which only somebody with the contacts' codes can make.
+ * Otherwise a thief could let the waiting time pass first, and ask the contacts when the owner has stopped looking.
+ * The announcement is stored under the next generation, so that a new registration removes it.
  */
 function* awaitObjection(
   member: Member,
@@ -205,9 +205,9 @@ function* awaitObjection(
   const record = { place: core.place, ...state.record };
   // The request that makes the announcement is always refused, even if the waiting time is 0. If the caller went
   // on, it would save the record that it loaded earlier, and so overwrite the announcement.
-  const isKnown = record.announcements?.some(({ digest }) => digest === request.digest);
+  const wasAnnounced = record.announcements?.some(({ digest }) => digest === request.digest);
   const refusal = yield* checkCoolingOff(member, state, record, account, request);
-  return refusal ?? (isKnown ? undefined : refuse('cooling-off', 'it is announced', { secondsLeft: 0 }));
+  return refusal ?? (wasAnnounced ? undefined : refuse('cooling-off', 'it is announced', { secondsLeft: 0 }));
 }
 
 /**

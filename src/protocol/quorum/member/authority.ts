@@ -212,9 +212,9 @@ export function needsOwnerKey(
 ): boolean {
   // The slot of the earlier keys allows no announced change at all, because the owner would not see it there.
   if (!givesAuthority(place)) return true;
-  const isKnown =
+  const isSlotInUse =
     registration !== undefined || isLost || open.some(({ method }) => slotId({ ...place, method }) === slot);
-  return !TYPED_METHODS.some(({ kind }) => kind === place.method.kind) && !(tombstone && isKnown);
+  return !TYPED_METHODS.some(({ kind }) => kind === place.method.kind) && !(tombstone && isSlotInUse);
 }
 
 /**

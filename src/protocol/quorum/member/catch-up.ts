@@ -44,7 +44,7 @@ function* learnParts(member: Member, proof: Proof, mayLackShare: boolean): Machi
   if (proof.confirmation !== undefined) yield* confirm(member, proof.confirmation);
   if (proof.attempt !== undefined) yield* learnAttempt(member, proof.attempt);
   if (proof.lock !== undefined) yield* learnLock(member, proof.lock);
-  for (const one of proof.cancels ?? []) yield* learnCancel(member, one);
+  for (const cancelled of proof.cancels ?? []) yield* learnCancel(member, cancelled);
 }
 
 /**

@@ -28,10 +28,10 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
   const acks = given !== undefined && isAcknowledged(member, claimed, given) ? given : undefined;
   const { counters, record } = state;
   const stored = record?.confirmation && decodeMessage('unlock/confirm', record.confirmation.confirm.bytes);
-  const isKnown = stored !== undefined && stored.generation === generation && stored.attempt >= attempt;
+  const isStored = stored !== undefined && stored.generation === generation && stored.attempt >= attempt;
   const addsAcks =
     acks !== undefined && stored?.attempt === attempt && record?.confirmation?.acks === undefined;
-  const isNew = !isKnown || addsAcks;
+  const isNew = !isStored || addsAcks;
   const endsLock = acks !== undefined && contradicts(record?.lock, attempt);
   let { sequence } = state;
   if (counters.cleared < attempt) {
@@ -52,8 +52,8 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
     const event = { kind: 'success', generation, digest, attempt } as const;
     const kept = endsLock && record ? withoutLock(record) : record;
     const saved = { place: registration.core.place, ...kept, ...(isNew && { confirmation }) };
-    const next = !isKnown && isFromBeforeRestore(member, votes) ? withoutRaised(saved) : saved;
-    yield* perform('save', { slot, record: next, ...(!isKnown && { event }) });
+    const next = !isStored && isFromBeforeRestore(member, votes) ? withoutRaised(saved) : saved;
+    yield* perform('save', { slot, record: next, ...(!isStored && { event }) });
   }
   return yield* signStatement(member, 'node/confirmation-ack', {
     slot,

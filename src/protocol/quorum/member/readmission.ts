@@ -4,7 +4,8 @@
  * "Readmission"). The tokens of these members may have forgotten guesses. So each member that learns of such
  * an entry raises the counter of every passcode, once for each entry and generation. Then only a few guesses
  * are left until the next success, which is enough for a person who knows the passcode. A passcode
- * that was set after the readmission has nothing to make up for (../eras.ts).
+ * that was set after the readmission keeps all its guesses, because no token can have forgotten any of them
+ * (../eras.ts).
  */
 import type { Registration } from '../../registration/registration.ts';
 import type { SlotAddress } from '../../registration/slot.ts';

@@ -4,10 +4,11 @@
  * ROTE, USENIX Security 2017; proof in docs/spec/protocol.md, "Rollback"):
  *
  * 1. A commit sequence counts every change of a token. Its upper half, the *epoch*, rises with every start.
- *    The other members remember the latest vote of this member that was used, with the statement that proves it. After a start the
- *    member asks them (coordinator/rejoin.ts). If any of them shows a vote that the token does not know, the
- *    member is quarantined. The token stores the sequence at which the others last vouched for it, and keeps
- *    it over several starts: otherwise a second start would hide what the first one found missing.
+ *    The other members remember the latest vote of this member that was used, with the statement that proves
+ *    it. After a start the member asks them (coordinator/rejoin.ts). If any of them shows a vote that the token
+ *    does not know, the member is quarantined. The token stores the sequence at which the others last vouched
+ *    for it, and keeps it over several starts: otherwise a second start would hide what the first one found
+ *    missing.
  * 2. The others also remember the latest start, separately from the votes, so that neither hides the other. A
  *    member accepts a new quorum certificate (of an attempt or a lock) only if no vote in it is from an
  *    earlier epoch than the latest known one of its signer. So a vote that was held back while its signer's
@@ -54,11 +55,11 @@ export function* mergeEvidence(member: Member, statements: readonly Signed[]): M
   const newer: Evidence[] = [];
   for (const evidence of verifyEvidence(member, statements)) {
     const { node, kind, sequence } = evidence;
-    const known = yield* perform('lastSequence', { node });
-    if (kind === 'vote' && sequence > known) newer.push(evidence);
+    const lastSequence = yield* perform('lastSequence', { node });
+    if (kind === 'vote' && sequence > lastSequence) newer.push(evidence);
     if (
       kind === 'start' &&
-      isEarlierEpoch(known, sequence) &&
+      isEarlierEpoch(lastSequence, sequence) &&
       !hasForgottenReadmission(evidence.by, yield* perform('memory', {}))
     )
       newer.push(evidence);

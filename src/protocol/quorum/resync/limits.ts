@@ -1,6 +1,7 @@
 /**
  * What a resynchronisation leaves in the tokens that took part, and the rules that follow from it
- * (docs/spec/resync.md).
+ * (docs/spec/resync.md). The *floor* is a generation up to which a member votes for no registration in any slot. A
+ * *fence* is the epoch at which a member resynchronised: its votes from earlier epochs no longer count.
  */
 import type { Message } from '../../statements/message.ts';
 import { type Counters, UNPROVEN } from '../counters.ts';

@@ -95,7 +95,7 @@ export class ListMerge {
     return slots;
   }
 
-  /** Run it when all lists have ended. Those that broke off have no say. */
+  /** Run it when all lists have ended. It ignores the lists that could not be read to their end. */
   *conclude(member: Member): Machine<Conclusion> {
     const heads = this.#heads;
     return { ...mergeHeads(this.#fleet, heads), unsupported: yield* unsupportedFences(member, heads) };

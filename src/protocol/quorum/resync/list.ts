@@ -38,7 +38,10 @@ export type Obstacle = (typeof OBSTACLES)[number];
 export interface SignedPage {
   readonly signed: Signed;
   readonly entries: Uint8Array;
-  /** `SlotRecord.shown` of the slots on this page. They prove themselves. */
+  /**
+   * `SlotRecord.shown` of the slots on this page. Each status is signed, so the page's signature need not cover
+   * them.
+   */
   readonly shown?: readonly Shown[];
 }
 

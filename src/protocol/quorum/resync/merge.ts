@@ -1,9 +1,10 @@
 /**
  * Decides what a member in quarantine takes from the lists of n-q+1 or more others (docs/spec/resync.md).
  *
- * Whatever was used is known to q-1 others, so at most n-q reporters do not know it. The (n-q+1)-th lowest
- * report is therefore high enough. But it may be a liar's, and a token can never lower what it committed. So
- * the member takes it only if a certificate or the word of n-q+1 members supports it, and waits otherwise.
+ * If a vote of this member is in a certificate, q-1 others gave the same vote, so at most n-q reporters lack it.
+ * The (n-q+1)-th lowest report is therefore high enough. But it may be a liar's, and a token can never lower what
+ * it committed. So the member takes it only if a certificate or the word of n-q+1 members supports it, and waits
+ * otherwise.
  */
 
 import type { Id } from '../../base/bytes.ts';
@@ -40,13 +41,16 @@ export interface Target extends Entry {
   readonly shown?: readonly Signed[];
 }
 
+/** Returns the (n-q+1)-th report in this order. */
 function covering<T>(fleet: Fleet, reports: readonly T[], compare: (a: T, b: T) => number): T {
   const report = reports.toSorted(compare)[maxFaulty(fleet)];
   assert(report !== undefined, 'n-q+1 members reported');
   return report;
 }
 
+/** Not the minimum: it skips the n-q lowest reports, whose members may have missed a vote. */
 const lowest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => a - b);
+/** Not the maximum: it skips the n-q highest reports, which may be lies. */
 const highest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => b - a);
 const byPosition = (a: Position, b: Position): number => a.active - b.active || a.tried - b.tried;
 
@@ -147,7 +151,7 @@ export function mergeSlot(
   };
 }
 
-/** `cleared` and `locked` come only from proofs. */
+/** Raises the counters to the target. A list never confirms a success or sets a lock: only proofs do. */
 export function afterResync(counters: Counters, target: Target): Counters {
   const generation = withinStep(target.voted, Math.max(target.supported.voted, target.active));
   const voted = generation > counters.voted ? afterVote(counters, generation) : counters;
@@ -190,7 +194,8 @@ export function* lacksProof(member: Member, target: Target): Machine<boolean> {
 }
 
 /**
- * Adds the other reasons for which an honest member's count can be far ahead of all certificates.
+ * Raises `supported` where an honest member's count can be far ahead of all certificates: if signed statuses prove
+ * the number before, or if a readmission raised the count.
  * @param shown for each reporter, the statuses by which it last voted
  * @param readmitted as in `raiseSlot`
  */
