@@ -57,7 +57,7 @@ async function addCommands(program: Command, args: readonly string[]): Promise<v
 function inheriting(command: Command, parent: Command): Command {
   command.copyInheritedSettings(parent);
   warnOfRepeatedOptions(command, say);
-  for (const one of command.commands) inheriting(one, command);
+  for (const subcommand of command.commands) inheriting(subcommand, command);
   return command;
 }
 

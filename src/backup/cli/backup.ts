@@ -155,9 +155,9 @@ function printResult(folder: string, to: string, done: BackupResult, { json }: C
     return printJson({ version, bytes, files, ...header, ...retention, risks, leftOut, changed, notKept });
   const gaps = describeGaps(leftOut.length, changed.length);
   const without = gaps && ` ${gaps}.`;
-  for (const one of missing)
+  for (const item of missing)
     say(
-      `warning: ${plainPath(one.path)} had ${one.files} files in the previous backup, and they are gone. Is a disk not mounted there?`,
+      `warning: ${plainPath(item.path)} had ${item.files} files in the previous backup, and they are gone. Is a disk not mounted there?`,
     );
   warnOfProblems(
     '--keep did not remove',

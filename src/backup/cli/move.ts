@@ -100,13 +100,13 @@ export function move(): Command {
               'If your key is in a fleet of the first release: set this device up for the new fleet, and give --from OLD_PROFILE',
             );
         }
-        for (const one of moves) {
+        for (const moved of moves) {
           const short = (fleet: string) => fleet.slice(0, 8);
-          const { method, from, to, done } = one;
+          const { method, from, to, done } = moved;
           print(
             done
               ? `Moved the backup key under your ${methodName({ kind: method })} from fleet ${short(from)} to fleet ${short(to)}.`
-              : describeUnmoved(one),
+              : describeUnmoved(moved),
           );
         }
         for (const { target, done, older } of renamed) {

@@ -28,7 +28,7 @@ export function command(name: string, description: string, ...examples: readonly
 /** Makes a command that only has subcommands. */
 export function group(name: string, description: string, ...commands: readonly Command[]): Command {
   const cmd = new Command(name).description(description);
-  for (const one of commands) cmd.addCommand(one);
+  for (const subcommand of commands) cmd.addCommand(subcommand);
   return cmd;
 }
 

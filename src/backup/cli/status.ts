@@ -48,11 +48,13 @@ export function status(): Command {
 }
 
 function showBackups(backups: BackupIndex['last'], backupLog: readonly BackupLogEntry[]): void {
-  for (const one of backups) {
-    print(describeBackup(one, systemClock()));
-    const last = backupLog.findLast(({ folder, target }) => folder === one.folder && target === one.target);
+  for (const backup of backups) {
+    print(describeBackup(backup, systemClock()));
+    const last = backupLog.findLast(
+      ({ folder, target }) => folder === backup.folder && target === backup.target,
+    );
     const gaps = last && describeGaps(last.leftOut, last.changed);
-    if (gaps) print(`  ${gaps}. To see which files: holdfast check ${plainPath(one.target)}`);
+    if (gaps) print(`  ${gaps}. To see which files: holdfast check ${plainPath(backup.target)}`);
   }
 }
 

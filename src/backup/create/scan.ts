@@ -130,8 +130,9 @@ export async function scanFolder(
     ? pathsIn(roots[0], { ...excludeOptions, exclude })
     : []) {
     const isIncludedFile = stat !== undefined && !stat.isDirectory();
-    for (const one of unused)
-      if ((one.not ? isIncludedFile : stat === undefined) && one.matches(path)) unused.delete(one);
+    for (const pattern of unused)
+      if ((pattern.not ? isIncludedFile : stat === undefined) && pattern.matches(path))
+        unused.delete(pattern);
     if (stat && !isWithin(`${roots[0]}/${path}`, except)) bytes += storedBytes(stat);
     if (!withSize && unused.size === 0) break;
   }

@@ -55,7 +55,7 @@ export function createPathFilter(paths: readonly string[]): PathFilter {
     matches({ kind }, text) {
       const names = text.map(comparable);
       const found = wanted.filter((selected) => startsWith(names, selected));
-      for (const one of found) missing.delete(one);
+      for (const matched of found) missing.delete(matched);
       if (found.length > 0) return true;
       return kind === 'directory'
         ? wanted.some((selected) => startsWith(selected, names))

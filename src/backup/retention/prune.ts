@@ -86,9 +86,9 @@ export async function pruneVersions(
   const covered: Subfolder[] = [];
   let counted = 0;
   let hidden: Pick<PruneResult, 'onlyHidden'> = {};
-  for (const one of earlier) {
-    const { version, record, isOwn } = one;
-    const why = whySpared(one, newest, covered);
+  for (const candidate of earlier) {
+    const { version, record, isOwn } = candidate;
+    const why = whySpared(candidate, newest, covered);
     if (counted < keep || why !== undefined) {
       if (counted >= keep && why !== undefined) spared.push({ version: version.name, why });
       // A version that would not restore takes the place of none that would.

@@ -123,7 +123,7 @@ export async function listVersions(target: Target): Promise<readonly Version[]> 
 }
 
 /** Reads several versions at a time, because each request to a store takes a while. */
-export async function inBatches<T, R>(all: readonly T[], read: (one: T) => Promise<R>): Promise<R[]> {
+export async function inBatches<T, R>(all: readonly T[], read: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = [];
   for (let i = 0; i < all.length; i += BATCH_SIZE)
     results.push(...(await Promise.all(all.slice(i, i + BATCH_SIZE).map(read))));

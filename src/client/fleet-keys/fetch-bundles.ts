@@ -27,7 +27,7 @@ export async function fetchBundles(
   const end = () => ended.abort(new Error('it did not answer in time'));
   const timers = [setTimeout(end, limitMs)];
   let answered = 0;
-  const one = async (base: string): Promise<Fetched> => {
+  const fetchFrom = async (base: string): Promise<Fetched> => {
     const url = `${base}/v1/bundle`;
     try {
       return { url, text: await fetchBundle(url, fetch, ended.signal) };
@@ -39,7 +39,7 @@ export async function fetchBundles(
     }
   };
   try {
-    return await Promise.all(urls.map(one));
+    return await Promise.all(urls.map(fetchFrom));
   } finally {
     for (const timer of timers) clearTimeout(timer);
   }

@@ -159,7 +159,7 @@ export async function learnFleet(options: LearnFleetOptions | LearnOptions): Pro
   if (before !== undefined) views.push({ from: 'what this client saw before', view: before.seen });
   const split = findSplit(views);
   if (split !== undefined && purpose.kind === 'register') refuseSplit(split);
-  for (const one of checked) if (!one.verdict.trusted) report?.(refusalOf(one));
+  for (const candidate of checked) if (!candidate.verdict.trusted) report?.(refusalOf(candidate));
   const best = newestOf(verified) ?? failWithBest(checked);
   await trustStore.save({ seen: best.trusted.seenAfter, bundle: best.trusted.bundle.line });
   return new LearnedFleet(options, best, split);
@@ -200,15 +200,15 @@ function failWithBest(checked: readonly CheckedBundle[]): never {
   return fail('alarm', 'a bundle was refused without a check that failed');
 }
 
-function refuseSplit([one, other]: Split): never {
+function refuseSplit([candidate, other]: Split): never {
   return fail(
     'untrusted-bundle',
     'two fully signed bundles show conflicting histories of the log: keep both as proof',
     {
-      one: one.from,
+      one: candidate.from,
       other: other.from,
-      sequence: one.view.sequence,
-      size: one.view.size,
+      sequence: candidate.view.sequence,
+      size: candidate.view.size,
     },
   );
 }

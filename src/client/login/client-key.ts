@@ -53,7 +53,7 @@ export function generateClientKeyPair(): Promise<CryptoKeyPair> {
  * @throws nothing where `crypto.getRandomValues` is available
  * @example
  * const clientKey = await generateClientKey();
- * const pass = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
+ * const accessToken = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
  */
 export async function generateClientKey(): Promise<ClientKey> {
   if (crypto.subtle === undefined) return clientKeyFrom(generateClientScalar());

@@ -121,7 +121,7 @@ async function checkTpm(report: Report, { tpm2, vendors }: CheckedMachine): Prom
       );
     const issuer = parseCertificate(fromBase64url(certificate)).issuer.replaceAll('\n', ', ');
     const authorities = vendors === undefined ? undefined : readVendorCertificates(vendors, '--vendors');
-    for (const one of authorities?.unreadable ?? []) report.add('warning', 'vendors', one);
+    for (const problem of authorities?.unreadable ?? []) report.add('warning', 'vendors', problem);
     if (authorities === undefined || isEndorsed(certificate, authorities.pem, { intermediates }))
       report.add('ok', 'certificate', `issued by ${issuer}`);
     else

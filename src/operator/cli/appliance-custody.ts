@@ -65,7 +65,7 @@ export function custodyCommands(): Command[] {
     .action(async ({ without = [], ...options }: Options & { without?: string[] }) => {
       const step = await onDeployment(options, (deployment, ceremonies, signer) => {
         if (deployment.appliance)
-          for (const one of vendorsOf(deployment).unreadable) say(`warning: left out: ${one}`);
+          for (const problem of vendorsOf(deployment).unreadable) say(`warning: left out: ${problem}`);
         return advancePolicy(deployment, ceremonies, { signer, without });
       });
       print(DONE[step]);

@@ -180,8 +180,8 @@ async function run(
   const { nextSteps = [] } = kindOf(name).plan(params);
   await holdCeremony({ kind: name, folder, parameters: params, shares: shares ? [shares] : [] }, key);
   say(`\nNext:`);
-  for (const one of [`check it anywhere: holdfast ceremony verify --dir ${folder}`, ...nextSteps])
-    say(`  * ${one}`);
+  for (const advice of [`check it anywhere: holdfast ceremony verify --dir ${folder}`, ...nextSteps])
+    say(`  * ${advice}`);
   print(transcript);
 }
 
@@ -268,5 +268,5 @@ function inlineFiles(value: unknown, folder: string): unknown {
   const members = Object.entries(value);
   const [only] = members;
   if (members.length === 1 && only?.[0] === 'file') return readText(resolve(folder, String(only[1]))).trim();
-  return Object.fromEntries(members.map(([name, one]) => [name, inlineFiles(one, folder)]));
+  return Object.fromEntries(members.map(([name, advice]) => [name, inlineFiles(advice, folder)]));
 }

@@ -187,8 +187,8 @@ export function deployCommands(): Command {
         options,
       );
     });
-  for (const one of [...buildCommands(), upCommand(), upgradeCommand(), snapshotCommand()])
-    group.addCommand(one);
+  for (const subcommand of [...buildCommands(), upCommand(), upgradeCommand(), snapshotCommand()])
+    group.addCommand(subcommand);
   defineRestore(
     ceremony(
       'restore <snapshot>',

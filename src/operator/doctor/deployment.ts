@@ -79,8 +79,8 @@ export async function listenersOf(
 export function checkVendors(report: Report, deployment: Deployment): void {
   if (deployment.runtime !== 'appliance') return;
   try {
-    for (const one of vendorsOf(deployment).unreadable)
-      report.add('warning', 'TPM vendors', `left out: ${one}`);
+    for (const problem of vendorsOf(deployment).unreadable)
+      report.add('warning', 'TPM vendors', `left out: ${problem}`);
   } catch (error) {
     // A ceremony that needs them fails by itself, and no other is held up.
     report.add('warning', 'TPM vendors', describe(error));

@@ -52,7 +52,7 @@ export class EvidenceArchive {
       if (name.startsWith(STAGING_PREFIX)) rmSync(join(folder, name), { recursive: true });
     const index = join(folder, INDEX_FILE);
     this.#listed = existsSync(index) ? [...parseIndex(readFileSync(index, 'utf8')).publications] : [];
-    for (const one of this.#listed) this.#requireUnchanged(one);
+    for (const publication of this.#listed) this.#requireUnchanged(publication);
   }
 
   get newest(): Listed | undefined {

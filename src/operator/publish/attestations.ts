@@ -19,7 +19,7 @@ export function withAttestations(fleet: PlannedFleet, files: readonly Attestatio
   const unused = new Set(files);
   const attest = <Token extends { readonly sealingKey: string }>(token: Token): Token => {
     const found = files.filter(({ bytes }) => containsKey(bytes, fromBase64url(token.sealingKey)));
-    for (const one of found) unused.delete(one);
+    for (const attestation of found) unused.delete(attestation);
     const [first] = found;
     return first === undefined
       ? token

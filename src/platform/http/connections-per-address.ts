@@ -63,8 +63,8 @@ const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 /** @param addresses also subnets */
 export function comesFrom(addresses: readonly string[]): (socket: Socket) => boolean {
   const list = new BlockList();
-  for (const one of addresses) {
-    const [address = '', bits] = one.split('/');
+  for (const entry of addresses) {
+    const [address = '', bits] = entry.split('/');
     if (bits === undefined) list.addAddress(address, familyOf(address));
     else list.addSubnet(address, Number(bits), familyOf(address));
   }

@@ -53,7 +53,7 @@ export function pipePlaintext(
   inner.pipe(tlsSocket, { end: false });
   // The main thread closes both directions at once.
   inner.once('end', () => tlsSocket.destroySoon());
-  for (const one of [tlsSocket, inner]) one.on('error', () => one.destroy());
+  for (const side of [tlsSocket, inner]) side.on('error', () => side.destroy());
   inner.once('close', () => tlsSocket.destroy());
   // After a regular end, the main thread may still have to read the last bytes.
   tlsSocket.once('close', () => (tlsSocket.readableEnded ? inner.resume().destroySoon() : inner.destroy()));

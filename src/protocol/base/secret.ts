@@ -6,7 +6,7 @@ const REDACTED = '[secret]';
 /**
  * Holds a secret. Printing, logging or serialising it gives `[secret]`; only `reveal` gives the value.
  * @example
- * const pass = new Secret(await login());
+ * const accessToken = new Secret(await login());
  */
 export class Secret<T extends string | Uint8Array> {
   readonly #value: T;
@@ -56,7 +56,7 @@ export class Secret<T extends string | Uint8Array> {
   /**
    * @throws `alarm`, because a secret must not become part of a text
    * @example
-   * const header = `Bearer ${pass}`; // throws: write pass.reveal()
+   * const header = `Bearer ${accessToken}`; // throws: write accessToken.reveal()
    */
   [Symbol.toPrimitive](): never {
     return fail('alarm', 'a secret was used as text');

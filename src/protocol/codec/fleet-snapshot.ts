@@ -143,14 +143,14 @@ export async function readSnapshot(lines: AsyncIterable<string>, verify: Verify)
   const entryFleet = fleetById(parseEntry(manifest.entry), manifest.fleet, { allowSimulated: true });
   const snapshot = verifySnapshot(entryFleet.fleet, manifest.parts, verify);
   async function* pages(): AsyncGenerator<SnapshotPage> {
-    for (const one of snapshot.parts) {
-      let digest = one.first;
-      for (let index = 0; index < one.pages; index += 1) {
+    for (const verifiedPart of snapshot.parts) {
+      let digest = verifiedPart.first;
+      for (let index = 0; index < verifiedPart.pages; index += 1) {
         const line = await nextLine();
         digest = nextPartDigest(digest, line);
-        yield { part: one, index, page: line };
+        yield { part: verifiedPart, index, page: line };
       }
-      if (digest !== one.last)
+      if (digest !== verifiedPart.last)
         fail('malformed', 'the snapshot is damaged: a part is not what its node signed');
     }
   }

@@ -76,7 +76,7 @@ export function mergeWithdrawals(
       if (!applyWithdrawal(fleet, verifyWithdrawal(fleet, votes, verify), later.length > 0)) return;
       merged = [...merged, votes];
       // An old entry may have pinned this spare again since.
-      for (const one of later) applyWithdrawal(fleet, one);
+      for (const laterWithdrawal of later) applyWithdrawal(fleet, laterWithdrawal);
     });
   return merged;
 }

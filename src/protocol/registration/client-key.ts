@@ -20,7 +20,7 @@ export interface PublicJwk {
  * @returns the members that RFC 7638 needs for the thumbprint
  * @throws `malformed` unless `publicKey` is a point
  * @example
- * const pass = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
+ * const accessToken = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
  */
 export function clientKeyJwk(publicKey: Uint8Array): PublicJwk {
   return jwkOf(encodeUncompressed(decodePoint(publicKey)));

@@ -132,7 +132,7 @@ async function readRoots(
 }
 
 function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogOptions): readonly Finding[] {
-  const one = (name: string, vkeys: readonly Vkey[], wanted: number): Finding => {
+  const findingFor = (name: string, vkeys: readonly Vkey[], wanted: number): Finding => {
     const times = vkeys.flatMap((vkey) => cosignatureTime(note, vkey) ?? []).sort((a, b) => b - a);
     const evidence = { got: times.length, expected: wanted };
     if (times.length < wanted)
@@ -148,9 +148,9 @@ function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogO
     return finding(name, 'good', `Cosigned the checkpoint at ${at}.`, { ...evidence, at });
   };
   return [
-    one('witness', [root.witness], 1),
-    one('operator', [root.operator], 1),
-    one('third-parties', cosignersOf(root), minCosignersOf(options)),
+    findingFor('witness', [root.witness], 1),
+    findingFor('operator', [root.operator], 1),
+    findingFor('third-parties', cosignersOf(root), minCosignersOf(options)),
   ];
 }
 

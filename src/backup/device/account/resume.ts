@@ -24,8 +24,8 @@ export async function resumePending(
   log: Log,
 ): Promise<Profile> {
   const resumed = await vault.account.resume();
-  for (const one of resumed) {
-    const state = describe(one);
+  for (const change of resumed) {
+    const state = describe(change);
     if (state !== undefined) log(state);
   }
   await forgetObsoleteKeys(home.pendingKeys, vault);

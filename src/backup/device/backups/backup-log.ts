@@ -73,7 +73,10 @@ export async function recordBackup(
 
 type FolderAndTarget = Pick<BackupIndex['last'][number], 'folder' | 'target'>;
 
-async function matching({ folder, target }: FolderAndTarget): Promise<(one: FolderAndTarget) => boolean> {
+async function matching({
+  folder,
+  target,
+}: FolderAndTarget): Promise<(candidate: FolderAndTarget) => boolean> {
   const root = await realpath(folder).catch(() => folder);
   return (entry) => entry.folder === root && entry.target === target;
 }
@@ -93,8 +96,8 @@ export async function recordSchedule(
   schedule?: Schedule,
 ): Promise<void> {
   const isThis = await matching(what);
-  const noted = ({ scheduled: _, ...one }: BackupIndex['last'][number]) => ({
-    ...one,
+  const noted = ({ scheduled: _, ...candidate }: BackupIndex['last'][number]) => ({
+    ...candidate,
     ...(schedule && { scheduled: schedule }),
   });
   await home.updateBackupIndex((all) => all.map((entry) => (isThis(entry) ? noted(entry) : entry)));

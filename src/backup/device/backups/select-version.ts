@@ -66,8 +66,8 @@ export async function selectVersion(
   const chosen = genuine[0] ?? all.find(({ hasKey }) => hasKey);
   if (chosen === undefined) return undefined;
   const newest = new Map<string, (typeof genuine)[number]>();
-  for (const one of genuine.toReversed())
-    newest.set(JSON.stringify([one.record.device, one.record.folder]), one);
+  for (const candidate of genuine.toReversed())
+    newest.set(JSON.stringify([candidate.record.device, candidate.record.folder]), candidate);
   const devices = new Set(all.filter(({ hasKey }) => hasKey).map(({ version }) => version.device));
   const isForeign = ({ version }: Candidate) => version.header !== undefined && !devices.has(version.device);
   const newer = all

@@ -127,9 +127,9 @@ export async function forgetObsoleteKeys(
     // A restored fleet may lack the rotation, and then this is the only copy of its key.
     if ((await vault.account.conflicts()).length > 0) return;
     await forget(store, finished);
-    for (const one of saved.filter(({ savedAtMs }) => nowMs - savedAtMs >= ABANDONED_MS))
-      if (!(await vault.account.usesOwner({ publicKey: fromBase64url(one.newOwner) })))
-        await forget(store, [one]);
+    for (const abandoned of saved.filter(({ savedAtMs }) => nowMs - savedAtMs >= ABANDONED_MS))
+      if (!(await vault.account.usesOwner({ publicKey: fromBase64url(abandoned.newOwner) })))
+        await forget(store, [abandoned]);
   } catch (error) {
     if (!isTolerable(error)) throw error;
   }

@@ -62,7 +62,7 @@ export async function cancelWithKey(
 ): Promise<number> {
   const earlierOwners = async () => (await readEarlierKeys(account, key)).map(ownerOf);
   const results = await cancelAll(account, ownerOf(key), earlierOwners);
-  for (const one of results) if (one.outcome === 'skipped') onSkipped?.(one);
+  for (const result of results) if (result.outcome === 'skipped') onSkipped?.(result);
   const done = objectionsIn(results);
   failIfLate(done);
   return done.length;

@@ -67,7 +67,7 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
 
     const foreign = slots.filter((slot) => isOccupied(slot) && !isMadeWith(slot.registration, key));
     const slot = slotOf(slots, SECRETS);
-    for (const one of foreign) if (one !== slot) await write(deleteSlot(one, key));
+    for (const foreignSlot of foreign) if (foreignSlot !== slot) await write(deleteSlot(foreignSlot, key));
     // This deletion is no removal: a fleet that does not answer may have further secrets.
     if (!isMadeWith(slot.registration, key))
       await write(

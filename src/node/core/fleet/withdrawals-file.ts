@@ -52,11 +52,11 @@ export function withdrawalsFile(path: string, onRepair: (why: string) => void): 
           `neither ${paths.join(' nor ')} can be read whole, so this node does not know which spares it has voted to withdraw. ` +
             'Repair the disk. If they stay damaged, remove both, and start the node only while no withdrawal is under way',
         );
-      for (const { path: one, found } of copies) {
+      for (const { path: copyPath, found } of copies) {
         if (typeof found !== 'string' && found.number === newest.number) continue;
-        writeAtomically(one, encode(newest));
+        writeAtomically(copyPath, encode(newest));
         onRepair(
-          `${one} was ${typeof found === 'string' ? found : 'outdated'}, and is repaired from its copy`,
+          `${copyPath} was ${typeof found === 'string' ? found : 'outdated'}, and is repaired from its copy`,
         );
       }
       latest = newest.number;
@@ -64,7 +64,7 @@ export function withdrawalsFile(path: string, onRepair: (why: string) => void): 
     },
     write(text) {
       latest += 1;
-      for (const one of paths) writeAtomically(one, encode({ number: latest, text }));
+      for (const copyPath of paths) writeAtomically(copyPath, encode({ number: latest, text }));
     },
   };
 }

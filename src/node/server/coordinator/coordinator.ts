@@ -241,7 +241,7 @@ export class Coordinator implements CoordinatorPort {
     const refused: { node: Id; refusal: Refusal }[] = [];
     const enough = Promise.withResolvers<void>();
     let counted = 0;
-    const one = async (node: Id): Promise<void> => {
+    const askMember = async (node: Id): Promise<void> => {
       try {
         const outcome = await request(this.#members.at(node, signal));
         this.#members.heard(node);
@@ -259,7 +259,7 @@ export class Coordinator implements CoordinatorPort {
         else this.#members.unreachable(node, error);
       }
     };
-    await Promise.race([Promise.all(this.#memberIds.map(one)), enough.promise]);
+    await Promise.race([Promise.all(this.#memberIds.map(askMember)), enough.promise]);
     return { done: [...done], refused: [...refused] };
   }
 

@@ -16,10 +16,10 @@ function alias(
     async collect() {
       const { values = [] } = (await registry.getSingleMetric(today)?.get()) ?? {};
       this.reset();
-      for (const one of values)
+      for (const sample of values)
         this.set(
-          Object.fromEntries(Object.entries(labels).map(([now, then]) => [then, one.labels[now]])),
-          one.value,
+          Object.fromEntries(Object.entries(labels).map(([now, then]) => [then, sample.labels[now]])),
+          sample.value,
         );
     },
   });

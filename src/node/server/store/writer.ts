@@ -51,7 +51,7 @@ function transactionsOf(database: DatabaseSync): (batch: readonly Write[]) => vo
   return (batch) => {
     database.exec('BEGIN IMMEDIATE');
     try {
-      for (const one of batch) write(one);
+      for (const change of batch) write(change);
       // SQLite skips rows that do not change, so such a batch would succeed on a full disk. This writes a page.
       if (hasFailed) database.exec(`PRAGMA user_version = ${VERSION}`);
       database.exec('COMMIT');

@@ -158,7 +158,7 @@ export class Custody {
         accept,
         role !== undefined,
       );
-    for (const one of required) this.#pins.set(nameOf(one), await combineShares(sharesOf(one)));
+    for (const pinId of required) this.#pins.set(nameOf(pinId), await combineShares(sharesOf(pinId)));
     return [...collected.keys()];
   }
 

@@ -64,7 +64,7 @@ export async function executePlan<Workspace>(
   if (transcript.lines.length > 1) await session?.resume();
   const recorded = recordedIn(transcript.lines);
   let number = 0;
-  const one = async (step: Step<Workspace>): Promise<void> => {
+  const executeOne = async (step: Step<Workspace>): Promise<void> => {
     const progress = {
       step: step.id,
       title: step.title,
@@ -79,8 +79,8 @@ export async function executePlan<Workspace>(
     report({ ...progress, ...end, number });
     if (step.sign) await session?.sign(step.id);
   };
-  if (sequential) for (const step of plan.steps) await one(step);
-  else await executeConcurrently(plan, one);
+  if (sequential) for (const step of plan.steps) await executeOne(step);
+  else await executeConcurrently(plan, executeOne);
   if (transcript.lines.every(({ step }) => step !== END))
     transcript.append({ step: END, role: 'operator', facts: { steps: plan.steps.length } });
   await session?.sign(END);
@@ -89,14 +89,14 @@ export async function executePlan<Workspace>(
 
 async function executeConcurrently<Workspace>(
   plan: Plan<Workspace>,
-  one: (step: Step<Workspace>) => Promise<void>,
+  executeOne: (step: Step<Workspace>) => Promise<void>,
 ): Promise<void> {
   const running = new Map<string, Promise<void>>();
   for (const step of plan.steps) {
     const prerequisite = step.dependsOn.map((id) => running.get(id));
     running.set(
       step.id,
-      Promise.all(prerequisite).then(() => one(step)),
+      Promise.all(prerequisite).then(() => executeOne(step)),
     );
   }
   const results = await Promise.allSettled(running.values());

@@ -24,7 +24,7 @@ export const vendorCertificatesIn = (vendor: string): string =>
 export async function manufactureTpm(folder: string, vendor: string): Promise<void> {
   if (existsSync(folder)) return;
   const made = `${folder}.new`;
-  for (const one of [made, vendor]) mkdirSync(one, { recursive: true });
+  for (const directory of [made, vendor]) mkdirSync(directory, { recursive: true });
   const files = {
     'setup.conf': `create_certs_tool = swtpm_localca\ncreate_certs_tool_config = ${vendor}/ca.conf\ncreate_certs_tool_options = /dev/null\n`,
     'ca.conf': `statedir = ${vendor}\nsigningkey = ${vendor}/key.pem\nissuercert = ${vendor}/issuer.pem\ncertserial = ${vendor}/serial\n`,

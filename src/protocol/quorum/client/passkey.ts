@@ -91,8 +91,8 @@ export function* recoverWithAssertion(
       body: hash(element),
     });
     const reply = yield* send({ call: { op: 'assert', request, element, assertion }, nonce });
-    for (const one of verifiedAnswers(client, registration, { attempt: 0, element }, reply))
-      answers.set(one.node, one);
+    for (const answer of verifiedAnswers(client, registration, { attempt: 0, element }, reply))
+      answers.set(answer.node, answer);
     refusals = [...reply.refused, ...refusals];
     if (answers.size >= client.fleet.threshold) {
       const { opened, sure, liars } = yield* perform('open', {

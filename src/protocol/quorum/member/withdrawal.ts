@@ -46,8 +46,10 @@ export function acceptWithdrawal(
   const withdrawal = readWithdrawal([request]);
   const { site, ordinal, spareIncarnation, earlierKeys, identityKey, replacement } = withdrawal;
   const earlier = known.find((signed) => {
-    const one = readWithdrawal([signed]);
-    return one.site === site && one.spareIncarnation === spareIncarnation && one.ordinal === ordinal;
+    const accepted = readWithdrawal([signed]);
+    return (
+      accepted.site === site && accepted.spareIncarnation === spareIncarnation && accepted.ordinal === ordinal
+    );
   });
   const fits = [identityKey, replacement].some(
     (key) => fleet.successors.firstMismatch(site, [...earlierKeys, key]) < 0,

@@ -48,10 +48,10 @@ function covering<T>(fleet: Fleet, reports: readonly T[], compare: (a: T, b: T) 
   return report;
 }
 
-/** Not the minimum: it skips the n-q lowest reports, whose members may have missed a vote. */
-const lowest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => a - b);
-/** Not the maximum: it skips the n-q highest reports, which may be lies. */
-const highest = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => b - a);
+/** Skips the n-q lowest reports, whose members may have missed a vote. */
+const trimmedMin = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => a - b);
+/** Skips the n-q highest reports, which may be lies. */
+const trimmedMax = (fleet: Fleet, reports: readonly number[]) => covering(fleet, reports, (a, b) => b - a);
 const byPosition = (a: Position, b: Position): number => a.active - b.active || a.tried - b.tried;
 
 /**
@@ -68,19 +68,19 @@ export function mergeHeads(fleet: Fleet, heads: readonly Head[]): Head {
   const all = (of: (head: Head) => number) => heads.map(of);
   const floors = all(({ floor }) => floor);
   return {
-    pages: lowest(
+    pages: trimmedMin(
       fleet,
       all(({ pages }) => pages),
     ),
-    floor: withinStep(lowest(fleet, floors), highest(fleet, floors)),
+    floor: withinStep(trimmedMin(fleet, floors), trimmedMax(fleet, floors)),
     fences: fleet.nodes.map((_, i) =>
-      lowest(
+      trimmedMin(
         fleet,
         all(({ fences }) => fences[i] ?? 0),
       ),
     ),
     // A readmission takes guesses away from owners, so it counts only if more members report it than may lie.
-    readmitted: highest(
+    readmitted: trimmedMax(
       fleet,
       all(({ readmitted }) => readmitted),
     ),
@@ -102,7 +102,7 @@ export function* unsupportedFences(
     const of = (head: Head | undefined): number => head?.fences[i] ?? 0;
     const started = epochOf(yield* perform('lastSequence', { node: startsId(id) }));
     const supported = Math.max(
-      highest(fleet, heads.map(of)),
+      trimmedMax(fleet, heads.map(of)),
       started,
       of(heads.find(({ signer }) => signer === id)),
     );
@@ -134,20 +134,20 @@ export function mergeSlot(
   const position = covering(fleet, entries, byPosition);
   const floors = reports.map(({ floor }) => floor);
   const bounds = reports.map(({ floor, entry }) => Math.max(floor, entry?.voted ?? 0));
-  const bound = lowest(fleet, bounds);
+  const bound = trimmedMin(fleet, bounds);
   const { active, tried } = covering(fleet, entries, (a, b) => byPosition(b, a));
   return {
     ...position,
     // If the floor that this member will adopt covers the bound, do not raise the slot's `voted` to it. A `voted`
     // above `active` would look as if somebody held votes for a registration there.
     voted:
-      bound <= lowest(fleet, floors)
-        ? lowest(
+      bound <= trimmedMin(fleet, floors)
+        ? trimmedMin(
             fleet,
             entries.map(({ voted }) => voted),
           )
         : bound,
-    supported: { voted: highest(fleet, bounds), active, tried },
+    supported: { voted: trimmedMax(fleet, bounds), active, tried },
   };
 }
 

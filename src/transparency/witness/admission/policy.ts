@@ -318,9 +318,9 @@ function catchViolation<T>(
   }
 }
 
-function firstOf<T>(all: Iterable<T>, rule: (one: T) => RuleResult): RuleResult {
-  for (const one of all) {
-    const outcome = rule(one);
+function firstOf<T>(all: Iterable<T>, rule: (element: T) => RuleResult): RuleResult {
+  for (const element of all) {
+    const outcome = rule(element);
     if (outcome !== undefined) return outcome;
   }
   return undefined;

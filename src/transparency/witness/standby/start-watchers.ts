@@ -23,7 +23,8 @@ export async function startWatchers(
     get: async (url) => (await client.read(url).catch(() => undefined))?.body.toString('utf8'),
   };
   const watchers: Watcher[] = [];
-  for (const one of watched) watchers.push(new Watcher(one, await readObservation(given.files, one), ports));
+  for (const watch of watched)
+    watchers.push(new Watcher(watch, await readObservation(given.files, watch), ports));
 
   const stop = new AbortController();
   const running = watchers.map((watcher) => watcher.run(stop.signal));
