@@ -13,6 +13,8 @@ import { inheritedEnvironment, MAIN, type Member, PROJECT } from '../../local/la
 const POLL_MS = 50;
 /** Time that a node has to finish its running requests after SIGTERM. Then it is killed. */
 const STOP_MS = 30_000;
+/** Longer than a core in TPM custody may take to record its clean stop. */
+const HOST_STOP_MS = 150_000;
 
 const pidFile = ({ folder }: Member): string => join(folder, 'pid');
 export const logFile = ({ folder }: Member): string => join(folder, 'trace.log');
@@ -74,7 +76,7 @@ export async function stop(member: Member, kill = false): Promise<Stopped> {
   const pid = pidOf(member);
   if (pid === undefined) return 'was down';
   signal(pid, kill ? 'SIGKILL' : 'SIGTERM');
-  const asked = await ended(pid, member, STOP_MS);
+  const asked = await ended(pid, member, member.agent === undefined ? STOP_MS : HOST_STOP_MS);
   if (!asked) {
     signal(pid, 'SIGKILL');
     await ended(pid, member, STOP_MS);

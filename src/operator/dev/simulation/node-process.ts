@@ -91,10 +91,12 @@ export class NodeProcess {
   /** @param signal SIGKILL needs `detached` */
   async stop(signal: 'SIGTERM' | 'SIGKILL' = 'SIGTERM'): Promise<void> {
     const { child, stop } = this.#running ?? {};
-    this.#running = undefined;
+    const isStopping = stop?.signal.aborted;
     stop?.abort();
     if (child?.pid === undefined || (child.exitCode ?? child.signalCode) !== null) return;
-    process.kill(signal === 'SIGKILL' ? -child.pid : child.pid, signal);
+    // A second SIGTERM would end the core before it has recorded its clean stop.
+    if (signal === 'SIGKILL') process.kill(-child.pid, signal);
+    else if (!isStopping) process.kill(child.pid, signal);
     await once(child, 'exit');
   }
 
