@@ -1,9 +1,10 @@
 /** A device tells a lost record from a healthy one, and brings back what it has seen, whichever stores go back. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { saveKept } from '../../src/client/device-state/kept-registration.ts';
+import { loadKept, saveKept } from '../../src/client/device-state/kept-registration.ts';
 import { memoryPendingStore, type PendingStore } from '../../src/client/device-state/pending-store.ts';
 import { loadReconciled } from '../../src/client/fleet-restore/conflicts.ts';
+import { keepRecord } from '../../src/client/fleet-restore/records.ts';
 import { statusWithRepair } from '../../src/client/low-level/read-slot.ts';
 import { NO_ID } from '../../src/protocol/base/bytes.ts';
 import type { Client, ClientEffect, ClientMachine } from '../../src/protocol/quorum/client/effects.ts';
@@ -111,6 +112,35 @@ test('a device sends all its records exactly if successors are behind it, and th
       const isMissing = isReplaced && behind >= bench.fleet.quorum;
       expect(sent).toEqual(isMissing ? [PASSCODE, ...methods] : []);
       expect((await loadReconciled(pendingStore, slotId(place))).conflicts.length > 0).toBe(isMissing);
+    }),
+  );
+});
+
+test('whichever reads of its store fail, a device drops neither a conflict nor its newer record', async () => {
+  const bench = new Bench();
+  const [first, second] = [bench.deal(1), bench.deal(2)];
+  bench.activateEverywhere(first);
+  const older = await statusAt(bench, first, memoryPendingStore());
+  bench.activateEverywhere(second, bench.replacing(second, first));
+  const { place } = first.registration.core;
+  const client = { fleet: bench.fleet, place, verify: bench.keys.verify };
+  const reports = older.reports.map((one) => ({ ...one, as: { ...one.as, chain: new Uint8Array(97) } }));
+  const run = async () => ({ reports, locked: false }) as never;
+  await fc.assert(
+    fc.asyncProperty(fc.infiniteStream(fc.boolean()), async (fails) => {
+      const store = memoryPendingStore();
+      await statusAt(bench, second, store);
+      await statusWithRepair(store, client, run);
+      const saved = () => Promise.all([loadReconciled(store, slotId(place)), loadKept(store, slotId(place))]);
+      const before = await saved();
+      expect(before[0].conflicts).toHaveLength(1);
+      const pendingStore: PendingStore = {
+        ...store,
+        load: (slot) => (fails.next().value ? Promise.reject(new Error('locked')) : store.load(slot)),
+      };
+      await statusWithRepair(pendingStore, client, run);
+      await keepRecord({ pendingStore, client, run }, PASSCODE, older);
+      expect(await saved()).toEqual(before);
     }),
   );
 });

@@ -15,11 +15,14 @@ export async function loadReconciled(pendingStore: PendingStore, account: Id): P
   return pending.reconciled ?? NOT_RECONCILED;
 }
 
-/** Returns the member `conflicts` of a result, which is absent if there are none. */
+/**
+ * Returns the member `conflicts` of a result. It is absent if there are none, and if the store fails: apps read the
+ * status on their way to a recovery.
+ */
 export async function conflictsMember(
   pendingStore: PendingStore,
   account: Id,
 ): Promise<{ readonly conflicts?: readonly Conflict[] }> {
-  const { conflicts } = await loadReconciled(pendingStore, account);
+  const { conflicts } = await loadReconciled(pendingStore, account).catch(() => NOT_RECONCILED);
   return conflicts.length > 0 ? { conflicts } : {};
 }

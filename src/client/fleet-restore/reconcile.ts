@@ -2,6 +2,7 @@
  * Brings back all that this device has kept of an account, when it meets new tokens: they may have restored a
  * snapshot. What does not come back is a conflict (docs/spec/restore.md, "Devices").
  */
+
 import { equalBytes, type Id } from '#protocol/base';
 import {
   type Comparison,
@@ -27,6 +28,7 @@ import { isSuccessorOf } from '../attachments/key-history.ts';
 import { saveKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import { cautious } from './cautious-store.ts';
 import { loadReconciled, NOT_RECONCILED } from './conflicts.ts';
 import { keepRecord, loadRecord, type Reader, saveReconciled, slotAt } from './records.ts';
 import { restoreAfter } from './restore.ts';
@@ -90,13 +92,12 @@ async function isBehind(reader: Reader, status: SlotStatus): Promise<boolean> {
 }
 
 /** It notes the tokens last, so after a cut the next call begins again. @returns whether it has any record */
-async function reconcile(reader: Reader, status: SlotStatus): Promise<boolean> {
-  const { pendingStore } = reader;
+async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
+  const pendingStore = cautious(given.pendingStore);
+  const reader = { ...given, pendingStore };
   const account = slotAt(reader, PASSCODE);
   const outcomes = await sendAll(reader);
-  const reconciled = await loadReconciled(pendingStore, account).catch(() => undefined);
-  // A failing store must not keep the person from their key. But to save now would drop the conflicts in it.
-  if (reconciled === undefined) return outcomes.length > 0;
+  const reconciled = await loadReconciled(pendingStore, account).catch(() => NOT_RECONCILED);
   const conflicts = await conflictsAfter(reader, reconciled, outcomes);
   const isDecided = outcomes.every(({ comparison }) => comparison !== 'undecided');
   const met = isDecided ? successorsIn(status).filter((token) => !hasMet(reconciled, token)) : [];

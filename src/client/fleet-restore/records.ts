@@ -1,4 +1,5 @@
 /** The records and conflicts that a device keeps of an account, for the case that its fleet is restored. */
+
 import type { Id } from '#protocol/base';
 import {
   type Client,
@@ -14,6 +15,7 @@ import { isByLaterTokens, registrationOf } from '#protocol/votes';
 import { keepSeen, loadKept, saveKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
 import type { RunAt } from '../low-level/session.ts';
+import { cautious } from './cautious-store.ts';
 import { loadReconciled, NOT_RECONCILED, reconciledKeyOf } from './conflicts.ts';
 
 export interface Reader {
@@ -35,11 +37,8 @@ export async function loadRecord(reader: Reader, method: RecoveryMethodId): Prom
 }
 
 /** Keeps the record of a status, with its copies for the spares. */
-export async function keepRecord(
-  reader: Reader,
-  method: RecoveryMethodId,
-  status: SlotStatus,
-): Promise<void> {
+export async function keepRecord(given: Reader, method: RecoveryMethodId, status: SlotStatus): Promise<void> {
+  const reader = { ...given, pendingStore: cautious(given.pendingStore) };
   const { pendingStore, client } = reader;
   if (status.proof === undefined) return;
   const before = await loadRecord(reader, method);
@@ -74,9 +73,11 @@ export async function endConflict(pendingStore: PendingStore, account: Id, slot:
     await saveReconciled(pendingStore, account, { tokens, conflicts: others });
 }
 
-/** Also forgets the missing records, or the next read would report them again. */
+/** Also forgets the missing records, or the next read would report them again. It replaces an unreadable list. */
 export async function dismissConflicts(pendingStore: PendingStore, account: Id): Promise<void> {
-  const { tokens, conflicts } = await loadReconciled(pendingStore, account);
+  const stored = await loadReconciled(pendingStore, account).catch(() => undefined);
+  const { tokens, conflicts } = stored ?? NOT_RECONCILED;
   for (const { slot, state } of conflicts) if (state === 'missing') await saveKept(pendingStore, slot);
-  if (conflicts.length > 0) await saveReconciled(pendingStore, account, { tokens, conflicts: [] });
+  if (stored === undefined || conflicts.length > 0)
+    await saveReconciled(pendingStore, account, { tokens, conflicts: [] });
 }

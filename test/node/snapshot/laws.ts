@@ -122,7 +122,7 @@ async function keepsUnreadableConflicts({ vault, storage }: Device): Promise<voi
     if (name.endsWith(reconciledKeyOf(vault.account.id))) throw new Error('locked');
     return getItem(name);
   });
-  expect(await vault.client.registration(PASSCODE)).toBeDefined();
+  expect(await vault.status()).toMatchObject({ kind: 'stored' });
   await expect(vault.account.conflicts()).rejects.toMatchObject({ code: 'device-storage' });
   failing.mockRestore();
   expect(await vault.account.conflicts()).toEqual(conflicts);

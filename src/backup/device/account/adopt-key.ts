@@ -30,7 +30,9 @@ export async function adoptKey(
 /** Ask before `adoptKey`: an old recovery code, a retiring fleet or a restored one may give a key that a thief has too. */
 export async function isEarlierKey(session: DeviceSession, found: RecoveredKey): Promise<boolean> {
   if (hasOtherKey(session, found) && !isV1Registration(found.authority.registration)) {
-    const conflicts = await session.vault.account.conflicts();
+    const conflicts = await session.vault.account.conflicts().catch(() => undefined);
+    // If they are unreadable, the device stays with the key that it has.
+    if (conflicts === undefined) return true;
     if (conflicts.some(({ kind }) => kind === 'passcode' || kind === 'key-history')) return true;
   }
   return isReplacedKey(session, found);

@@ -125,7 +125,8 @@ export async function forgetObsoleteKeys(
     if (saved.length === 0) return;
     const finished = await finishedAmong(saved, vault);
     // A restored fleet may lack the rotation, and then this is the only copy of its key.
-    if ((await vault.account.conflicts()).length > 0) return;
+    const conflicts = await vault.account.conflicts().catch(() => undefined);
+    if (conflicts === undefined || conflicts.length > 0) return;
     await forget(store, finished);
     for (const abandoned of saved.filter(({ savedAtMs }) => nowMs - savedAtMs >= ABANDONED_MS))
       if (!(await vault.account.usesOwner({ publicKey: fromBase64url(abandoned.newOwner) })))
