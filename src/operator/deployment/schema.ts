@@ -243,7 +243,10 @@ export const deploymentSchema = v.strictObject({
           "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER. Appliances need it.",
         ),
         // In the schema itself, because editors check existing files against the JSON Schema.
-        makers: described(v.optional(path), 'The old name of `vendors`. `holdfast init` writes it, because scripts for earlier releases fill it in.'),
+        makers: described(
+          v.optional(path),
+          'The old name of `vendors`. `holdfast init` writes it, because scripts for earlier releases fill it in.',
+        ),
         firmwarePrograms: described(
           v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
           'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',
