@@ -63,15 +63,16 @@ async function snapshotOfSpares(): Promise<ScannedSnapshot> {
     digest: 'ab'.repeat(32),
     takenMs: Date.now(),
     parts: [{ records: 1 }],
+    lostRecords: 0,
   } as never;
 }
 
-async function restore(more: Partial<RestoreOptions> = {}): Promise<void> {
+async function restore(more: Partial<RestoreOptions> = {}, from = snapshot): Promise<void> {
   const options = { file, prompter, dead: NODES, ...more };
   const context = await load({ file });
   await withWaiting(false, async (wait) => {
     await startSpares(
-      new RestoreRun(context, { path: 'monday.snapshot', snapshot, options, wait }),
+      new RestoreRun(context, { path: 'monday.snapshot', snapshot: from, options, wait }),
       options.dead,
     );
   });
@@ -196,6 +197,11 @@ test('a restore can be abandoned until it is sent, and no number of an approval 
   saveProgress(deployment, { ...latestRestore(deployment)!, state: 'finished' });
   await restore({ ...twoSites, without: ['node-3'] });
   expect(approvalAt('node-3')?.entry).toBe(3);
+  for (const lostRecords of [0, 2]) {
+    process.exitCode = 0;
+    await restore(twoSites, { ...snapshot, lostRecords });
+    expect(process.exitCode).toBe(lostRecords > 0 ? 9 : 0);
+  }
   // A further loss may need the same snapshot again.
   await restore({ dead: ['node-3'], without: ['node-1'] });
   expect(approvalAt('node-3')?.entry).toBe(4);

@@ -14,7 +14,7 @@ import { isRestored, unfinishedRestore } from '../../deployment/restore/progress
 import { isReady } from '../../deployment/site-state.ts';
 import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
-import { showPlan } from '../operator/snapshot.ts';
+import { reportLostRecords, showPlan } from '../operator/snapshot.ts';
 import type { RestoreRun } from './restore-run.ts';
 import { listenersAt, metricsOf, NEEDS_METRICS } from './snapshot.ts';
 import { hold, perform, writeFiles } from './steps.ts';
@@ -30,8 +30,11 @@ export async function startSpares(
   requireSameFleet(deployment, ceremonies);
   const { plan, sites } = planFromCeremonies(ceremonies, snapshot, { dead, without: options.without ?? [] });
   const due = sites.filter(({ needsTakeover }) => needsTakeover);
-  if (due.length === 0 && isRestored(deployment, snapshot.digest))
-    return void print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
+  if (due.length === 0 && isRestored(deployment, snapshot.digest)) {
+    print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
+    reportLostRecords(snapshot);
+    return undefined;
+  }
   const now = due.filter(({ name }) => name === (options.site ?? name));
   const batches = groupByCards(ceremonies, now);
   for (const site of sites) if (dead.includes(site.name)) warnOfOtherToken(run.context, site);

@@ -136,8 +136,13 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
   if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
 }
 
-export function endRestore({ lostRecords }: FleetSnapshot): void {
+export function endRestore(snapshot: FleetSnapshot): void {
   print('The fleet is restored. Take a new snapshot as soon as its new spares are current.');
+  reportLostRecords(snapshot);
+}
+
+/** Also sets the exit code, because 0 would say that all keys are back. */
+export function reportLostRecords({ lostRecords }: FleetSnapshot): void {
   if (lostRecords === 0) return;
   say(
     `Records that the snapshot lacks, because the nodes had lost them: ${lostRecords}. Keep the older snapshots, and ask people to run "holdfast status" on their devices.`,
