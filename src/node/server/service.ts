@@ -89,13 +89,15 @@ export class NodeService implements ServicePort, ServerPort {
       this.#healing?.wake();
     };
     const isUrgent = () => this.#healing !== undefined;
-    const dropped = (): void => {
-      this.#droppedRecords ??= this.#healing === undefined ? 'in-service' : 'while-healing';
-    };
+    const dropped = (): void => this.#noteDropped();
     const options = { intervalMs, limitMs, vary: jitter(random), behind, dropped, isUrgent, backlog: {} };
     for (const peer of this.members.others)
       this.#tasks.start('catch-up', catchUpTask(this.#dependencies, this.members, peer, options), intervalMs);
     this.#healing = healing && this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
+  }
+
+  #noteDropped(): void {
+    this.#droppedRecords ??= this.#healing === undefined ? 'in-service' : 'while-healing';
   }
 
   /** Ends healing once enough feeds are read to their heads. One of them has every vote that was used. */
@@ -129,7 +131,7 @@ export class NodeService implements ServicePort, ServerPort {
   }
 
   pull(slot: Id): Promise<number> {
-    return this.members.learn(slot, this.#peerSignal());
+    return this.members.learn(slot, this.#peerSignal(), () => this.#noteDropped());
   }
 
   push(slot: Id): Promise<void> {
@@ -194,6 +196,11 @@ export class NodeService implements ServicePort, ServerPort {
     };
   }
 
+  /** Whether a full token has kept healing from bringing all records. */
+  get isPartlyHealed(): boolean {
+    return this.#droppedRecords === 'while-healing';
+  }
+
   /** Whether n-q+1 peers, or all that answer, have brought what they have. */
   get #hasReadFeeds(): boolean {
     const isUnread = (peer: Id): boolean =>
@@ -210,7 +217,11 @@ export class NodeService implements ServicePort, ServerPort {
     );
     const counts = await countShares(this.fleet, inventories, undefined, await this.#sites());
     const { lostRecords } = await this.#dependencies.core.health();
-    return { ...counts, ...(lostRecords && { lostRecords }) };
+    return {
+      ...counts,
+      ...(lostRecords && { lostRecords }),
+      ...(this.isPartlyHealed && { isPartlyHealed: true }),
+    };
   }
 
   /** A successor without a spare has signed no node/spare, and shows its incarnation only in its sequences. */

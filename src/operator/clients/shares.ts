@@ -17,6 +17,7 @@ const countsJson = v.object({
   moved: number,
   silent: v.array(v.string()),
   lostRecords: v.optional(number),
+  isPartlyHealed: v.optional(v.boolean()),
   spares: v.optional(
     v.array(
       v.object({

@@ -1,11 +1,13 @@
 /** Healing ends only when n-q+1 feeds are read to their heads (src/node/server/service.ts). */
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
+import { snapshotRoutes } from '../../../src/node/server/fleet-snapshots/routes.ts';
 import { type NodeHealth, readinessOf, troublesIn } from '../../../src/node/server/http/readiness.ts';
 import { NodeService, type ServiceDependencies } from '../../../src/node/server/service.ts';
-import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { type Id, NO_ID, utf8 } from '../../../src/protocol/base/bytes.ts';
 import { type Code, fail } from '../../../src/protocol/base/errors.ts';
 import { stateProblem } from '../../../src/protocol/codec/node-state.ts';
 import type { ChangePage } from '../../../src/protocol/quorum/record.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
 import { Bench } from '../../protocol/quorum/bench.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -18,6 +20,8 @@ async function startHealing(lastFeed: (after: number) => Promise<ChangePage>, re
   const { fleet } = new Bench();
   const [self, , last] = fleet.nodes.map(({ id }) => id);
   const steps: string[] = [];
+  const proofOf = vi.fn(async () => ({}));
+  const refuse = async () => fail(refusal, 'as the test says');
   const service = new NodeService({
     fleet,
     self,
@@ -27,13 +31,13 @@ async function startHealing(lastFeed: (after: number) => Promise<ChangePage>, re
       const timeout = setTimeout(then, ms);
       return () => clearTimeout(timeout);
     },
-    peers: { at: (node: Id) => ({ changes: node === last ? lastFeed : atHead }) },
+    peers: { at: (node: Id) => ({ changes: node === last ? lastFeed : atHead, proofOf }) },
     core: {
       requests: 0,
       start: vi.fn(),
       cursor: async () => 0,
       keepCursor: vi.fn(),
-      member: { learn: async () => fail(refusal, 'as the test says') },
+      member: { learn: refuse, teach: refuse },
       health: async () => ({ peerMeasurements: new Map(), store: true, membership: 'voting' }),
       healed: () => steps.push('votes'),
     },
@@ -41,7 +45,7 @@ async function startHealing(lastFeed: (after: number) => Promise<ChangePage>, re
   } as unknown as ServiceDependencies);
   await service.start();
   onTestFinished(() => service.close());
-  return { service, steps };
+  return { service, steps, proofOf };
 }
 
 test.each([
@@ -73,6 +77,16 @@ async function shownBy(vault: NodeService) {
   return { ready: state.ready, troubles: troublesIn(state), otherProblem: stateProblem(state) };
 }
 
+/** Whether the node begins a part of a snapshot, and whether its count of shares passes for complete. */
+async function offeredBy(vault: NodeService) {
+  const secret = 'a'.repeat(32);
+  const call = vi.fn(() => fail('not-allowed', 'this core knows no spares'));
+  const routes = snapshotRoutes({ call, vault, spares: {}, secretDigest: hash(utf8(secret)) } as never);
+  const request = { headers: { authorization: `Bearer ${secret}` }, body: '{}' };
+  await routes['/snapshot/beginSnapshot']!.text(request as never);
+  return { part: call.mock.calls.length > 0, count: !(await vault.shares()).isPartlyHealed };
+}
+
 const oneRecord = async (after: number): Promise<ChangePage> => ({
   changes: after === 0 ? [{ cursor: 1, slot: NO_ID, proof: {} }] : [],
   next: 1,
@@ -87,6 +101,7 @@ test.each([
   await vi.advanceTimersByTimeAsync(60_000);
   expect(steps).toEqual(expected);
   expect(await shownBy(service)).toEqual(shown);
+  expect(await offeredBy(service)).toEqual({ part: shown.ready, count: shown.ready });
 });
 
 test('a token that fills up later does not undo the healing', async () => {
@@ -95,5 +110,17 @@ test('a token that fills up later does not undo the healing', async () => {
   await vi.advanceTimersByTimeAsync(60_000);
   feed = oneRecord;
   await vi.advanceTimersByTimeAsync(60_000);
+  expect(await shownBy(service)).toEqual({ ready: true, troubles: ['records-dropped'] });
+  expect(await offeredBy(service)).toEqual({ part: true, count: true });
+});
+
+test("a deferred record without room is reported, but a peer's own error is not", async () => {
+  const { service, proofOf } = await startHealing(atHead, 'token-full');
+  await vi.advanceTimersByTimeAsync(60_000);
+  proofOf.mockImplementation(async () => fail('token-full', 'says the peer'));
+  await service.pull(NO_ID);
+  expect(await shownBy(service)).toEqual({ ready: true, troubles: [] });
+  proofOf.mockReset();
+  expect(await service.pull(NO_ID)).toBe(0);
   expect(await shownBy(service)).toEqual({ ready: true, troubles: ['records-dropped'] });
 });

@@ -47,6 +47,7 @@ function routesOf(site: number) {
   const ages = { noteSnapshot: vi.fn(), noteJob: vi.fn() };
   const pages = snapshotRoutes({
     call: fleet.node(site).call,
+    vault: fleet.first.service(site),
     spares: fleet.spares,
     ages,
     secretDigest,

@@ -8,7 +8,7 @@ import { World } from '../../protocol/trust/world.ts';
 
 const listed = new World().entry().fleets[0]!;
 const { nodes, fleet } = listed;
-const FAULTS = ['silent', 'stranger', 'starting', 'importing', 'lost', 'alone'] as const;
+const FAULTS = ['silent', 'stranger', 'starting', 'importing', 'lost', 'full', 'alone'] as const;
 
 test('a count needs a quorum and every node that is not excused, and is the highest of theirs', () => {
   const fault = fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, fc.constantFrom(...FAULTS));
@@ -29,7 +29,7 @@ test('a count needs a quorum and every node that is not excused, and is the high
         node: fault === 'stranger' ? NO_ID : nodes[i]!.id,
         votes: fault !== 'starting',
         isPending: fault === 'importing',
-        counts: { ...counts, lostRecords: fault === 'lost' ? 1 : 0 },
+        counts: { ...counts, lostRecords: fault === 'lost' ? 1 : 0, isPartlyHealed: fault === 'full' },
       };
       // Two tunnels may lead to one node.
       return fault === 'silent' ? [] : [answer, answer];

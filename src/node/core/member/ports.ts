@@ -70,6 +70,8 @@ export interface ShareCounts {
   readonly unreachable: readonly Id[];
   /** Slots whose record the counting node lacks, or has only in an older state than its token. */
   readonly lostRecords?: number;
+  /** Whether the counting node's token had no room for some records while it healed. */
+  readonly isPartlyHealed?: boolean;
   /** For each node, if any has ever had a spare. */
   readonly spares?: readonly SpareCount[];
 }

@@ -5,6 +5,7 @@
 import { type Clock, HoldfastError, type Id } from '#protocol/base';
 import type { coordinateAttempt, coordinateLock } from '#protocol/coordinator';
 import type { Fleet } from '#protocol/fleet';
+import type { Proof } from '#protocol/member';
 import type { Verify } from '#protocol/statements';
 import { type LogEvent, messageOf } from '../../core/log.ts';
 import type { MemberPort, PeersPort } from '../../core/member/ports.ts';
@@ -97,8 +98,14 @@ export class FleetMembers implements MemberAccess {
     if (proof !== undefined) await this.at(node, signal).teach(proof);
   }
 
-  async learn(slot: Id, signal: AbortSignal): Promise<number> {
-    const answered = await Promise.all(this.others.map((node) => this.#learnFrom(node, slot, signal)));
+  /**
+   * @param dropped called if this member's token has no room for a proof. That peer is not counted, so the core asks again.
+   * @returns how many peers answered
+   */
+  async learn(slot: Id, signal: AbortSignal, dropped?: () => void): Promise<number> {
+    const answered = await Promise.all(
+      this.others.map((node) => this.#learnFrom(node, slot, signal, dropped)),
+    );
     return answered.filter(Boolean).length;
   }
 
@@ -109,13 +116,16 @@ export class FleetMembers implements MemberAccess {
     await Promise.all(this.others.map(send));
   }
 
-  async #learnFrom(node: Id, slot: Id, signal: AbortSignal): Promise<boolean> {
+  async #learnFrom(node: Id, slot: Id, signal: AbortSignal, dropped?: () => void): Promise<boolean> {
+    let proof: Proof | undefined;
     try {
-      const proof = await this.at(node, signal).proofOf(slot);
+      proof = await this.at(node, signal).proofOf(slot);
       this.heard(node);
       if (proof !== undefined) await this.#dependencies.core.member.teach(proof);
       return true;
     } catch (error) {
+      // Without a proof, the error is the peer's. (Attack: it answers `token-full`, so that healing never ends.)
+      if (proof !== undefined && error instanceof HoldfastError && error.code === 'token-full') dropped?.();
       // If the proof does not verify, the member counts as unreachable too.
       this.#failed(node, slot, error);
       return false;

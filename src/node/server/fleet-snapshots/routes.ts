@@ -16,6 +16,7 @@ import type { SnapshotAges } from './ages.ts';
 
 export interface SnapshotRouteDependencies {
   readonly call: Call<CoreOperations>;
+  readonly vault: { readonly isPartlyHealed: boolean };
   readonly spares: Pick<KnownSpares, 'statements'>;
   readonly ages: SnapshotAges;
   readonly secretDigest: string | undefined;
@@ -23,14 +24,20 @@ export interface SnapshotRouteDependencies {
 
 export function snapshotRoutes({
   call,
+  vault,
   spares,
   ages,
   secretDigest,
 }: SnapshotRouteDependencies): Record<string, Page> {
+  const beginSnapshot = (): Promise<unknown> => {
+    // The token has no counters for those records, so the core would sign the part as whole.
+    if (vault.isPartlyHealed) fail('token-full', 'this node had no room for some records while it healed');
+    return call('beginSnapshot', { spares: spares.statements });
+  };
   const routes: Record<string, Page> = {};
   for (const op of Object.keys(snapshotOperations) as (keyof typeof snapshotOperations)[])
     routes[`/snapshot/${op}`] = guarded<unknown>(secretDigest, snapshotOperations[op], (body) =>
-      op === 'beginSnapshot' ? call(op, { spares: spares.statements }) : call(op, body as never),
+      op === 'beginSnapshot' ? beginSnapshot() : call(op, body as never),
     );
   routes['/snapshot/report'] = guarded(secretDigest, snapshotApi.report, ({ parts, receipt }) => {
     if (parts) ages.noteSnapshot(parts);

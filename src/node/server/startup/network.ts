@@ -196,7 +196,7 @@ export async function startNetwork(server: OpenServer) {
   const isAppliance = process.env['HOLDFAST_QUOTES'] !== undefined;
   const image = isAppliance ? measurement : undefined;
   const ages = new SnapshotAges({ image, fleet, verify, spares, names, dataDir: config.dataDir });
-  const forSnapshots = { call, spares, ages, secretDigest: config.snapshotSecretDigest };
+  const forSnapshots = { call, vault, spares, ages, secretDigest: config.snapshotSecretDigest };
   const pages = operatorPages(meter, node, support, config.dataDir, forSnapshots);
   const forClients = {
     ...config.public,

@@ -43,7 +43,8 @@ export function shares(): Command {
     .addHelpText('after', '\nExample:\n  holdfast operator shares --metrics http://127.0.0.1:9464');
 }
 
-function show({ nodes, threshold, slots, erased, deleted, moved, unreachable, lostRecords }: Counts): void {
+function show(counts: Counts): void {
+  const { nodes, threshold, slots, erased, deleted, moved, unreachable, lostRecords } = counts;
   const rows = slots.map((count, held) => ({ held, count })).reverse();
   printTable(
     ['SHARES', 'BACKUP KEYS', ''],
@@ -57,11 +58,13 @@ function show({ nodes, threshold, slots, erased, deleted, moved, unreachable, lo
     `Locked and erased: ${erased}. Deleted by their owners: ${deleted}. Moved to another fleet: ${moved}.`,
   );
   const left = slots.reduce((sum, count) => sum + count, 0);
-  if (left === 0 && unreachable.length === 0 && !lostRecords && moved > 0)
+  if (left === 0 && unreachable.length === 0 && !lostRecords && !counts.isPartlyHealed && moved > 0)
     print('No backup key is left here: once it is retired, this fleet may be destroyed.');
   else if (moved > 0) print(`Still here: ${left}. Do not destroy this fleet before they have moved.`);
   if (lostRecords)
     print(`Records that the counting node has lost: ${lostRecords}. ${REMEDIES['records-lost']}`);
+  if (counts.isPartlyHealed)
+    print(`The counting node had no room for some records. ${REMEDIES['records-dropped']}`);
   if (unreachable.length > 0) print(`Not counted, because they did not answer: ${unreachable.join(', ')}`);
 }
 

@@ -32,9 +32,10 @@ export function remainingOf(
   const needed = nodes.filter(({ name }) => !excused.includes(name));
   const faultOf = (answer: Answer | undefined): string | undefined => {
     if (answer === undefined) return 'does not answer';
-    const { unreachable, lostRecords } = answer.counts;
+    const { unreachable, lostRecords, isPartlyHealed } = answer.counts;
     if (!answer.votes || answer.isPending) return 'does not vote';
     if (lostRecords) return `has lost ${lostRecords} records`;
+    if (isPartlyHealed) return 'had no room for some records while it healed';
     const hearsEnough =
       nodes.length - unreachable.length >= fleet.quorum && !needed.some(({ id }) => unreachable.includes(id));
     return hearsEnough ? undefined : 'does not hear all others';
