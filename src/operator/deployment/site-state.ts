@@ -1,5 +1,5 @@
 /** Asks a site's node at its public address, which every deployment file has. */
-import { HttpClient, type HttpResponse } from '#platform/http';
+import { HttpClient, type HttpResponse, isRefusedByServer } from '#platform/http';
 import { decodeText, nodeStatement } from '#protocol/api';
 import { type Id, systemRandom, toHex } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
@@ -20,9 +20,7 @@ async function request({ at, tls, sites }: Deployment, name: string, path: strin
   const client = new HttpClient({ tls: { ca }, timeoutMs: ANSWER_MS, proxy: true });
   const outcome = await client
     .read(`${url}${path}`)
-    .catch(
-      ({ code }: NodeJS.ErrnoException): Outcome => (code === 'ECONNREFUSED' ? 'refused' : 'unreachable'),
-    );
+    .catch((error: Error): Outcome => (isRefusedByServer(error) ? 'refused' : 'unreachable'));
   await client.close();
   return outcome;
 }

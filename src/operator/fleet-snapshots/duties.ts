@@ -58,14 +58,16 @@ export async function snapshotDuties(
   ];
 }
 
-/** The sites whose present spare opens a snapshot that is not overdue, and began after `afterMs`. */
+/** The sites whose present spare opens a whole snapshot that is not overdue, and began after `afterMs`. */
 export async function sitesWithRecentSnapshot(
   endpoints: readonly Endpoint[],
   afterMs: number,
 ): Promise<string[]> {
   const sinceMs = Math.max(afterMs, Date.now() - KINDS.snapshotMs.days * DAY_MS);
   const sites = (await askAll(endpoints, '/snapshots', siteAges)).flat();
-  return sites.filter(({ snapshotMs }) => snapshotMs > sinceMs).map(({ name }) => name);
+  return sites
+    .filter(({ snapshotMs, isPartial }) => snapshotMs > sinceMs && !isPartial)
+    .map(({ name }) => name);
 }
 
 async function retentionDuties(endpoints: readonly Endpoint[]): Promise<Duty[]> {

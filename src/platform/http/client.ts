@@ -61,11 +61,21 @@ export interface HttpResponse<Body> {
 }
 
 const PROXY_VARIABLES = ['https_proxy', 'HTTPS_PROXY', 'http_proxy', 'HTTP_PROXY'];
+const DEFAULT_PORTS: Record<string, number> = { 'http:': 80, 'https:': 443, 'socks:': 1080, 'socks5:': 1080 };
 /** Some firewalls refuse requests without them. */
 const DEFAULT_HEADERS = { 'user-agent': 'holdfast', accept: '*/*' };
 const BYTES_MAX = 32 * 1024 * 1024;
 
 const failure = (code: string, message: string): Error => Object.assign(new Error(message), { code });
+
+/** Whether the server refused the connection. A dead proxy gives the same code, so no proxy's port counts. */
+export function isRefusedByServer(error: Error & { code?: string; port?: number }): boolean {
+  // Node tries each address of a name, and takes the code from the first.
+  if (error instanceof AggregateError) return isRefusedByServer(error.errors[0]);
+  const proxies = PROXY_VARIABLES.flatMap((name) => URL.parse(process.env[name] ?? '') ?? []);
+  const proxyPorts = proxies.map(({ port, protocol }) => Number(port || DEFAULT_PORTS[protocol]));
+  return error.code === 'ECONNREFUSED' && error.port !== undefined && !proxyPorts.includes(error.port);
+}
 
 /** Its methods fail with the reason of the signal, or with the error of the connection and its `code`. */
 export class HttpClient {

@@ -100,6 +100,15 @@ test('any change to a part, and any cut, is found without a spare', async () => 
   );
 });
 
+const loadAges = (): SnapshotAges =>
+  new SnapshotAges({
+    fleet: fleet.first.fleet,
+    verify: fastVerify(),
+    spares: fleet.spares,
+    names: new Map(),
+    dataDir: fleet.first.state.folder,
+  });
+
 test('a core whose store hides a record says so, and only the parts of other nodes make up for it', async () => {
   const hiding = vi
     .spyOn(fleet.first.store(1), 'changesAfter')
@@ -111,6 +120,8 @@ test('a core whose store hides a record says so, and only the parts of other nod
   expect(taken).toMatchObject({ isRestorable: true, lostRecords: 0, warnings });
   const repeated = [parts[0]!, parts[0]!, parts[1]!];
   expect(verifySnapshot(fleet.first.fleet, repeated, fastVerify()).lostRecords).toBe(1);
+  loadAges().noteSnapshot(parts.slice(0, 2));
+  expect(loadAges().sites).toMatchObject(SITES.map(() => ({ isPartial: true })));
   hiding.mockRestore();
 });
 
@@ -123,26 +134,19 @@ test('of two snapshots at once, the earlier one fails', async () => {
 });
 
 test("a drill has the age of its snapshot, and counts only with the spare's own signature", async () => {
-  const { first, spares } = fleet;
-  const start = () =>
-    new SnapshotAges({
-      fleet: first.fleet,
-      verify: fastVerify(),
-      spares,
-      names: new Map(),
-      dataDir: first.state.folder,
-    });
+  const { first } = fleet;
   const old = await fleet.take();
   const receipt = decodeText(signedStatement, (await fleet.drill('spare-0')).receipt!, 'the receipt');
   first.laterMs += 86_400_000;
   const newest = await fleet.take();
-  for (const { parts } of [newest, old]) start().noteSnapshot(parts);
-  start().noteDrill(receipt);
-  expect(start().sites).toMatchObject(
+  for (const { parts } of [newest, old]) loadAges().noteSnapshot(parts);
+  expect(loadAges().sites[0]).not.toHaveProperty('isPartial');
+  loadAges().noteDrill(receipt);
+  expect(loadAges().sites).toMatchObject(
     [old.takenMs, 0, 0].map((drilledMs) => ({ snapshotMs: newest.takenMs, drilledMs })),
   );
   const signature = await first.token(0).sign(receipt.bytes);
-  expect(() => start().noteDrill({ ...receipt, signature })).toThrow('does not verify');
+  expect(() => loadAges().noteDrill({ ...receipt, signature })).toThrow('does not verify');
 });
 
 test('a core that stops voting neither signs nor begins a part', async () => {

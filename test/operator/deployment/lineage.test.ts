@@ -18,12 +18,14 @@ import { readFleetLineage } from '../../../src/operator/deployment/fleet-lineage
 import { SUCCESSOR_FILE, saveSuccessor } from '../../../src/operator/deployment/fleet-lineage/links.ts';
 import {
   dropLastCount,
+  readLastCount,
   retirementParameters,
   setOutdatedAside,
 } from '../../../src/operator/deployment/fleet-lineage/retirement.ts';
 import { requireCompatible } from '../../../src/operator/deployment/fleet-lineage/rules.ts';
 import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
 import { isReady, isStopped } from '../../../src/operator/deployment/site-state.ts';
+import { freePorts } from '../../../src/operator/local/ports.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
@@ -133,7 +135,13 @@ test("whatever is edited or lost, no command drops a fleet or changes a node's e
 
 /** Gives each site a metrics listener. @returns what these report, for the test to change */
 async function serveCounts(name: string) {
-  const reported = { moved: 0, lostRecords: 0, snapshotMs: 0, countsLeft: Number.POSITIVE_INFINITY };
+  const reported = {
+    moved: 0,
+    lostRecords: 0,
+    snapshotMs: 0,
+    isPartial: false,
+    countsLeft: Number.POSITIVE_INFINITY,
+  };
   const { sites } = contentOf(name);
   const { nodes } = (await loaded(name)).ceremonies.entry.fleets[0]!;
   for (const site of sites) {
@@ -150,7 +158,7 @@ async function serveCounts(name: string) {
           othersAbsent: 0,
         },
         '/shares': { nodes: 3, threshold: 2, slots: [], erased: 0, deleted: 0, silent: [], ...reported },
-        '/snapshots': [{ name: site.name, snapshotMs: reported.snapshotMs, drilledMs: 0 }],
+        '/snapshots': [{ name: site.name, drilledMs: 0, ...reported }],
       };
       response.end(JSON.stringify(pages[url]));
     });
@@ -174,6 +182,9 @@ test('a retirement is refused while the old snapshots may have the last copy of 
   successor.snapshotMs = Date.now() - 3 * DAY_MS;
   await expect(retire(options)).rejects.toThrow('no recent snapshot');
   successor.snapshotMs = Date.now();
+  successor.isPartial = true;
+  await expect(retire(options)).rejects.toThrow('no recent snapshot');
+  successor.isPartial = false;
   await retire(options);
   successor.lostRecords = 1;
   await expect(retire(options)).rejects.toThrow('has lost 1 records');
@@ -187,9 +198,11 @@ test.each([true, false])(
   async (isSeen) => {
     const { deployment } = await loaded('old');
     vi.mocked(isReady).mockImplementation(async (_, name) => name.startsWith('new'));
-    vi.mocked(isStopped).mockImplementation(
-      async (_, name) => name === 'old-0' || (isSeen && name === 'old-1'),
-    );
+    const keptIfInterrupted: unknown[] = [];
+    vi.mocked(isStopped).mockImplementation(async (_, name) => {
+      keptIfInterrupted.push(readLastCount(deployment));
+      return name === 'old-0' || (isSeen && name === 'old-1');
+    });
     onTestFinished(() => {
       for (const mocked of [isReady, isStopped]) vi.mocked(mocked).mockReset();
       dropLastCount(deployment);
@@ -199,7 +212,9 @@ test.each([true, false])(
     successor.snapshotMs = Date.now() - 1000;
     const options = { file: deployment.file, lost: ['old-0', 'old-1', 'old-2'], prompter };
     await expect(retire(options)).rejects.toThrow('from after the old nodes stopped');
-    successor.snapshotMs = Date.now() + 1;
+    expect(keptIfInterrupted[0]).toMatchObject({ left: 0, unreachable: ['old-0', 'old-1', 'old-2'] });
+    // Nodes sign whole seconds.
+    successor.snapshotMs = 1000 * Math.floor(Date.now() / 1000);
     vi.mocked(isStopped).mockResolvedValue(true);
     const again = retire({ ...options, check: true });
     await (isSeen ? again : expect(again).rejects.toThrow('old-1, old-2 went out of reach'));
@@ -219,6 +234,14 @@ test('only a refused connection shows that a node has stopped', async () => {
   const whileBroken = await ask();
   await once(server.close(), 'close');
   expect([whileBroken, await ask()]).toEqual([false, true]);
+
+  const [deadProxyPort] = await freePorts(1);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv('https_proxy', `http://localhost:${deadProxyPort}`);
+  vi.stubEnv('no_proxy', '');
+  expect(await ask()).toBe(false);
+  vi.stubEnv('no_proxy', '127.0.0.1');
+  expect(await ask()).toBe(true);
 });
 
 test('a retirement that cannot open its tokens begins again without them', async () => {

@@ -75,7 +75,15 @@ export const snapshotApi = {
 } as const;
 
 /** GET /snapshots: for each site with a spare, in milliseconds since 1970; 0 for never. */
-export const siteAges = v.array(v.object({ name: v.text(255), snapshotMs: v.int(0), drilledMs: v.int(0) }));
+export const siteAges = v.array(
+  v.object({
+    name: v.text(255),
+    snapshotMs: v.int(0),
+    /** Whether that snapshot lacks records. */
+    isPartial: v.optional(v.boolean()),
+    drilledMs: v.int(0),
+  }),
+);
 
 export type SiteAges = v.Output<typeof siteAges>;
 

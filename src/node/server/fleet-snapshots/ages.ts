@@ -20,6 +20,8 @@ import type { KnownSpares } from '../replication/spares.ts';
 const times = v.record(v.string(), v.int(0));
 const saved = v.object({
   snapshotMs: times,
+  /** Of the newest snapshot that lacks records. */
+  partialMs: v.optional(times),
   drilledMs: times,
   image: v.optional(v.string()),
   job: v.optional(jobReport),
@@ -52,12 +54,14 @@ export class SnapshotAges {
     // The next reports replace a damaged file.
     const {
       snapshotMs = {},
+      partialMs,
       drilledMs = {},
       image,
       job,
     } = tryVerify(() => decodeText(saved, text, this.#file)) ?? {};
     this.#times = {
       snapshotMs,
+      partialMs,
       drilledMs: image === dependencies.image ? drilledMs : {},
       image: dependencies.image,
       job,
@@ -66,11 +70,16 @@ export class SnapshotAges {
 
   get sites(): SiteAges {
     const { spares, names } = this.#dependencies;
-    return [...spares.all].map(([node, { spareSealingKey }]) => ({
-      name: names.get(node) ?? node,
-      snapshotMs: unlessFuture(this.#times.snapshotMs[keyId(spareSealingKey)]),
-      drilledMs: unlessFuture(this.#times.drilledMs[keyId(spareSealingKey)]),
-    }));
+    return [...spares.all].map(([node, { spareSealingKey }]) => {
+      const key = keyId(spareSealingKey);
+      const snapshotMs = unlessFuture(this.#times.snapshotMs[key]);
+      return {
+        name: names.get(node) ?? node,
+        snapshotMs,
+        ...(snapshotMs === this.#times.partialMs?.[key] && { isPartial: true }),
+        drilledMs: unlessFuture(this.#times.drilledMs[key]),
+      };
+    });
   }
 
   /** Undefined until a snapshot job has reported. */
@@ -85,16 +94,14 @@ export class SnapshotAges {
 
   /** @throws as `verifySnapshot` */
   noteSnapshot(parts: readonly SnapshotPart[]): void {
-    const { takenMs, recipients } = verifySnapshot(
+    const { takenMs, recipients, lostRecords } = verifySnapshot(
       this.#dependencies.fleet,
       parts,
       this.#dependencies.verify,
     );
-    this.#note(
-      'snapshotMs',
-      recipients.map(({ to }) => to),
-      takenMs,
-    );
+    const keys = recipients.map(({ to }) => to);
+    if (lostRecords > 0) this.#note('partialMs', keys, takenMs);
+    this.#note('snapshotMs', keys, takenMs);
   }
 
   /** @throws `not-signed` unless a site's present spare signed it */
@@ -112,7 +119,8 @@ export class SnapshotAges {
     this.#note('drilledMs', [spareOf(signer).spareSealingKey], 1000 * Number(time));
   }
 
-  #note(what: 'snapshotMs' | 'drilledMs', keys: readonly Uint8Array[], atMs: number): void {
+  #note(what: 'snapshotMs' | 'partialMs' | 'drilledMs', keys: readonly Uint8Array[], atMs: number): void {
+    this.#times[what] ??= {};
     const known = this.#times[what];
     for (const key of keys.map(keyId)) known[key] = Math.max(unlessFuture(known[key]), atMs);
     this.#save();

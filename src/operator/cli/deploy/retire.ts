@@ -54,6 +54,8 @@ export interface RetireOptions extends LoadOptions, HoldOptions, Pick<AccessOpti
 }
 
 const PAUSE_MS = 1000;
+/** Snapshots are dated in whole seconds, and one from the second of the stop does not count as later. */
+const SNAPSHOT_RESOLUTION_MS = 1000;
 
 export function defineRetire(command: Command): void {
   command
@@ -103,11 +105,14 @@ export async function retire(options: RetireOptions): Promise<void> {
     print(`Keys left in fleet ${shortId(context)}: ${left}.`);
     print(`Now stop ${namesOf(context).join(', ')} for good. This command counts on until none answers.`);
     count = now(await countUntilStopped(fleet, left, options.abandon));
-    const unreachable = await possibleQuorum(context);
-    if (unreachable !== undefined) count = { ...count, unreachable };
     // Otherwise a machine that has lost its network would take the nodes for stopped.
     await requireWorkingSuccessor(lineage);
+    // Asking the hosts can take a minute. An interruption keeps the count, with no node seen stopped.
+    saveLastCount(deployment, { ...count, unreachable: namesOf(context) });
+    const unreachable = await possibleQuorum(context);
+    if (unreachable !== undefined) count = { ...count, unreachable };
     saveLastCount(deployment, count);
+    await pause(SNAPSHOT_RESOLUTION_MS);
     await requireNoRisk(lineage, count, options);
   }
   setOutdatedAside(context, lost, count);
