@@ -9,7 +9,7 @@ import { DeviceHome } from '../../src/backup/device/home.ts';
 import { readDeployment } from '../../src/operator/deployment/read.ts';
 import { parsePublishedProfile } from '../../src/platform/files/profile.ts';
 import { spreadViolation } from '../../src/protocol/trust/spread.ts';
-import { MAIN, ran } from './holdfast.ts';
+import { holdfast, MAIN, ran } from './holdfast.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-causes-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -75,4 +75,9 @@ it('a name in Latin-1 that the shell completed is understood, or refused as what
     out: 'caf\\351\n',
   });
   expect((await shell(`h restore usb --to $'s\\xfcd'`)).err).toContain('s\\xfcd is not UTF-8');
+});
+
+it('operator shares names --metrics where there is no development fleet', async () => {
+  const { code, err } = await holdfast('operator', 'shares', '--dir', '/nonexistent');
+  expect([code, err]).toEqual([1, expect.stringContaining('--metrics http')]);
 });

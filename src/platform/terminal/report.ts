@@ -25,10 +25,10 @@ export const EXIT_CODES = `Exit codes:
   3  the passcode (or recovery code) is wrong
   4  locked: all guesses are used up
   5  too few nodes answered: try again later, nothing is lost
-  6  announced: it takes effect after a waiting time, unless the owner objects
+  6  announced: it takes effect after a waiting time or an approval, unless it is cancelled
   7  the token refused its PIN: a service manager must not try it again
   8  too soon after wrong guesses or many requests: the message says how long to wait
-  9  incomplete: a backup, restore, rotation or cancel is done, except for what the command lists
+  9  incomplete: the command is done, except for what it lists
  10  the backup is made, but its key is at risk: the warning says what to do`;
 
 const exits: Partial<Readonly<Record<Code, number>>> = {

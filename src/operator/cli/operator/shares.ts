@@ -5,7 +5,7 @@
 import { resolve } from 'node:path';
 import { Command } from 'commander';
 import { print, printJson, printTable } from '#platform/output';
-import { REMEDIES } from '#protocol/base';
+import { fail, HoldfastError, REMEDIES } from '#protocol/base';
 import { renameMembers } from '#protocol/schema';
 import { type Counts, fetchCounts } from '../../clients/shares.ts';
 import { requireLayout } from '../../local/layout.ts';
@@ -15,6 +15,20 @@ interface Options {
   readonly dir: string;
   readonly metrics?: string;
   readonly json?: true;
+}
+
+/** Alerts and ceremonies name this command without options, so an operator in production comes here too. */
+function localListeners(folder: string): string[] {
+  try {
+    return requireLayout(folder).nodes.flatMap((node) => node.metrics ?? []);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    return fail(
+      error.code,
+      `name a node's metrics listener, as in --metrics http://127.0.0.1:9464 on its host. For a development fleet: ${error.message}`,
+      error.evidence,
+    );
+  }
 }
 
 export function shares(): Command {
@@ -29,10 +43,7 @@ export function shares(): Command {
     )
     .option('--json', 'print JSON')
     .action(async ({ dir, metrics, json }: Options) => {
-      const listeners =
-        metrics === undefined
-          ? requireLayout(resolve(dir)).nodes.flatMap((node) => node.metrics ?? [])
-          : [metrics];
+      const listeners = metrics === undefined ? localListeners(resolve(dir)) : [metrics];
       const counted = await fetchCounts(listeners.map((url) => new URL('/shares', url).href));
       if (json) printJson(renameMembers({ unreachable: 'silent' }, counted));
       else {
