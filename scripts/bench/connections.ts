@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { builtProgram } from './built.ts';
 import { Child } from './child.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
-import { type FleetLoad } from './fleet-recoveries.ts';
+import type { FleetLoad } from './fleet-recoveries.ts';
 import { sumOf } from './interleave.ts';
-import { type LoadResult } from './load.ts';
+import type { LoadResult } from './load.ts';
 import { percentile, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
 

@@ -62,7 +62,7 @@ test('the overview reads /ready of the earlier release, which says `standing` fo
   const overview = await look({
     'https://127.0.0.1:1/ready': [
       503,
-      JSON.stringify({ ...rest, ready: false, activeRegistration: 'quarantined' }),
+      JSON.stringify({ ...rest, ready: false, standing: 'quarantined' }),
     ],
   });
   expect(overview?.nodes[0]).toMatchObject({ ready: false, membership: 'quarantined' });

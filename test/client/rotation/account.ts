@@ -43,7 +43,7 @@ export function connectThrough(
   return fleet.connect('alice', {
     ...options,
     fetch: async (url, init) => {
-      const { method } = JSON.parse(String(init.body));
+      const { way: method } = JSON.parse(String(init.body));
       const answer = await before({ op: url.slice(url.lastIndexOf('/') + 1), kind: method?.kind, url, init });
       return answer instanceof Response ? answer : fetch(url, init);
     },

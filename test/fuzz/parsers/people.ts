@@ -177,7 +177,7 @@ export const people = {
   code,
   'desk-line': deskLine,
   transcript,
-  accessToken,
+  'access-token': accessToken,
   link,
   errand,
 };

@@ -93,7 +93,7 @@ test('a busy provider does not sign anybody out', async () => {
     fetch: async (to: string, how: object) => (to.endsWith('/token') ? busy() : fetch(to, how)),
   };
   await expect(refreshLogin(throttled, key, login)).rejects.toMatchObject({ error: 'slow_down' });
-  expect(await refreshLogin(provider, key, login)).toHaveProperty('pass');
+  expect(await refreshLogin(provider, key, login)).toHaveProperty('accessToken');
 });
 
 test('the exchange accepts a proof from a clock that is a few minutes off, and refuses one with an invalid key', async () => {
