@@ -60,10 +60,7 @@ test('the overview calls a node silent only if /ready does not answer, and never
 test('the overview reads /ready of the earlier release, which says `standing` for `membership`', async () => {
   const { membership: _, ...rest } = well;
   const overview = await look({
-    'https://127.0.0.1:1/ready': [
-      503,
-      JSON.stringify({ ...rest, ready: false, standing: 'quarantined' }),
-    ],
+    'https://127.0.0.1:1/ready': [503, JSON.stringify({ ...rest, ready: false, standing: 'quarantined' })],
   });
   expect(overview?.nodes[0]).toMatchObject({ ready: false, membership: 'quarantined' });
 });
