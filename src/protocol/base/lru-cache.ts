@@ -47,6 +47,10 @@ export class LruCache<K, V> {
     this.#unlink(entry);
   }
 
+  clear(): void {
+    for (const key of this.#entries.keys()) this.drop(key);
+  }
+
   /** Keeps a value, in place of the one that was kept under this key. */
   keep(key: K, value: V): void {
     this.drop(key);

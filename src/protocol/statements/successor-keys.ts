@@ -40,12 +40,13 @@ export class SuccessorKeys {
   /** Both keys of each withdrawn spare, by `nameOf`. */
   readonly #withdrawn = new Set<string>();
   /** The last key of each accepted chain. A browser needs 2 ms to verify a link. */
-  #accepted = new LruCache<string, Uint8Array>(CACHE_SIZE);
-  #onFork: ((fork: Fork) => void) | undefined;
+  readonly #accepted = new LruCache<string, Uint8Array>(CACHE_SIZE);
+  readonly #listeners: { onFork?: (fork: Fork) => void } = {};
 
   constructor() {
     // An app may keep a fleet entry in reactive state. Vue wraps all but frozen objects in a proxy, which has no
-    // private fields.
+    // private fields. React Native's compiler turns private fields into properties, which this freezes too. So all
+    // fields must be `readonly`: an assignment would be silently lost there.
     Object.freeze(this);
   }
 
@@ -82,7 +83,7 @@ export class SuccessorKeys {
     const keys = listed.filter((key, i) => i < inForce || !this.isWithdrawn(node, i + 1, key));
     const differs = this.firstMismatch(node, keys) >= 0;
     if (differs) {
-      this.#accepted = new LruCache(CACHE_SIZE);
+      this.#accepted.clear();
       this.#inForce.delete(node);
     }
     if (differs || keys.length > (this.#keys.get(node)?.length ?? 0)) this.#keys.set(node, keys);
@@ -100,7 +101,7 @@ export class SuccessorKeys {
     const incarnation = at + 1;
     if (this.isWithdrawn(node, incarnation, keys[at] as Uint8Array))
       fail('not-signed', 'this spare was withdrawn', { incarnation });
-    this.#onFork?.({ node, incarnation, known: this.#keys.get(node)?.[at] as Uint8Array, chain });
+    this.#listeners.onFork?.({ node, incarnation, known: this.#keys.get(node)?.[at] as Uint8Array, chain });
     fail('not-signed', 'a token of this node certified a second successor, so somebody misused its PIN', {
       incarnation,
     });
@@ -113,6 +114,6 @@ export class SuccessorKeys {
 
   /** Replaces the function that is told of each refused fork. */
   onFork(report: (fork: Fork) => void): void {
-    this.#onFork = report;
+    this.#listeners.onFork = report;
   }
 }

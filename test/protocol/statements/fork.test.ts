@@ -1,5 +1,8 @@
 /** A token certifies one successor. A second chain from any of a node's tokens is refused, however long it is. */
 
+import { join } from 'node:path';
+import { transformSync } from '@swc/core';
+import { buildSync } from 'esbuild';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { memoryPendingStore } from '../../../src/client/device-state/pending-store.ts';
@@ -15,7 +18,7 @@ import { withoutSuccessors } from '../../../src/protocol/fleet/fleet.ts';
 import { mergeSpares } from '../../../src/protocol/quorum/spares.ts';
 import { verifyP256 as verify } from '../../../src/protocol/registration/unlock.ts';
 import { followChain, linkStatement } from '../../../src/protocol/statements/chain.ts';
-import type { Fork } from '../../../src/protocol/statements/successor-keys.ts';
+import type { Fork, SuccessorKeys } from '../../../src/protocol/statements/successor-keys.ts';
 import { auditLive } from '../../../src/transparency/audit/live.ts';
 import { newFleet, newPair, signWith } from '../../node/server/http/fleet.ts';
 import { successorsOf } from '../../node/server/http/successors.ts';
@@ -162,4 +165,26 @@ test('an audit of a cloned entry knows the successors that the entry names', asy
 
 test('the successors are frozen, so that Vue wraps them in no proxy', () => {
   expect(Object.isFrozen(made.successors)).toBe(true);
+});
+
+test('a pin takes effect where a compiler turns private fields into properties, as React Native does', () => {
+  const { outputFiles } = buildSync({
+    entryPoints: [join(import.meta.dirname, '../../../src/protocol/statements/successor-keys.ts')],
+    bundle: true,
+    globalName: 'bundled',
+    write: false,
+  });
+  const { code } = transformSync(outputFiles[0]!.text, {
+    swcrc: false,
+    isModule: false,
+    jsc: { target: 'es2020', assumptions: { privateFieldsAsProperties: true } },
+  });
+  const successors: SuccessorKeys = new Function(`${code}; return new bundled.SuccessorKeys()`)();
+  const fleet = { ...made, successors };
+  const forks: Fork[] = [];
+  successors.onFork((fork) => forks.push(fork));
+  followChain(fleet, member, stray[3]!.chain, verify);
+  successors.pin(member.id, [real[1]!.identityKey]);
+  expect(() => followChain(fleet, member, stray[3]!.chain, verify)).toThrow(/second successor/);
+  expect(forks).toHaveLength(1);
 });
