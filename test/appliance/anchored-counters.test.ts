@@ -33,11 +33,11 @@ function host() {
       () => it.wallMs,
     );
   };
-  async function boot(vouchedSequence = it.sequence) {
+  async function boot(vouchedSequence = it.sequence, { quarantined = false, syncToken = () => {} } = {}) {
     const found = it.sequence;
     it.sequence = ((found >> 32n) + 1n) << 32n;
     const token = {
-      ...{ foundSequence: found, vouchedSequence, quarantined: false },
+      ...{ foundSequence: found, vouchedSequence, quarantined },
       get sequence() {
         return it.sequence;
       },
@@ -50,16 +50,15 @@ function host() {
         return ++it.sequence;
       },
       vouch: async () => undefined,
+      restart: async (above: bigint) => {
+        it.sequence = ((above >> 32n) + 1n) << 32n;
+        return it.sequence;
+      },
       readmit: async (entry: number) => {
         it.readmitted = entry;
       },
     } as unknown as TokenCounters;
-    const counters = await anchorCounters(
-      token,
-      bootAgent(),
-      () => undefined,
-      () => it.uptimeMs,
-    );
+    const counters = await anchorCounters(token, bootAgent(), syncToken, () => it.uptimeMs);
     const guess = async (slot: Id) => {
       const before = await counters.read(slot);
       await counters.commit(slot, { ...before, tried: before.tried + 1, guess: BigInt(before.tried + 2) });
@@ -217,6 +216,38 @@ test('a start that fails before it asks for the anchor leaves the stop clean', a
   const stopped = it.sequence;
   it.sequence += 1n << 32n;
   expect((await boot(stopped)).counters.quarantined).toBe(false);
+});
+
+test('an old copy begins above the anchor', async () => {
+  const { it, boot } = host();
+  await boot();
+  await (await boot()).counters.vouch();
+  const anchor = BigInt(it.sealed.anchor);
+  it.sequence = 0n;
+  expect((await boot()).counters.sequence >> 32n).toBeGreaterThan(anchor >> 32n);
+});
+
+test("the token's files are on the disk before the anchor rises", async () => {
+  const { it, boot } = host();
+  const anchorsAtSync: string[] = [];
+  const { counters } = await boot(0n, { syncToken: () => void anchorsAtSync.push(it.sealed.anchor) });
+  await counters.vouch();
+  expect(anchorsAtSync).toEqual([NO_ANCHOR.anchor]);
+  expect(it.sealed.anchor).toBe(`${it.sequence}`);
+});
+
+test('stopping in quarantine is no clean stop', async () => {
+  const { boot } = host();
+  await (await boot()).counters.vouch();
+  await (await boot()).counters.stop();
+  expect((await boot()).counters.quarantined).toBe(true);
+});
+
+test('a token that may have lost all counts gets no unverified start', async () => {
+  const { it, boot } = host();
+  await (await boot()).counters.vouch();
+  expect(await (await boot(it.sequence, { quarantined: true })).counters.allowUnverified()).toBe(false);
+  expect(await (await boot()).counters.allowUnverified()).toBe(true);
 });
 
 test('counters that are vouched for never leave the start of their anchor', async () => {

@@ -92,6 +92,14 @@ test('pinned keys take the place of a false chain that came first', () => {
   expect(followChain(fleet, member, real[2]!.chain, verify)).toEqual(real[2]!.identityKey);
 });
 
+test('a false chain no longer says which token is in force once pinned keys replace it', () => {
+  const fleet = withoutSuccessors(made);
+  followChain(fleet, member, stray[3]!.chain, verify);
+  expect(fleet.successors.inForce(member.id)).toBe(2);
+  fleet.successors.pin(member.id, [real[1]!.identityKey]);
+  expect(fleet.successors.inForce(member.id)).toBe(0);
+});
+
 test("a spare's key counts from the statement that names it, before the spare has signed anything", () => {
   const fleet = withoutSuccessors(made);
   const known = mergeSpares(fleet, verify, [real[0]!.spare!.signed]);
