@@ -56,9 +56,11 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
   const pin = /^\d+$/.test(text);
   const { guesses, sequence } = (await estimator())(text, about);
   const weak = guesses < (pin ? Math.min(PIN_GUESSES_MIN, 10 ** (text.length - 1)) : PASSWORD_GUESSES_MIN);
-  const known = DATE.test(text) ? 'date' : KEYPAD.test(text) && 'spatial';
-  if (!weak && !known) return;
-  const pattern = weak ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined) : known;
+  const obviousPattern = DATE.test(text) ? 'date' : KEYPAD.test(text) && 'spatial';
+  if (!weak && !obviousPattern) return;
+  const pattern = weak
+    ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined)
+    : obviousPattern;
   const reason = (pattern && REASONS[pattern]) ?? 'it is made of parts that attackers try first';
   fail('weak-passcode', `this passcode is too easy to guess: ${reason}`, { pin });
 }

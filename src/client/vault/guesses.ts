@@ -124,8 +124,8 @@ export async function inputFor(registration: Registration, passcode: string): Pr
 async function knownRegistration(account: Account, key: BackupKey): Promise<Registration> {
   const { client } = account;
   if (await client.hasUnfinished(PASSCODE)) await settle(account, PASSCODE);
-  const known = await keptPasscode(account);
-  const registration = keeps(known, key) ? known : await client.registration(PASSCODE);
+  const kept = await keptPasscode(account);
+  const registration = keeps(kept, key) ? kept : await client.registration(PASSCODE);
   return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
 }
 

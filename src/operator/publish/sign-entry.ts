@@ -8,11 +8,11 @@ import type { EntryFleet, EntryNode } from '#protocol/fleet';
 import type { NoteSignature } from '#protocol/notes';
 import { isAbsent } from '#protocol/spares';
 import {
+  entrySigners,
   isSignedByNode,
   linesOf,
   makeSignedEntry,
   nodeSignature,
-  releaseSigners,
   type SignedEntry,
   signerOf,
   signingFleets,
@@ -54,7 +54,7 @@ async function withReleaseSignatures(context: OperatorContext, candidate: Candid
   const { threshold, keys } = context.roots.latest.release;
   const { signatures, entry } = candidate;
   const signerCount =
-    signatures.length === 0 ? 0 : releaseSigners(makeSignedEntry(entry, signatures), keys).length;
+    signatures.length === 0 ? 0 : entrySigners(makeSignedEntry(entry, signatures), keys).length;
   if (signerCount >= threshold) return candidate;
   const lines = await context.release(entry);
   context.report({

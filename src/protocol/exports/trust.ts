@@ -22,6 +22,7 @@ export {
   viewOf,
 } from '../trust/seen.ts';
 export {
+  entrySigners,
   entryText,
   isReplacedUnlogged,
   isSignedByNode,
@@ -31,7 +32,6 @@ export {
   nodeSignature,
   nodeStatement,
   parseSignedEntry,
-  releaseSigners,
   type SignedEntry,
   signerOf,
   signingFleets,

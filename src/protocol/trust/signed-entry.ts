@@ -96,7 +96,7 @@ export function makeSignedEntry(entry: FleetEntry, signatures: readonly NoteSign
  * Returns the entry-signing keys that signed the entry.
  * @throws `not-signed` if a signature of one of them does not verify
  */
-export function releaseSigners({ note }: SignedEntry, keys: readonly Vkey[]): readonly Vkey[] {
+export function entrySigners({ note }: SignedEntry, keys: readonly Vkey[]): readonly Vkey[] {
   return keys.filter((key) => isSignedBy(note, key));
 }
 

@@ -13,11 +13,11 @@ import type { Verify } from '#protocol/statements';
 import {
   checkPresent,
   checkSpread,
+  entrySigners,
   isSignedByNode,
   parseSignedEntry,
   type Root,
   type RuleResult,
-  releaseSigners,
   type SignedEntry,
   signingFleets,
 } from '#protocol/trust';
@@ -121,7 +121,7 @@ export class Replay {
       signingFleets(signed.entry).flatMap((fleet) => checkSpread(fleet, spread) ?? []);
     const released = this.#roots
       .slice(this.#root)
-      .filter(({ release }) => releaseSigners(signed, release.keys).length >= release.threshold);
+      .filter(({ release }) => entrySigners(signed, release.keys).length >= release.threshold);
     const root = released.find((candidate) => spreadUnder(candidate).length === 0) ?? released[0];
     if (root === undefined)
       return [

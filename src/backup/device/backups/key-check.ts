@@ -112,8 +112,8 @@ async function risksFromLastCheck(home: DeviceHome): Promise<readonly string[]> 
   }
   const sinceMs = systemClock() - last.atMs;
   const since = describeSeconds(Math.max(0, sinceMs) / 1000);
-  const known = last.risks.map((risk) => `when the fleet last answered, ${since} ago: ${risk}`);
+  const lastRisks = last.risks.map((risk) => `when the fleet last answered, ${since} ago: ${risk}`);
   return sinceMs < UNCONFIRMED_MS
-    ? known
-    : [...known, `no fleet has confirmed for ${since} that it keeps your key: run holdfast status`];
+    ? lastRisks
+    : [...lastRisks, `no fleet has confirmed for ${since} that it keeps your key: run holdfast status`];
 }

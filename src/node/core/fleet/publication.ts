@@ -13,7 +13,7 @@ import type { Candidate } from '#protocol/api';
 import { type Clock, fail, type Id, NO_ID } from '#protocol/base';
 import { type FleetEntry, requireKnown } from '#protocol/fleet';
 import { encodeMessage, type Signed, withChain } from '#protocol/statements';
-import { isNewer, nodeStatement, openRoots, parseSignedEntry, releaseSigners } from '#protocol/trust';
+import { entrySigners, isNewer, nodeStatement, openRoots, parseSignedEntry } from '#protocol/trust';
 import { messageOf } from '../log.ts';
 import type { Store } from '../store/store.ts';
 import type { ServedBundle } from './bundle-check.ts';
@@ -118,7 +118,7 @@ export class Publication {
         roots: roots.namespace,
       });
     const { threshold, keys } = roots.release;
-    const signers = releaseSigners(candidate, keys).length;
+    const signers = entrySigners(candidate, keys).length;
     // Only the operator may have entries signed. Otherwise anybody could get this node's signature under an
     // entry of their own, even if it is true.
     if (signers < threshold)

@@ -17,11 +17,11 @@ import {
   checkCustody,
   checkPresent,
   checkSpread,
+  entrySigners,
   isSignedByNode,
   parseSignedEntry,
   type Root,
   type RuleResult,
-  releaseSigners,
   type SignedEntry,
   signingFleets,
 } from '#protocol/trust';
@@ -98,7 +98,7 @@ const items: readonly PolicyRule[] = [
     description:
       'At least the required number of entry-signing keys signed the entry. The roots list these keys and set the number.',
     check: (signed, { root: { release } }) => {
-      const signers = releaseSigners(signed, release.keys).map(({ name }) => name);
+      const signers = entrySigners(signed, release.keys).map(({ name }) => name);
       return signers.length >= release.threshold
         ? undefined
         : violation('too few entry-signing keys signed', {
