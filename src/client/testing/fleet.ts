@@ -143,7 +143,7 @@ export class MemoryFleet {
 
   /**
    * Lets time pass: waiting times end, and a passcode without guesses is locked after two minutes.
-   * @param ms milliseconds
+   * @param ms how far the fleet's clocks move
    * @throws `malformed` unless the number is 0 or more
    * @example
    * fleet.advance(7 * 86_400_000);

@@ -140,8 +140,8 @@ export function mayAnswer(counters: Counters, attempt: number, guesses: number):
 }
 
 /**
- * Tells whether the token must count this number. If nobody can guess the secret, it stops at half of the
- * numbers, so that they are never used up.
+ * Tells whether the token must count this number. If nobody can guess the secret, the token stops counting
+ * at half of the allowed guesses. So a stranger with the login can never lock a recovery code.
  */
 export function mustCount({ tried, cleared }: Counters, attempt: number, guesses: number): boolean {
   return tried < attempt && (isGuessable(guesses) || tried - cleared < guesses / 2);

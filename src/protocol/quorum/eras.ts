@@ -6,10 +6,10 @@
  *   generation = era * 2^20 + serial number
  */
 const ERA_LENGTH = 2 ** 20;
-/** Leaves the upper half of all generations, so that no fleet entry can use them up. */
+/** Eras use only the lower half of all generations, so that no fleet entry can leave a slot without a next one. */
 const ERA_MAX = 2047;
 
-/** As the generation of a status request: the client is about to deposit. Earlier releases ignore it. */
+/** A client that is about to deposit sends this as the generation of its status request. Earlier releases ignore it. */
 export const FOR_DEPOSIT = 0xffff_ffff;
 
 /** The number of the fleet entry that began the readmission; 0 for none. */

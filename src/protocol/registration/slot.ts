@@ -24,15 +24,15 @@ export const recoveryMethodId = struct({ kind, name: bytes(32) });
 export type RecoveryMethodId = ReturnType<(typeof recoveryMethodId)['read']>;
 
 /**
- * How many passkeys an account has at most. Each of these slots takes room in every token for good, and
- * serves one passkey after the other.
+ * How many passkeys an account has at most. Each of these slots takes room in every token for good. The
+ * slot of a removed passkey is reused.
  */
 export const PASSKEYS_MAX = 8;
 
 /**
  * Checks the name of a recovery method. An account has a few passkeys, and one slot of each other kind.
- * (Attack: if they had other names, one login could make any number of slots, and each takes room in every
- * token for good.)
+ * If any name were accepted, somebody with one login could make any number of slots, and so fill every token
+ * for good.
  * @throws `malformed`
  */
 export function checkMethod({ kind, name }: RecoveryMethodId): void {

@@ -7,7 +7,7 @@ import { nodeFileSystem } from './file-system.ts';
  * Makes an item of a file. A file that has changed is read again, whatever its `version` says. One that keeps
  * changing while it is read counts as unreadable.
  * @param name the item's name
- * @param path the file
+ * @param path where the file is on this device
  * @param options the item's other properties
  * @returns an item for `History.backup`
  * @throws nothing: the backup opens the file if it needs to

@@ -29,7 +29,7 @@ export interface HistoryHandlerOptions {
 export interface HistoryHandler {
   /**
    * Answers a request of `serverStorage`.
-   * @param request a POST
+   * @param request the POST that `serverStorage` sent, with its body unread
    * @param user who your login says has sent it: any id that never changes. Without one the answer is 401.
    * @returns the response to send
    * @throws `configuration` if the bucket refuses the server; `malformed` for an id that is no text, or too long

@@ -13,7 +13,7 @@ function expectThat(holds: boolean, rule: string): void {
 /**
  * Tests an adapter against its real storage. It writes below `contract/`, and deletes what it wrote. It cannot
  * test what happens in a power cut, or whether `put` repeats requests.
- * @param storage the adapter
+ * @param storage the adapter to test, connected to its real storage
  * @param objects how many to list: more than fit on a page of the storage's listing
  * @throws `storage-unfaithful`, which names the broken rule; errors of the adapter
  * @example

@@ -106,7 +106,7 @@ export function* voteForAttempt(
  * Signs the vote again for the guess that the token counted last. It was counted already, so there is no
  * delay. Without this, each restart of a member during an attempt would cost the owner another number.
  * @param isUnrecorded whether the store lacks the vote. The member may have died after its token counted the
- *   guess and before the disk had it, and then the history lacks the guess.
+ *   guess and before the disk had it, and then the slot's history lacks the guess.
  */
 function* voteAgain(
   member: Member,

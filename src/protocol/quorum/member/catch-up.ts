@@ -20,7 +20,7 @@ import { areFromLatestEpochs, recordVotes } from './rollback.ts';
 
 /** @throws `malformed`, `not-certified`, `not-signed`, `wrong-fleet` if the sender is faulty or lies */
 export function* learn(member: Member, proof: Proof, mayLackShare = false): Machine<void> {
-  // A proof does not say when its parts happened, so the history must not date them now.
+  // A proof does not say when its events happened, so the slot's history records them with an unknown time.
   const machine = learnParts(member, proof, mayLackShare);
   let step = machine.next();
   while (!step.done) {
