@@ -37,7 +37,7 @@
 # Without flags, a bare Debian 12 or 13 is enough. The tools behind the flags are those of Debian 12.
 # Any npm from version 9 on installs the packages of package-lock.json, among them the Node runtime that everything else runs on.
 # Packages come in without their install scripts (package.json denies them in "allowScripts"); pkcs11js, which has to be
-# compiled, is built by name.
+# compiled, is built by scripts/build-provider.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/help.sh"
 
@@ -207,7 +207,7 @@ ensure_npm() {
 
 install_npm_packages() {
   local wanted
-  wanted="$arch $(sha256sum <package-lock.json)"
+  wanted="$arch $(cat package-lock.json scripts/build-provider | sha256sum)"
   [ "$(cat $stamp 2>/dev/null)" = "$wanted" ] && [ -x node_modules/.bin/node ] && [ -d $runtime/include ] && [ -f $addon ] && return
   ensure_npm
   if ! installed_as_locked; then
@@ -221,10 +221,8 @@ install_npm_packages() {
   fi
   # npm 9 does not link the command of an optional package.
   ln -sf ../node-linux-$arch/bin/node node_modules/.bin/node
-  # Use the headers of the installed runtime: this needs no download, and equal headers give equal bytes. Use the project's
-  # node-gyp: Debian's links the addon to Debian's libnode, and two copies of Node.js in one process crash.
-  quietly 'building pkcs11js' 'see the compiler messages above; g++, make and python3 are needed' \
-    env PATH="$root/node_modules/.bin:$PATH" node-gyp rebuild --directory=node_modules/pkcs11js --nodedir="$root/$runtime"
+  # build-provider then compiles it, for this runtime and with the hardening flags.
+  rm -rf node_modules/pkcs11js/build
   echo "$wanted" >$stamp
 }
 
@@ -450,7 +448,8 @@ from_registries() {
 install_debian_packages "${packages[@]}"
 . scripts/system-tools.sh
 install_npm_packages
-scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building our addons' 'see the compiler messages above'; }
+[ -f $addon ] || say 'building pkcs11js and our addons ...'
+scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building the addons' 'see the compiler messages above'; }
 verify
 
 # A question for the password would be lost among the messages of the jobs below.

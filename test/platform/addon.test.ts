@@ -9,7 +9,8 @@ import { coded } from '../../src/platform/terminal/error-codes.ts';
 test('every addon has stack canaries, read-only relocations, and no executable stack', () => {
   const addons = globSync(join(import.meta.dirname, '../../src/**/*.node'));
   expect(addons).not.toEqual([]);
-  for (const addon of addons) {
+  const pkcs11js = createRequire(import.meta.url).resolve('pkcs11js/build/Release/pkcs11.node');
+  for (const addon of [...addons, pkcs11js]) {
     const elf = execFileSync('readelf', ['--wide', '--all', addon], { encoding: 'utf8' });
     for (const mark of [/__stack_chk_fail/, /GNU_RELRO/, /BIND_NOW/, /GNU_STACK.* RW /])
       expect(elf, addon).toMatch(mark);
