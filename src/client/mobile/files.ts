@@ -30,9 +30,17 @@ const TURN_MS = 50;
 
 const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
 
+function pathOfUrl(url: string): string {
+  try {
+    return decodeURIComponent(url.slice('file://'.length));
+  } catch {
+    return fail('path', `expected a URL in which "%" is escaped: ${JSON.stringify(url)}`);
+  }
+}
+
 /** Also takes a `file:` URL, as Expo gives them. @returns the path without a last slash @throws `path` */
 export function absolutePath(given: string): string {
-  const path = given.startsWith('file:///') ? decodeURIComponent(given.slice('file://'.length)) : given;
+  const path = given.startsWith('file:///') ? pathOfUrl(given) : given;
   // A JVM also runs on Windows.
   if (!/^(\/+[^/]|[a-z]:[\\/])/i.test(path))
     fail('path', `expected an absolute path: ${JSON.stringify(given)}`);

@@ -24,7 +24,8 @@ it('refuses wrong arguments by their place, and quotes none', async () => {
       message: expect.not.stringContaining('830947'),
     });
   expect(await codeOf(person.openHistory({ name: '../x' }))).toBe('malformed');
-  for (const folder of ['state', '/']) expect(await codeOf(person.connect({ folder }))).toBe('path');
+  for (const folder of ['state', '/', 'file:///100%'])
+    expect(await codeOf(person.connect({ folder }))).toBe('path');
 });
 
 it('closes a history alone, or a vault with its histories, and answers when their requests have stopped', async () => {
