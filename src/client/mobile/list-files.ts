@@ -28,7 +28,11 @@ export class FileList {
 
   /** Lists nothing before the backup asks. A file that a restore brought in between would look deleted. */
   async *itemsOf(given: readonly BackupItem[]): AsyncGenerator<Item> {
-    for (const item of given) yield* this.#visit({ ...item, file: absolutePath(item.file) }, true);
+    for (const item of given) {
+      if (`${item.name}/`.toLowerCase().startsWith(`${STAGING}/`))
+        fail('malformed', `no item can be named ${STAGING}, because a restore needs that name`);
+      yield* this.#visit({ ...item, file: absolutePath(item.file) }, true);
+    }
   }
 
   async *#visit(item: BackupItem, isNamedByApp: boolean): AsyncGenerator<Item> {

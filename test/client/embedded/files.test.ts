@@ -211,3 +211,11 @@ it('restores no database while it cannot tell whether a log lies beside it', asy
     code: 'device-storage',
   });
 });
+
+it('backs up nothing under the name that a restore needs for itself', async () => {
+  const person = await backedUp();
+  for (const name of ['.holdfast-partial', '.Holdfast-Partial/photos']) {
+    const items = [{ name, file: join(person.data, 'media') }];
+    await expect(person.backUp({ items, skipUnreadable: true })).rejects.toMatchObject({ code: 'malformed' });
+  }
+});
