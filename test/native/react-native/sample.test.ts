@@ -1,6 +1,7 @@
 /** The sample of docs/integrate/react-native.md, and what `connect` adds there. */
 import '../../client/fast-signatures.ts';
 import { expect, it, vi } from 'vitest';
+import { generateKey } from '../../../src/client/index.ts';
 import { connect } from '../../../src/client/react-native/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { startStore } from '../../backup/s3/object-store.ts';
@@ -27,13 +28,31 @@ it('restores on a new phone what the old one has backed up', async () => {
   };
   const app = await importPage('react-native');
   const unlock = async () =>
-    (await app.unlock(newPhone(route), '830947', SERVER, async () => 'dana')).history;
+    (
+      await app.unlock(
+        newPhone(route),
+        '830947',
+        SERVER,
+        async () => 'dana',
+        async () => null,
+      )
+    ).history;
   const before = { data: newFolder() };
   const after = { data: newFolder() };
   writeData(before, 1);
   await app.backUp(await unlock(), `${before.data}/messages.db`, `${before.data}/media`);
   await app.restore(await unlock(), `file://${after.data}/`);
   expect(digestsOf(after)).toEqual(digestsOf(before));
+});
+
+it('stores the key that the phone has, if the vault has none', async () => {
+  const { login, profile, fetch } = new MemoryFleet().optionsFor('dana');
+  const options = { ...newPhone(fetch), login, profile };
+  const key = generateKey();
+  const saved = new Map<string, string>([[(await connect(options)).account.id, key]]);
+  const savedKey = async (accountId: string) => saved.get(accountId) ?? null;
+  const app = await importPage('react-native');
+  expect(await app.unlock(options, '830947', SERVER, async () => 'dana', savedKey)).toMatchObject({ key });
 });
 
 it('aborts the requests of an aborted connect, and names a missing library', async () => {
