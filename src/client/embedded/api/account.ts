@@ -28,7 +28,7 @@ import { conflict, conflicts, methodKind } from './vault-types.ts';
 const method = methodsOf<{ readonly vault: Vault }>();
 const ownerOfKey = (hex: string): Owner => ownerOf(secretOf(hex));
 
-const recoveryMethod = record('RecoveryMethod', 'A way back to the key, or the secrets.', {
+const recoveryMethod = record('RecoveryMethod', 'A recovery method, or the secrets.', {
   id: [string, 'Tells it from the others of its kind.'],
   kind: methodKind,
   name: [optional(string), 'Of a passkey. Show it as text: a thief may have chosen it.'],
