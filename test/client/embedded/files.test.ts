@@ -219,3 +219,9 @@ it('backs up nothing under the name that a restore needs for itself', async () =
     await expect(person.backUp({ items, skipUnreadable: true })).rejects.toMatchObject({ code: 'malformed' });
   }
 });
+
+it('keeps the last of overlapping changes of a state', async () => {
+  const texts = textsIn(nodeDevice, newFolder());
+  await Promise.all(['first', 'last'].map((text) => texts.setItem('state', text)));
+  expect(await texts.getItem('state')).toBe('last');
+});

@@ -71,3 +71,11 @@ it('reaches no earlier vault after a connect has failed', async () => {
   expect((await host.call('connect', { profile: {} })).error).toBeDefined();
   expect((await host.call('status')).error?.data?.code).toBe('configuration');
 });
+
+it.each(["'07'", 'new Uint8Array(31)', "'zz'.repeat(32)"])(
+  'makes no key if random gives %s',
+  async (given) => {
+    const host = new EmbeddedHost(`holdfastHost.random = () => ${given};\n${script}`, {});
+    expect((await host.call('generateKey')).error?.message).toContain('must return 32 bytes');
+  },
+);
