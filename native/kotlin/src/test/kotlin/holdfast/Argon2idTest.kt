@@ -4,6 +4,9 @@ import holdfast.internal.Argon2id
 import holdfast.internal.LanePool
 import kotlinx.coroutines.async
 import kotlinx.coroutines.awaitAll
+import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
 import kotlinx.coroutines.runBlocking
 import kotlinx.serialization.json.buildJsonObject
 import kotlinx.serialization.json.put
@@ -17,6 +20,7 @@ import kotlin.test.assertContentEquals
 import kotlin.test.assertNotSame
 import kotlin.test.assertNull
 import kotlin.test.assertSame
+import kotlin.test.assertTrue
 
 class Argon2idTest {
     private val base64 = Base64.getUrlEncoder().withoutPadding()
@@ -77,5 +81,22 @@ class Argon2idTest {
         }
         val hashes = List(8) { async { Argon2id.hash(request) } }.awaitAll()
         for (hash in hashes) assertContentEquals(hashes.first(), hash)
+    }
+
+    @Test
+    fun `wipes its memory after a hash, also after a cancelled one`() = suspending {
+        val lane = LongArray(1024 * 128)
+        LanePool.wipeAndRelease(arrayOf(lane))
+        fun request(passes: Int) =
+            jsonOf("password" to "AA", "salt" to "AA", "memoryKiB" to 1024, "passes" to passes, "parallelism" to 1)
+        val expected = Argon2id.hash(request(1))
+        assertTrue(lane.all { it == 0L })
+
+        val endless = launch { Argon2id.hash(request(Int.MAX_VALUE)) }
+        while (lane.last() == 0L) delay(1)
+        val next = async { Argon2id.hash(request(1)) }
+        endless.cancelAndJoin()
+        assertContentEquals(expected, next.await())
+        assertTrue(lane.all { it == 0L })
     }
 }

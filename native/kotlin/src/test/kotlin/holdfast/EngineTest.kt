@@ -1,12 +1,16 @@
 package holdfast
 
+import holdfast.internal.Engine
+import holdfast.internal.Message
 import holdfast.internal.Primitives
 import holdfast.internal.Remote
 import holdfast.internal.asString
+import kotlinx.coroutines.channels.Channel
 import org.junit.Assume.assumeTrue
 import org.junit.Rule
 import org.junit.rules.TemporaryFolder
 import java.io.File
+import java.util.concurrent.CountDownLatch
 import kotlin.test.Test
 import kotlin.test.assertEquals
 import kotlin.test.assertTrue
@@ -65,5 +69,26 @@ class EngineTest {
         val before = residentMiB()
         repeat(200) { assertEquals("1048576", evaluate("files.read(path, 0, 1 << 20).then((it) => it.length)", file)) }
         assertTrue(residentMiB() - before < 150)
+    }
+
+    @Test
+    fun `gives many random bytes at once`() = suspending {
+        assertEquals("65536", evaluate("holdfastHost.random(65536).length"))
+    }
+
+    @Test
+    fun `fulfils promised bytes before the next message`() = suspending {
+        val script = """
+            const { send, files } = holdfastHost;
+            const read = (path) => files.read(path, 0, 5000).then(() => send('bytes'));
+            globalThis.Holdfast = { receive: (text) => (text === 'next' ? send(text) : read(text)) };
+        """
+        val posted = CountDownLatch(1)
+        val sent = Channel<String>(Channel.UNLIMITED)
+        val engine = Engine({ script.also { posted.await() } }, { sent.trySend(it.text) }, sent::close)
+        engine.post(Message(folder.newFile().apply { writeBytes(ByteArray(5000)) }.path))
+        engine.post(Message("next"))
+        posted.countDown()
+        assertEquals(listOf("bytes", "next"), List(2) { sent.receive() })
     }
 }

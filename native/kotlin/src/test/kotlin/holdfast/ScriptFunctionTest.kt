@@ -1,6 +1,7 @@
 package holdfast
 
 import com.dokar.quickjs.quickJs
+import holdfast.internal.HostException
 import holdfast.internal.KNOWN_QUICKJS_VERSION
 import holdfast.internal.ScriptFunction
 import kotlinx.coroutines.Dispatchers
@@ -8,6 +9,7 @@ import kotlin.random.Random
 import kotlin.test.Test
 import kotlin.test.assertContentEquals
 import kotlin.test.assertEquals
+import kotlin.test.assertFailsWith
 
 class ScriptFunctionTest {
     @Test
@@ -29,5 +31,10 @@ class ScriptFunctionTest {
                 }
             }
         }
+    }
+
+    @Test
+    fun `refuses bytecode that does not end with the placeholder`() = suspending {
+        quickJs(Dispatchers.Default) { assertFailsWith<HostException> { ScriptFunction(this, "take(1.5) // ") } }
     }
 }
