@@ -100,6 +100,7 @@ export function fileSystemOf(device: DeviceFiles, sha256: (data: Uint8Array) => 
     syncFile: (path) => device.sync(path),
     syncFolder: (path) => syncFolder(device, path),
     sha256: (text) => sha256(utf8(text)),
+    yieldToEventLoop,
 
     async *read(path) {
       const { kind, bytes } = device.stat(path, true);

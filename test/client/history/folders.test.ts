@@ -144,3 +144,17 @@ it('does not take a longer file for the item with which it begins', async () => 
   const { failed } = await restoreToFolder(await snapshotOf([item]), folder);
   expect(failed).toEqual([{ name: 'db', why: expect.stringContaining('another file') }]);
 });
+
+it('a restore stops making folders when it is aborted, and the next one finishes', async () => {
+  const items = Array.from({ length: 200 }, (_, i) => ({ ...photo(i, 10), name: `chat-${i}/photo` }));
+  const [snapshot, folder] = [await snapshotOf(items), newFolder()];
+  const controller = new AbortController();
+  // As an event does, this aborts only once the restore lets the event loop run.
+  const only = () => Boolean(setImmediate(() => controller.abort()));
+  await expect(restoreToFolder(snapshot, folder, { signal: controller.signal, only })).rejects.toThrow(
+    'aborted',
+  );
+  expect(readdirSync(folder).length).toBeLessThan(5);
+  expect((await restoreToFolder(snapshot, folder)).failed).toEqual([]);
+  expect(readdirSync(folder)).toHaveLength(200);
+});

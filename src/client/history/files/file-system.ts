@@ -29,4 +29,6 @@ export interface FileSystem {
   syncFile(path: string): Promise<void>;
   syncFolder(path: string): Promise<void>;
   sha256(text: string): Uint8Array;
+  /** Call it between many synchronous calls, so that the app stays responsive and an abort is seen. */
+  yieldToEventLoop(): Promise<void>;
 }

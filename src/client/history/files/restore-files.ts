@@ -1,5 +1,6 @@
 /** Restores items as files. A file gets its name only when it is whole and on the disk, and nothing is overwritten. */
 import { fail, HoldfastError, toHex } from '#protocol/base';
+import { abortable } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
 import { inTurn } from '../../vault/call-queue.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
@@ -72,8 +73,10 @@ class FolderRestore {
     // The halves of another snapshot may take the room that this one needs.
     this.#clear(() => true);
     const hasParts = this.#files.list(staging).length > 0;
-    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item)))
+    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item))) {
+      await abortable(() => this.#files.yieldToEventLoop(), this.#options.signal);
       await this.#plan(item, hasParts).catch((error) => this.#noteRefusal(item, error));
+    }
     for (const parent of parents) this.#folders.add(parent);
     const restored = await this.#download();
     await Promise.all(this.#placing);

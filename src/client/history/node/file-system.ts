@@ -19,6 +19,7 @@ import {
   writev,
 } from 'node:fs';
 import { dirname } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { syncFolder } from '../../node/files.ts';
 import type { FileInfo, FileSystem } from '../files/file-system.ts';
@@ -112,4 +113,5 @@ export const nodeFileSystem: FileSystem = {
   syncFile,
   syncFolder,
   sha256: (text) => hash('sha256', text, 'buffer'),
+  yieldToEventLoop: () => setImmediate(),
 };
