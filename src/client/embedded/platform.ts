@@ -40,7 +40,10 @@ function fetchOf(vault: number, requests: OpenRequests): MobilePlatform['fetch']
 
 export const argon2id: Argon2id = async (password, salt, { memoryKiB, passes, parallelism }) => {
   const input = { password: toBase64url(password), salt: toBase64url(salt), memoryKiB, passes, parallelism };
-  return fromBase64url(await ask('argon2id', input));
+  const hash = await ask<string>('argon2id', input).catch((error: Error) =>
+    fail('system', `the host cannot compute Argon2id: ${error.message}`, {}, error),
+  );
+  return fromBase64url(hash);
 };
 
 /** No bridge carries more of an error than its message, so that begins with the name of the POSIX error. */

@@ -152,3 +152,15 @@ it('touches no file after a connect that was ended at once', async () => {
   await sleep(500);
   expect(phone.fails).not.toHaveBeenCalled();
 });
+
+it('gives a code to a failure of Argon2id, and recovers after it', async () => {
+  const phone = new Phone();
+  const { vault, passcode } = await phone.signUp();
+  phone.lacksMemory = true;
+  await expect(vault.call('vault.recover', { passcode })).rejects.toMatchObject({
+    code: 'system',
+    message: expect.stringContaining('out of memory'),
+  });
+  phone.lacksMemory = false;
+  expect(await vault.call('vault.recover', { passcode })).toMatchObject({ kind: 'opened' });
+});

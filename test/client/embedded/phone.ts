@@ -32,6 +32,7 @@ export class Phone {
   stalls: (url: string, init: RequestInit) => boolean = () => false;
   /** Gives the name of the error with which a call of the disk fails. */
   fails: (call: string, path: string) => string | false = () => false;
+  lacksMemory = false;
 
   constructor(fleet = new MemoryFleet()) {
     this.fleet = fleet;
@@ -50,7 +51,9 @@ export class Phone {
       const errno = this.fails(call, path);
       if (errno) throw new Error(`${errno}: ${call} ${path}`);
     };
-    this.host = new Host({ fetch: route, argon2id, clock, onFile });
+    const hash: typeof argon2id = (...given) =>
+      this.lacksMemory ? Promise.reject(new Error('out of memory')) : argon2id!(...given);
+    this.host = new Host({ fetch: route, argon2id: hash, clock, onFile });
   }
 
   openRequests(method = 'fetch'): number {

@@ -83,7 +83,7 @@ function describeAccess(access: KeyAccess): ValueOf<typeof keyAccess> {
   return 'spare' in access ? { ...access, ...(access.spare && { otherMethod: access.spare.kind }) } : access;
 }
 
-const waiting = [list(methodKind), "What waits for the owner's objection."] as const;
+const waiting = [list(methodKind), 'What is announced, and the owner can still cancel.'] as const;
 
 /** With the backup key, `methods`, `usesKey`, `vault.checkKey` and `vault.cancel` do the same. */
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';

@@ -12,7 +12,10 @@ export const methodKind = enumOf('MethodKind', 'A recovery method, or other data
 
 export const policyMembers = {
   guesses: [optional(integer), 'So many wrong guesses in a row lock the passcode: at most 10.'],
-  coolingOffSeconds: [optional(integer), 'How long a change without the key waits for an objection.'],
+  coolingOffSeconds: [
+    optional(integer),
+    'How long the owner can cancel a change that was made without the key.',
+  ],
   graceSeconds: [optional(integer), 'How long the nodes keep a locked key.'],
 } as const;
 
@@ -143,6 +146,6 @@ export const moved = record('Moved', 'The result of a move.', {
 export const contacts = record('Contacts', 'The recovery contacts.', {
   names: list(string),
   needed: [integer, 'How many must help.'],
-  waitSeconds: [integer, 'How long a recovery waits for an objection.'],
+  waitSeconds: [integer, 'How long the owner can cancel a recovery.'],
   ofEarlierKey: [boolean, 'There are contacts who open an earlier key.'],
 });

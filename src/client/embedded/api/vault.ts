@@ -61,7 +61,7 @@ const onRestored = [
 ] as const;
 const contactRules = {
   needed: [optional(integer), 'How many contacts must help.'],
-  waitSeconds: [optional(integer), 'How long a recovery waits for an objection.'],
+  waitSeconds: [optional(integer), 'How long the owner can cancel a recovery.'],
 } as const;
 export const resetOrder = [optional(string), "The tenant's signed order to reset the account."] as const;
 
@@ -277,7 +277,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
     run: ({ vault }, { key, ...options }) => vault.move(key, options),
   }),
   announced: method({
-    doc: "Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.",
+    doc: 'Lists what the owner can still cancel: recoveries by contacts, and changes without the key.',
     result: list(types.methodKind),
     run: async ({ vault }, args) => kindsOf(await vault.announced(args)),
   }),
