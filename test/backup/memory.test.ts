@@ -27,6 +27,9 @@ const PRINT_PEAK = `
   import { readFileSync } from 'node:fs';
   console.log(Number(/VmHWM:\\s+(\\d+) kB/.exec(readFileSync('/proc/self/status', 'utf8'))[1]) * 1024);`;
 
+/** Left alone, the young generation grows by tens of MiB in any long run, which would hide what the program keeps. */
+const SMALL_HEAP = ['--max-old-space-size=32', '--max-semi-space-size=4'];
+
 /** The peak resident memory, in bytes, of a process of its own with a small heap. */
 function peak(program: string): number {
   const imports = `
@@ -37,7 +40,7 @@ function peak(program: string): number {
     const ignore = () => undefined;`;
   const measured = join(root, 'measured.mjs');
   writeFileSync(measured, `${imports}\n${program}\n${PRINT_PEAK}`);
-  return Number(execFileSync(process.execPath, ['--max-old-space-size=32', measured]));
+  return Number(execFileSync(process.execPath, [...SMALL_HEAP, measured]));
 }
 
 function peaks(folder: string): { archived: number; restored: number } {
@@ -50,6 +53,8 @@ function peaks(folder: string): { archived: number; restored: number } {
 
 describe("a backup's memory", { tags: 'long' }, () => {
   const idle = () => peak('');
+  // The first run fills Node's compile cache, which takes 30 MiB more.
+  beforeAll(() => void idle());
 
   it('holds a few chunks of a large file', () => {
     const folder = join(root, 'large');
@@ -58,8 +63,8 @@ describe("a backup's memory", { tags: 'long' }, () => {
       writeFileSync(join(folder, `${i}`), Buffer.alloc(100 * MIB, systemRandom(60_000)));
     const { archived, restored } = peaks(folder);
     expect(statSync(join(`${folder}-back`, '2')).size).toBe(100 * MIB);
-    expect(archived - idle()).toBeLessThan(64 * MIB);
-    expect(restored - idle()).toBeLessThan(64 * MIB);
+    expect(archived - idle()).toBeLessThan(56 * MIB);
+    expect(restored - idle()).toBeLessThan(56 * MIB);
   });
 
   it('holds a few chunks of a file of 5 GiB, whose holes come back as holes', () => {
@@ -71,8 +76,8 @@ describe("a backup's memory", { tags: 'long' }, () => {
     const back = statSync(join(`${folder}-back`, 'disk.img'));
     expect(back.size).toBe(5 * 1024 * MIB);
     expect(back.blocks * 512).toBeLessThan(4 * MIB);
-    expect(archived - idle()).toBeLessThan(64 * MIB);
-    expect(restored - idle()).toBeLessThan(64 * MIB);
+    expect(archived - idle()).toBeLessThan(56 * MIB);
+    expect(restored - idle()).toBeLessThan(56 * MIB);
   });
 
   it('does not grow with a hundred thousand small files', () => {
@@ -82,7 +87,7 @@ describe("a backup's memory", { tags: 'long' }, () => {
       for (let j = 0; j < 200; j++) writeFileSync(join(folder, `${i}`, `${j}`), 'x'.repeat(j));
     }
     const { archived, restored } = peaks(folder);
-    expect(archived - idle()).toBeLessThan(64 * MIB);
-    expect(restored - idle()).toBeLessThan(64 * MIB);
+    expect(archived - idle()).toBeLessThan(56 * MIB);
+    expect(restored - idle()).toBeLessThan(56 * MIB);
   });
 });
