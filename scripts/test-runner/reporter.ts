@@ -21,6 +21,15 @@ export default class ResultsReporter implements Reporter {
     this.#errorsBefore.set(moduleId, this.#errorSources().length);
   }
 
+  /** vitest prints the errors only at the end of a run, which may be hours away, or never come. */
+  onTestCaseResult(test: TestCase): void {
+    if (this.#settings.revision === undefined) return;
+    for (const { stack, message } of test.result().errors ?? [])
+      this.#vitest.logger.error(
+        `FAIL ${test.module.relativeModuleId} > ${test.fullName}\n${stack ?? message}`,
+      );
+  }
+
   onTestModuleEnd(module: TestModule): void {
     const { revision } = this.#settings;
     if (this.#hasCodeChanged) return;
