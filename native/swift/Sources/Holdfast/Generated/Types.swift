@@ -25,7 +25,7 @@ public struct AccountEvent: Sendable, Equatable {
 public struct AccountHealth: Sendable, Equatable {
   public var fleet: String
   public var access: KeyAccess
-  /// What waits for the owner's objection.
+  /// What is announced, and the owner can still cancel.
   public var waiting: [MethodKind]
   /// While there are any, discard no key.
   public var conflicts: [Conflict]?
@@ -158,7 +158,7 @@ public struct Contacts: Sendable, Equatable {
   public var names: [String]
   /// How many must help.
   public var needed: Int
-  /// How long a recovery waits for an objection.
+  /// How long the owner can cancel a recovery.
   public var waitSeconds: Int
   /// There are contacts who open an earlier key.
   public var ofEarlierKey: Bool
@@ -395,7 +395,7 @@ public struct OtherHistory: Sendable, Equatable {
 public struct Overview: Sendable, Equatable {
   public var guesses: Guesses?
   public var methods: [RecoveryMethod]
-  /// What waits for the owner's objection.
+  /// What is announced, and the owner can still cancel.
   public var waiting: [MethodKind]
   /// The newest first.
   public var events: [AccountEvent]
@@ -429,7 +429,7 @@ public struct Overview: Sendable, Equatable {
 public struct PasscodePolicy: Sendable, Equatable {
   /// So many wrong guesses in a row lock the passcode: at most 10.
   public var guesses: Int?
-  /// How long a change without the key waits for an objection.
+  /// How long the owner can cancel a change that was made without the key.
   public var coolingOffSeconds: Int?
   /// How long the nodes keep a locked key.
   public var graceSeconds: Int?
@@ -544,7 +544,7 @@ public enum RecoveredByPasskey: Sendable, Equatable {
   case anotherValue
 }
 
-/// A way back to the key, or the secrets.
+/// A recovery method, or the secrets.
 public struct RecoveryMethod: Sendable, Equatable {
   /// Tells it from the others of its kind.
   public var id: String
@@ -743,7 +743,7 @@ struct VaultInfo: Sendable, Equatable {
 public struct VaultPolicy: Sendable, Equatable {
   /// So many wrong guesses in a row lock the passcode: at most 10.
   public var guesses: Int?
-  /// How long a change without the key waits for an objection.
+  /// How long the owner can cancel a change that was made without the key.
   public var coolingOffSeconds: Int?
   /// How long the nodes keep a locked key.
   public var graceSeconds: Int?

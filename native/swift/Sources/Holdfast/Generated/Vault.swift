@@ -187,7 +187,7 @@ extension Vault {
   ///
   /// - Parameters:
   ///   - needed: How many contacts must help.
-  ///   - waitSeconds: How long a recovery waits for an objection.
+  ///   - waitSeconds: How long the owner can cancel a recovery.
   ///   - show: Hands the code to the contact.
   public func addContact(
     key: BackupKey,
@@ -209,7 +209,7 @@ extension Vault {
   ///
   /// - Parameters:
   ///   - needed: How many contacts must help.
-  ///   - waitSeconds: How long a recovery waits for an objection.
+  ///   - waitSeconds: How long the owner can cancel a recovery.
   public func removeContact(
     key: BackupKey,
     name: String,
@@ -304,7 +304,7 @@ extension Vault {
     return try await Bridge.shared.run(call).decoded()
   }
 
-  /// Lists what waits for the owner's objection: recoveries by contacts, and changes without the key.
+  /// Lists what the owner can still cancel: recoveries by contacts, and changes without the key.
   public func announced() async throws -> [MethodKind] {
     let call = Call(method: "vault.announced", target: handle)
     return try await Bridge.shared.run(call).decoded()

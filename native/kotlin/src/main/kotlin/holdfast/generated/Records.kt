@@ -19,7 +19,7 @@ public data class AccountEvent(
 public data class AccountHealth(
     public val fleet: String,
     public val access: KeyAccess,
-    /** What waits for the owner's objection. */
+    /** What is announced, and the owner can still cancel. */
     public val waiting: List<MethodKind>,
     /** While there are any, discard no key. */
     public val conflicts: List<Conflict>? = null,
@@ -80,7 +80,7 @@ public data class Contacts(
     public val names: List<String>,
     /** How many must help. */
     public val needed: Long,
-    /** How long a recovery waits for an objection. */
+    /** How long the owner can cancel a recovery. */
     public val waitSeconds: Long,
     /** There are contacts who open an earlier key. */
     public val ofEarlierKey: Boolean,
@@ -162,7 +162,7 @@ public data class OtherHistory(public val keyId: String, public val bytes: Long,
 public data class Overview(
     public val guesses: Guesses? = null,
     public val methods: List<RecoveryMethod>,
-    /** What waits for the owner's objection. */
+    /** What is announced, and the owner can still cancel. */
     public val waiting: List<MethodKind>,
     /** The newest first. */
     public val events: List<AccountEvent>,
@@ -178,7 +178,7 @@ public data class Overview(
 public data class PasscodePolicy(
     /** So many wrong guesses in a row lock the passcode: at most 10. */
     public val guesses: Long? = null,
-    /** How long a change without the key waits for an objection. */
+    /** How long the owner can cancel a change that was made without the key. */
     public val coolingOffSeconds: Long? = null,
     /** How long the nodes keep a locked key. */
     public val graceSeconds: Long? = null,
@@ -195,7 +195,7 @@ public data class Pruned(
     public val blockedBy: List<String>,
 )
 
-/** A way back to the key, or the secrets. */
+/** A recovery method, or the secrets. */
 public data class RecoveryMethod(
     /** Tells it from the others of its kind. */
     public val id: String,
@@ -283,7 +283,7 @@ public data class Usage(
 public data class VaultPolicy(
     /** So many wrong guesses in a row lock the passcode: at most 10. */
     public val guesses: Long? = null,
-    /** How long a change without the key waits for an objection. */
+    /** How long the owner can cancel a change that was made without the key. */
     public val coolingOffSeconds: Long? = null,
     /** How long the nodes keep a locked key. */
     public val graceSeconds: Long? = null,

@@ -176,7 +176,7 @@ public class Vault internal constructor(
      * Names a recovery contact. A contact of the same name loses the earlier code.
      *
      * @param needed How many contacts must help.
-     * @param waitSeconds How long a recovery waits for an objection.
+     * @param waitSeconds How long the owner can cancel a recovery.
      * @param show Hands the code to the contact.
      */
     public suspend fun addContact(
@@ -200,7 +200,7 @@ public class Vault internal constructor(
      * Removes a contact. False if no contact has this name.
      *
      * @param needed How many contacts must help.
-     * @param waitSeconds How long a recovery waits for an objection.
+     * @param waitSeconds How long the owner can cancel a recovery.
      */
     public suspend fun removeContact(
         key: BackupKey,
@@ -290,7 +290,7 @@ public class Vault internal constructor(
         return remote.call("vault.move", "key" to key, "endSuperseded" to endSuperseded) { it.asMoved() }
     }
 
-    /** Lists what waits for the owner's objection: recoveries by contacts, and changes without the key. */
+    /** Lists what the owner can still cancel: recoveries by contacts, and changes without the key. */
     public suspend fun announced(): List<MethodKind> {
         return remote.call("vault.announced") { it.asList { it.asMethodKind() } }
     }
