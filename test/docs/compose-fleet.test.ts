@@ -125,7 +125,14 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     await fleet.restoreOnNewDevice();
   });
 
-  test('lego gets a certificate from Pebble and renews it, while the core runs on', async () => {
+  test('lego gets a certificate from Pebble and renews it, while the core runs on', async ({
+    onTestFailed,
+  }) => {
+    onTestFailed(async () => {
+      const logs = at('node-1', 'docker compose logs --tail 30');
+      const { screen } = await fleet.operator.try(`docker ps --all; iptables -t nat -S; ${logs}`);
+      process.stderr.write(screen);
+    });
     const served = () =>
       fleet.type(
         'openssl s_client -connect node-1.example:9101 </dev/null 2>&1 | openssl x509 -noout -issuer -serial',
