@@ -158,3 +158,14 @@ it('a restore stops making folders when it is aborted, and the next one finishes
   expect((await restoreToFolder(snapshot, folder)).failed).toEqual([]);
   expect(readdirSync(folder)).toHaveLength(200);
 });
+
+it('takes no item for deleted that a restore, aborted while it planned, has not reached', async () => {
+  const items = Array.from({ length: 10 }, (_, i) => photo(i, 1000));
+  const history = new Site().device();
+  await history.backup(items);
+  const controller = new AbortController();
+  const only = () => Boolean(setImmediate(() => controller.abort()));
+  const restoring = restoreToFolder(await history.open(), newFolder(), { signal: controller.signal, only });
+  await expect(restoring).rejects.toThrow('aborted');
+  expect(await history.backup(items.slice(3))).toMatchObject({ isDefault: false });
+});

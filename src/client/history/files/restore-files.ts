@@ -73,10 +73,8 @@ class FolderRestore {
     // The halves of another snapshot may take the room that this one needs.
     this.#clear(() => true);
     const hasParts = this.#files.list(staging).length > 0;
-    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item))) {
-      await abortable(() => this.#files.yieldToEventLoop(), this.#options.signal);
-      await this.#plan(item, hasParts).catch((error) => this.#noteRefusal(item, error));
-    }
+    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item)))
+      await this.#planUnlessAborted(item, hasParts);
     for (const parent of parents) this.#folders.add(parent);
     const restored = await this.#download();
     await Promise.all(this.#placing);
@@ -114,6 +112,21 @@ class FolderRestore {
 
   #isChosen(item: ItemInfo): boolean {
     return this.#options.only?.(item) ?? true;
+  }
+
+  /**
+   * After an abort the item goes to the download, which records that it is awaited and then throws. Otherwise the next
+   * backup would take it for deleted.
+   */
+  async #planUnlessAborted(item: ItemInfo, hasParts: boolean): Promise<void> {
+    const { signal } = this.#options;
+    try {
+      await abortable(() => this.#files.yieldToEventLoop(), signal);
+      await this.#plan(item, hasParts);
+    } catch (error) {
+      if (signal?.aborted) this.#offsets.set(item.name, 0);
+      else this.#noteRefusal(item, error as Error);
+    }
   }
 
   async #plan({ name, bytes }: ItemInfo, hasParts: boolean): Promise<void> {
