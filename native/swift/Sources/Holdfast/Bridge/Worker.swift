@@ -1,6 +1,6 @@
 import Foundation
 
-/// A thread that runs jobs in order, for as long as the process lives. Swift's own threads must not be blocked.
+/// Threads that start jobs in order, for as long as the process lives. Swift's own threads must not be blocked.
 final class Worker: @unchecked Sendable {
   /// The default on iOS is 512 KiB, of which JavaScriptCore holds a part back. Unused pages cost no memory.
   private static let stackBytes = 8 << 20
@@ -8,13 +8,15 @@ final class Worker: @unchecked Sendable {
   private let condition = NSCondition()
   private var jobs: [@Sendable () -> Void] = []
 
-  init(name: String) {
-    let thread = Thread { [self] in
-      while true { Platform.withAutoreleasePool { nextJob()() } }
+  init(name: String, threads: Int = 1) {
+    for _ in 0..<threads {
+      let thread = Thread { [self] in
+        while true { Platform.withAutoreleasePool { nextJob()() } }
+      }
+      thread.name = name
+      thread.stackSize = Self.stackBytes
+      thread.start()
     }
-    thread.name = name
-    thread.stackSize = Self.stackBytes
-    thread.start()
   }
 
   func post(_ job: @escaping @Sendable () -> Void) {

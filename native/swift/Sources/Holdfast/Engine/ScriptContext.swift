@@ -35,10 +35,16 @@ struct ScriptArguments {
 
 /// An instance of JavaScriptCore, through the C interface that Apple's systems and Linux share.
 final class ScriptContext {
+  /// Enough for a history's largest chunk.
+  private static let scratchBytes = 2 << 20
+
   let ref: JSGlobalContextRef = JSGlobalContextCreate(nil)
   private var functions: [HostFunction] = []
+  /// Not a `ScriptValue`, which would keep this context alive.
+  private var scratch: (array: JSValueRef, memory: UnsafeMutableRawBufferPointer)?
 
   deinit {
+    if let scratch { JSValueUnprotect(ref, scratch.array) }
     JSGlobalContextRelease(ref)
   }
 
@@ -74,8 +80,34 @@ final class ScriptContext {
     }
   }
 
+  /// Has the engine copy a `Uint8Array` of `count` bytes. It reuses one array for that, because each new one counts
+  /// towards the next garbage collection with all of its bytes.
+  func copy(_ array: ScriptValue, count: Int) throws -> Data {
+    guard count <= Self.scratchBytes else {
+      var data = Data(count: count)
+      try data.withUnsafeMutableBytes { try wrap($0, deallocator: nil).invoke("set", [array]) }
+      return data
+    }
+    let (target, memory) = try scratch ?? makeScratch()
+    let used = UnsafeMutableRawBufferPointer(rebasing: memory[..<count])
+    // It may have been a key.
+    defer { used.initializeMemory(as: UInt8.self, repeating: 0) }
+    try ScriptValue(target, in: self).invoke("set", [array])
+    return Data(buffer: used.bindMemory(to: UInt8.self))
+  }
+
+  private func makeScratch() throws -> (JSValueRef, UnsafeMutableRawBufferPointer) {
+    let memory = UnsafeMutableRawBufferPointer.allocate(byteCount: Self.scratchBytes, alignment: 16)
+    let array = try wrap(memory) { bytes, _ in bytes?.deallocate() }
+    withExtendedLifetime(array) { JSValueProtect(ref, array.ref) }
+    scratch = (array.ref, memory)
+    return (array.ref, memory)
+  }
+
   /// Makes a `Uint8Array` of this memory, without a copy.
-  func wrap(_ bytes: UnsafeMutableRawBufferPointer, deallocator: JSTypedArrayBytesDeallocator?) throws -> ScriptValue {
+  private func wrap(
+    _ bytes: UnsafeMutableRawBufferPointer, deallocator: JSTypedArrayBytesDeallocator?
+  ) throws -> ScriptValue {
     try attempt {
       JSObjectMakeTypedArrayWithBytesNoCopy(
         ref, kJSTypedArrayTypeUint8Array, bytes.baseAddress, bytes.count, deallocator, nil, $0)

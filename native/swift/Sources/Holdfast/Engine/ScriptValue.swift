@@ -48,10 +48,8 @@ final class ScriptValue {
   var bytes: Data {
     get throws {
       guard JSValueGetTypedArrayType(context.ref, ref, nil) == kJSTypedArrayTypeUint8Array else { throw JSON.mismatch }
-      var data = Data(count: JSObjectGetTypedArrayLength(context.ref, ref, nil))
-      if data.isEmpty { return data }
-      try data.withUnsafeMutableBytes { try context.wrap($0, deallocator: nil).invoke("set", [self]) }
-      return data
+      let count = JSObjectGetTypedArrayLength(context.ref, ref, nil)
+      return try count == 0 ? Data() : context.copy(self, count: count)
     }
   }
 

@@ -2,7 +2,8 @@ import Foundation
 
 /// POSIX calls, because `FileManager` does not always tell a missing file from a locked one.
 enum Files {
-  private static let syncWorker = Worker(name: "holdfast.sync")
+  /// Syncs that wait at the same time share a commit of the file system's journal.
+  private static let syncWorker = Worker(name: "holdfast.sync", threads: 4)
 
   static func describe(_ path: String, followsLinks: Bool) throws -> JSON {
     var info = stat()
