@@ -14,6 +14,11 @@ import type { ByteSource, HistoryCallOptions, ItemInfo, Restored, SnapshotInfo }
 export interface RestoreOptions extends HistoryCallOptions {
   /** Chooses the items. By default all are restored. */
   readonly only?: (item: ItemInfo) => boolean;
+  /**
+   * Says which of the chosen items the app has already, so that they are not downloaded. Unlike `only`, it does not
+   * narrow the restore: if that is cut short, the next backup takes no missing item for deleted.
+   */
+  readonly skip?: (item: ItemInfo) => boolean;
   /** Says how many bytes of an item the app has already. Its pieces begin there. */
   readonly offset?: (item: ItemInfo) => number;
   /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
@@ -125,18 +130,19 @@ export function snapshotOf(
       return whole;
     },
 
-    async restore(write, { only = () => true, offset, confirm, ...options } = {}) {
-      const wanted = items.filter(only).map((item) => find(item.name, offset?.(item)));
-      await restored?.begin(wanted.map(({ item }) => item));
-      const complete = items
-        .filter(({ name, bytes }) => compared.get(name) === bytes)
-        .map(({ name }) => name);
+    async restore(write, { only = () => true, skip, offset, confirm, ...options } = {}) {
+      const chosen = items.filter(only);
+      const wanted = chosen.filter((item) => !skip?.(item)).map((item) => find(item.name, offset?.(item)));
+      if (wanted.length > 0) await restored?.begin(chosen.map(({ name }) => find(name).item));
+      const downloaded: string[] = [];
       try {
-        const how = { hashesAll, onRestored: (name: string) => complete.push(name) };
+        const how = { hashesAll, onRestored: (name: string) => downloaded.push(name) };
         const failed = await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
         return { failed, ...(rivals.length > 0 && { rivals }) };
       } finally {
         const kept = await confirm?.();
+        const present = items.filter(({ name, bytes }) => compared.get(name) === bytes);
+        const complete = [...present.map(({ name }) => name), ...downloaded];
         await restored?.add(complete.filter((name) => kept?.has(name) ?? true));
       }
     },

@@ -53,7 +53,10 @@ class FolderRestore {
   readonly #folders: Set<string>;
   /** The items to download, and from where on. */
   readonly #offsets = new Map<string, number>();
-  readonly #refused: FailedItem[] = [];
+  /** The items in whose place there is a file of the right size, by name. */
+  readonly #present = new Map<string, ItemInfo>();
+  /** Why, by the item's name. */
+  readonly #refused = new Map<string, string>();
   readonly #placed = new Set<string>();
   readonly #placing: Promise<void>[] = [];
 
@@ -76,24 +79,36 @@ class FolderRestore {
     for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item)))
       await this.#planUnlessAborted(item, hasParts);
     for (const parent of parents) this.#folders.add(parent);
-    const restored = await this.#download();
-    await Promise.all(this.#placing);
+    // Comparing can take minutes, and only the download records that items are awaited. Without that record, a backup
+    // after a kill would take the missing items for deleted. So the download does not wait.
+    const comparing = inBackground(this.#comparePresent());
+    const restored = await this.#download(comparing);
+    await Promise.all([comparing, ...this.#placing]);
     // An app restores its database first, each time. So the halves of the other items stay.
     this.#clear((item) => !this.#isChosen(item));
     unlessFailing(() => this.#files.remove(staging));
     await this.#files.syncFolder(this.#root);
-    return { ...restored, failed: [...restored.failed, ...this.#refused] };
+    return { ...restored, failed: [...restored.failed, ...this.#refusedItems()] };
   }
 
-  #download(): Promise<Restored> {
+  /** In the order of the snapshot, whichever was found first. */
+  #refusedItems(): FailedItem[] {
+    return this.#snapshot.items.flatMap(({ name }) => {
+      const why = this.#refused.get(name);
+      return why === undefined ? [] : [{ name, why }];
+    });
+  }
+
+  #download(comparing: Promise<void>): Promise<Restored> {
     return this.#snapshot.restore(
       (item, pieces) => this.#write(item, pieces).catch((error) => this.#noteRefusal(item, error)),
       {
         ...this.#options,
-        only: ({ name }) => this.#offsets.has(name),
+        only: ({ name }) => this.#offsets.has(name) || this.#present.has(name),
+        skip: ({ name }) => this.#present.has(name),
         offset: ({ name }) => this.#offsets.get(name) ?? 0,
         confirm: async () => {
-          await allEnded(this.#placing);
+          await allEnded([comparing, ...this.#placing]);
           await mapConcurrently([...this.#folders], (folder) => this.#files.syncFolder(folder));
           return this.#placed;
         },
@@ -129,22 +144,39 @@ class FolderRestore {
     }
   }
 
-  async #plan({ name, bytes }: ItemInfo, hasParts: boolean): Promise<void> {
-    const compare = (file: string) =>
-      this.#snapshot.compare(name, this.#files.read(file), { signal: this.#options.signal });
+  async #plan(item: ItemInfo, hasParts: boolean): Promise<void> {
+    const { name, bytes } = item;
     if (name.split('/')[0]?.toLowerCase() === STAGING) fail('path', 'the restore needs this name itself');
     const path = `${this.#root}/${name}`;
     this.#makeFolder(parentOf(path));
     this.#refuseLogs(name);
     const there = this.#files.find(path);
     if (there !== undefined) {
-      if (there.kind !== 'file' || there.bytes !== bytes || (await compare(path)) !== bytes) refuseTaken();
-      this.#placed.add(name);
-      return this.#files.syncFile(path);
+      if (there.kind !== 'file' || there.bytes !== bytes) refuseTaken();
+      this.#present.set(name, item);
+      return;
     }
     const hasPart = hasParts && this.#files.find(this.#partOf(name))?.kind === 'file';
-    const offset = hasPart ? await compare(this.#partOf(name)) : 0;
+    const offset = hasPart ? await this.#compare(name, this.#partOf(name)) : 0;
     this.#offsets.set(name, offset);
+  }
+
+  async #comparePresent(): Promise<void> {
+    for (const item of this.#present.values()) {
+      await abortable(() => this.#files.yieldToEventLoop(), this.#options.signal);
+      await this.#keepIfEqual(item).catch((error) => this.#noteRefusal(item, error));
+    }
+  }
+
+  async #keepIfEqual({ name, bytes }: ItemInfo): Promise<void> {
+    const path = `${this.#root}/${name}`;
+    if ((await this.#compare(name, path)) !== bytes) refuseTaken();
+    await this.#files.syncFile(path);
+    this.#placed.add(name);
+  }
+
+  #compare(name: string, file: string): Promise<number> {
+    return this.#snapshot.compare(name, this.#files.read(file), { signal: this.#options.signal });
   }
 
   #refuseLogs(name: string): void {
@@ -193,10 +225,9 @@ class FolderRestore {
   }
 
   #noteRefusal({ name }: ItemInfo, error: Error & { readonly code?: string }): void {
-    if (error instanceof HoldfastError && error.code === 'path')
-      this.#refused.push({ name, why: error.message });
+    if (error instanceof HoldfastError && error.code === 'path') this.#refused.set(name, error.message);
     else if (REFUSALS.includes(error.code ?? ''))
-      this.#refused.push({ name, why: `the file system refuses it (${error.code})` });
+      this.#refused.set(name, `the file system refuses it (${error.code})`);
     else throw error;
   }
 }

@@ -71,8 +71,8 @@ export class RestoredItems {
   }
 
   /** Comes before the first download, because the process may be killed. */
-  begin(wanted: readonly StoredItem[]): Promise<void> {
-    const isWhole = wanted.some(isMutable) || 2 * wanted.length > this.#manifest.items.size;
+  begin(chosen: readonly StoredItem[]): Promise<void> {
+    const isWhole = chosen.some(isMutable) || 2 * chosen.length > this.#manifest.items.size;
     return isWhole ? this.#remember({ ranges: [], isRestoring: true }) : Promise.resolve();
   }
 
