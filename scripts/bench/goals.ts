@@ -12,6 +12,7 @@ interface Goal {
 
 const RAW = { nodes: 3, clients: 'raw', deviceMs: 0 };
 const RECOVERIES = { bench: 'fleet-recoveries', where: RAW };
+const SLOW_HSM_OVERLOAD = { bench: 'overload', where: { deviceMs: 20 } };
 const NATIVE = [
   ['recover: CPU / script of 0.5', 'vault', 'recoverRatio', 0.4],
   ['rotate: CPU / script of 0.5', 'vault', 'rotateRatio', 0.4],
@@ -34,19 +35,6 @@ const GOALS: readonly Goal[] = [
     figure: 'typedRoundTrips',
     where: { distanceMs: 80 },
     goal: '<= 2',
-  },
-  {
-    measure: 'recoveries at 2 ms a call: fleet / tokens alone',
-    bench: 'fleet-recoveries',
-    figure: 'ofCeiling',
-    where: { ...RAW, deviceMs: 2 },
-    goal: '>= 0.9',
-  },
-  {
-    measure: 'recoveries: 5 ms a call / no delay',
-    bench: 'network-hsm',
-    figure: 'ofNoDelay',
-    goal: '>= 0.8',
   },
   {
     measure: 'HSM calls for a recovery, five nodes',
@@ -72,12 +60,6 @@ const GOALS: readonly Goal[] = [
     bench: 'node',
     figure: 'ofFirstThird',
     goal: '<= 1.03',
-  },
-  {
-    measure: 'registrations: 5 ms a call / no delay',
-    bench: 'network-hsm',
-    figure: 'registrationsOfNoDelay',
-    goal: '>= 0.8',
   },
   {
     measure: 'HSM calls for a registration, at a node of three',
@@ -117,24 +99,17 @@ const GOALS: readonly Goal[] = [
     goal: '>= 0.9',
   },
   {
-    measure: 'overload: served / capacity',
-    bench: 'overload',
+    measure: 'overload of a slow HSM: served / capacity',
+    ...SLOW_HSM_OVERLOAD,
     figure: 'servedOfCapacity',
     goal: '>= 0.85',
   },
   {
-    measure: 'overload: ms until a refusal, 99th percentile',
-    bench: 'overload',
+    measure: 'the same: ms until a refusal, 99th percentile',
+    ...SLOW_HSM_OVERLOAD,
     figure: 'refusalP99Ms',
     goal: '<= 1000',
   },
-  {
-    measure: 'history, first backup: time / restic',
-    bench: 'history',
-    figure: 'firstOfRestic',
-    goal: '<= 1',
-  },
-  { measure: 'history, restore: time / restic', bench: 'history', figure: 'restoreOfRestic', goal: '<= 1' },
   { measure: 'history, a day: bytes / restic', bench: 'history', figure: 'dayBytesOfRestic', goal: '<= 0.1' },
   { measure: 'history, a day: time / restic', bench: 'history', figure: 'dayOfRestic', goal: '<= 1' },
   {

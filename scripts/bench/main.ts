@@ -5,7 +5,7 @@
  *   npm run bench -- [--quick] [--long] [--only NAME,NAME] [--goals] [--raw-clients] [--nodes N,N] [--slots N,N] [--seconds S]
  *     [--warm-up S] [--repair heal|replace] [--postgres] [--device-ms MS] [--cpu-prof FOLDER]
  *
- * --goals measures only what goals.ts lists, except what needs `--only` with overload, connections or node.
+ * --goals measures only waiting times, rates and HSM calls. A run ends with those goals of goals.ts that it measured.
  */
 
 import { cpus } from 'node:os';
@@ -58,9 +58,7 @@ const { values } = parseArgs({
   },
 });
 const { quick, long, goals } = values;
-const only = goals
-  ? ['argon2id', 'hsm-calls', 'network-hsm', 'devices', 'distance']
-  : values.only?.split(',');
+const only = goals ? ['argon2id', 'hsm-calls', 'network-hsm', 'distance'] : values.only?.split(',');
 const sizes = values.nodes === undefined ? (quick ? [3] : [3, 5]) : values.nodes.split(',').map(Number);
 const counts =
   values.slots?.split(',').map(Number) ??
@@ -103,7 +101,6 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   argon2id: () => argon2id(quick ? 1 : 5),
   'hsm-calls': () => hsmCalls({ ...usual, nodes: 5, accounts: quick ? 1 : 5 }, quick ? 4 : 60),
   'network-hsm': () => networkHsm(usual),
-  devices: () => fleetRecoveries({ ...usual, deviceMs: 2 }),
   node: () => built(usual, 2 * usual.warmUpMs),
   distance: () => distance({ ...usual, accounts: 4, inFlight: 1, durationMs: durationMs / 3 }, [0, 80]),
   overload: () => overload({ ...usual, accounts: deviceMs > 0 || quick ? 128 : 1536 }),

@@ -237,7 +237,6 @@ test('the benchmark prints every figure as documented', { tags: 'long', timeout:
     ...FLEET,
     ...FLEET,
     'network-hsm',
-    ...FLEET,
     'command',
     'node',
     'command-with-fleet',
