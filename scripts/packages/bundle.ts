@@ -30,6 +30,8 @@ const THREADS = [
 const NATIVE = ['pkcs11js', 'graphene-pk11', 'pg-native'];
 /** They would be a quarter of the server, which reads only UTF-8 (`isJson`). */
 const CHARSETS = './node_modules/iconv-lite/encodings/tables/*';
+/** `debug` uses it if it is installed. A checkout has it and a release does not, and both must give the same bundles. */
+const OPTIONAL = 'supports-color';
 /** Packages in CommonJS call `require` for Node's own modules. */
 const REQUIRE = 'const require = process.getBuiltinModule;';
 const BUILTIN_IMPORT = /^import (?:\{([^}]*)\}|(\w+)) from ("node:[\w/]+");$/gm;
@@ -134,7 +136,8 @@ function keptOut(project: string): { single: Set<string>; onDemand: string[] } {
 }
 
 function bundle(project: string, folder: string, options: BuildOptions & { outdir: string }) {
-  const { outputFiles } = build(project, { ...options, splitting: true, banner: { js: REQUIRE } });
+  const external = [...(options.external ?? []), OPTIONAL];
+  const { outputFiles } = build(project, { ...options, external, splitting: true, banner: { js: REQUIRE } });
   mkdirSync(join(folder, options.outdir), { recursive: true });
   for (const { path, text } of outputFiles)
     writeFileSync(join(folder, options.outdir, basename(path)), finished(text));
