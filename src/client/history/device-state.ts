@@ -24,6 +24,8 @@ export interface Source {
   readonly isNew: boolean;
   /** The device has begun to restore it as a whole, and so lacks the other items, even if it had them once. */
   readonly isRestoring?: boolean;
+  /** A restore of it as a whole has not returned, so any of its items may be missing, even one that was restored before. */
+  readonly isUnfinished?: boolean;
   /** How many calls of `open` have begun since, and not returned. */
   readonly unfinishedOpens?: number;
 }
@@ -54,6 +56,7 @@ const activity: v.Schema<Activity> = v.object({
       ranges: v.exactOptional(v.array(v.int(0))),
       isNew: v.boolean(),
       isRestoring: v.exactOptional(v.boolean()),
+      isUnfinished: v.exactOptional(v.boolean()),
       unfinishedOpens: v.exactOptional(v.int(0)),
     }),
   ),

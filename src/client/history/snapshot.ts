@@ -8,19 +8,26 @@ import { isContentOf, readChunks } from './read-chunks.ts';
 import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';
 import { Session, type Setup } from './session.ts';
 import { splitInto } from './source.ts';
-import type { ByteSource, HistoryCallOptions, ItemInfo, Restored, SnapshotInfo } from './types.ts';
+import type {
+  ByteSource,
+  FailedItem,
+  HistoryCallOptions,
+  ItemInfo,
+  Restored,
+  SnapshotInfo,
+} from './types.ts';
 
 /** Options of `Snapshot.restore`. */
 export interface RestoreOptions extends HistoryCallOptions {
   /** Chooses the items. By default all are restored. */
   readonly only?: (item: ItemInfo) => boolean;
-  /**
-   * Says which of the chosen items the app has already, so that they are not downloaded. Unlike `only`, it does not
-   * narrow the restore: if that is cut short, the next backup takes no missing item for deleted.
-   */
-  readonly skip?: (item: ItemInfo) => boolean;
   /** Says how many bytes of an item the app has already. Its pieces begin there. */
   readonly offset?: (item: ItemInfo) => number;
+  /**
+   * Takes the place of `offset` for an app that needs time to look at what it has. It gets the chosen items, and returns
+   * those to download, each with its offset. If the restore is cut short meanwhile, no missing item counts as deleted.
+   */
+  readonly plan?: (chosen: readonly ItemInfo[]) => Promise<ReadonlyMap<string, number>>;
   /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
   readonly confirm?: () => Promise<ReadonlySet<string>>;
 }
@@ -113,6 +120,27 @@ export function snapshotOf(
     session.advance('done', 1);
   };
 
+  /** Records what the device has got, also after an error. `isAllSaved`: the app has saved all that it was given. */
+  async function download(
+    wanted: readonly Wanted[],
+    write: ItemWriter,
+    { confirm, ...options }: HistoryCallOptions & { readonly confirm: RestoreOptions['confirm'] },
+  ): Promise<{ failed: FailedItem[]; isAllSaved: boolean }> {
+    const present = items.filter(({ name, bytes }) => compared.get(name) === bytes).map(({ name }) => name);
+    const given: string[] = [];
+    const how = { hashesAll, onRestored: (name: string) => given.push(name) };
+    let failed: FailedItem[];
+    let isSaved: (name: string) => boolean;
+    try {
+      failed = await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
+    } finally {
+      const saved = await confirm?.();
+      isSaved = (name) => saved?.has(name) ?? true;
+      await restored?.add([...present, ...given].filter(isSaved));
+    }
+    return { failed, isAllSaved: given.every(isSaved) };
+  }
+
   return {
     info,
     rivals,
@@ -130,21 +158,15 @@ export function snapshotOf(
       return whole;
     },
 
-    async restore(write, { only = () => true, skip, offset, confirm, ...options } = {}) {
+    async restore(write, { only = () => true, offset, plan, confirm, ...options } = {}) {
       const chosen = items.filter(only);
-      const wanted = chosen.filter((item) => !skip?.(item)).map((item) => find(item.name, offset?.(item)));
-      if (wanted.length > 0) await restored?.begin(chosen.map(({ name }) => find(name).item));
-      const downloaded: string[] = [];
-      try {
-        const how = { hashesAll, onRestored: (name: string) => downloaded.push(name) };
-        const failed = await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
-        return { failed, ...(rivals.length > 0 && { rivals }) };
-      } finally {
-        const kept = await confirm?.();
-        const present = items.filter(({ name, bytes }) => compared.get(name) === bytes);
-        const complete = [...present.map(({ name }) => name), ...downloaded];
-        await restored?.add(complete.filter((name) => kept?.has(name) ?? true));
-      }
+      const asked = chosen.map((item) => find(item.name, offset?.(item)));
+      await restored?.begin(asked);
+      const wanted = plan ? Array.from(await plan(chosen), ([name, from]) => find(name, from)) : asked;
+      await restored?.beginDownload(wanted);
+      const { failed, isAllSaved } = await download(wanted, write, { confirm, ...options });
+      if (isAllSaved) await restored?.finish(asked);
+      return { failed, ...(rivals.length > 0 && { rivals }) };
     },
 
     async compare(name, local, options = {}) {

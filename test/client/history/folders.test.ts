@@ -24,7 +24,7 @@ import {
   hasUnfinishedRestore,
   restoreToFolder,
 } from '../../../src/client/history/node/index.ts';
-import { contentOf, database, digestOf, type Given, MIB, photo, photos, restored, Site } from './site.ts';
+import { database, digestOf, type Given, MIB, photo, Site } from './site.ts';
 
 const top = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
@@ -168,60 +168,6 @@ it('takes no item for deleted that a restore, aborted while it planned, has not 
   const restoring = restoreToFolder(await history.open(), newFolder(), { signal: controller.signal, only });
   await expect(restoring).rejects.toThrow('aborted');
   expect(await history.backup(items.slice(3))).toMatchObject({ isDefault: false });
-});
-
-/** A device that has backed up ten photos, and has lost the first ones. */
-async function afterLosing(lost: number) {
-  const items = photos(10, 1000);
-  const [history, folder] = [new Site().device(), newFolder()];
-  await history.backup(items);
-  mkdirSync(join(folder, 'media'));
-  for (const { name, data } of items.slice(lost)) writeFileSync(join(folder, name), data);
-  return { items, history, folder, snapshot: await history.open() };
-}
-
-it('takes no item for deleted while a restore still compares the files that are there', async () => {
-  const { items, history, folder, snapshot } = await afterLosing(3);
-  const [comparing, killed] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
-  const compare = () => {
-    comparing.resolve();
-    return killed.promise;
-  };
-  const restoring = restoreToFolder({ ...snapshot, compare }, folder);
-  await comparing.promise;
-  expect(await history.backup(items.slice(3))).toMatchObject({ isDefault: false });
-  killed.reject(new Error('the disk fails'));
-  await expect(restoring).rejects.toThrow('the disk fails');
-  expect(hasUnfinishedRestore(folder)).toBe(true);
-});
-
-it.each(
-  [1, 2, 4, 6, 10].flatMap((lost) => [0, 1, 5].filter((at) => at < lost).map((at) => [lost, at] as const)),
-)(
-  'no prune loses one of %i missing files after a restore that was cut at number %i',
-  async (lost, reached) => {
-    const { items, history, folder, snapshot } = await afterLosing(lost);
-    const restore: typeof snapshot.restore = (write, options) =>
-      snapshot.restore(
-        (item, pieces) =>
-          item.name === items[reached]!.name ? Promise.reject(new Error('cut')) : write(item, pieces),
-        options,
-      );
-    await expect(restoreToFolder({ ...snapshot, restore }, folder)).rejects.toThrow('cut');
-    await history.backup([photo(99), ...items.filter(({ name }) => existsSync(join(folder, name)))]);
-    await history.prune({ keep: 1 });
-    expect(await restored(await history.open())).toEqual(contentOf(items));
-  },
-);
-
-it('lets the app delete a file that a restore has found in its place, however long that took', async () => {
-  const { items, history, folder, snapshot } = await afterLosing(9);
-  const compare: typeof snapshot.compare = async (...given) => {
-    await expect.poll(() => readdirSync(join(folder, 'media')), { timeout: 60_000 }).toHaveLength(10);
-    return snapshot.compare(...given);
-  };
-  expect(await restoreToFolder({ ...snapshot, compare }, folder)).toEqual({ failed: [] });
-  expect(await history.backup(items.slice(0, 9))).toMatchObject({ isDefault: true });
 });
 
 it('gives an item that has the name of the staging folder, though not as a file', async () => {

@@ -53,10 +53,7 @@ class FolderRestore {
   readonly #folders: Set<string>;
   /** The items to download, and from where on. */
   readonly #offsets = new Map<string, number>();
-  /** The items in whose place there is a file of the right size, by name. */
-  readonly #present = new Map<string, ItemInfo>();
-  /** Why, by the item's name. */
-  readonly #refused = new Map<string, string>();
+  readonly #refused: FailedItem[] = [];
   readonly #placed = new Set<string>();
   readonly #placing: Promise<void>[] = [];
 
@@ -70,50 +67,36 @@ class FolderRestore {
   }
 
   async run(): Promise<Restored> {
-    const staging = this.#staging;
-    const parents = this.#files.makeFolders(this.#root);
-    this.#makeFolder(staging);
-    // The halves of another snapshot may take the room that this one needs.
-    this.#clear(() => true);
-    const hasParts = this.#files.list(staging).length > 0;
-    for (const item of this.#snapshot.items.filter((item) => this.#isChosen(item)))
-      await this.#planUnlessAborted(item, hasParts);
-    for (const parent of parents) this.#folders.add(parent);
-    // Comparing can take minutes, and only the download records that items are awaited. Without that record, a backup
-    // after a kill would take the missing items for deleted. So the download does not wait.
-    const comparing = inBackground(this.#comparePresent());
-    const restored = await this.#download(comparing);
-    await Promise.all([comparing, ...this.#placing]);
+    const restored = await this.#snapshot.restore(
+      (item, pieces) => this.#write(item, pieces).catch((error) => this.#noteRefusal(item, error)),
+      { ...this.#options, plan: (chosen) => this.#plan(chosen), confirm: () => this.#confirm() },
+    );
+    await Promise.all(this.#placing);
     // An app restores its database first, each time. So the halves of the other items stay.
     this.#clear((item) => !this.#isChosen(item));
-    unlessFailing(() => this.#files.remove(staging));
+    unlessFailing(() => this.#files.remove(this.#staging));
     await this.#files.syncFolder(this.#root);
-    return { ...restored, failed: [...restored.failed, ...this.#refusedItems()] };
+    return { ...restored, failed: [...restored.failed, ...this.#refused] };
   }
 
-  /** In the order of the snapshot, whichever was found first. */
-  #refusedItems(): FailedItem[] {
-    return this.#snapshot.items.flatMap(({ name }) => {
-      const why = this.#refused.get(name);
-      return why === undefined ? [] : [{ name, why }];
-    });
+  async #plan(chosen: readonly ItemInfo[]): Promise<ReadonlyMap<string, number>> {
+    const parents = this.#files.makeFolders(this.#root);
+    this.#makeFolder(this.#staging);
+    // The halves of another snapshot may take the room that this one needs.
+    this.#clear(() => true);
+    const hasParts = this.#files.list(this.#staging).length > 0;
+    for (const item of chosen) {
+      await abortable(() => this.#files.yieldToEventLoop(), this.#options.signal);
+      await this.#planItem(item, hasParts).catch((error) => this.#noteRefusal(item, error));
+    }
+    for (const parent of parents) this.#folders.add(parent);
+    return this.#offsets;
   }
 
-  #download(comparing: Promise<void>): Promise<Restored> {
-    return this.#snapshot.restore(
-      (item, pieces) => this.#write(item, pieces).catch((error) => this.#noteRefusal(item, error)),
-      {
-        ...this.#options,
-        only: ({ name }) => this.#offsets.has(name) || this.#present.has(name),
-        skip: ({ name }) => this.#present.has(name),
-        offset: ({ name }) => this.#offsets.get(name) ?? 0,
-        confirm: async () => {
-          await allEnded([comparing, ...this.#placing]);
-          await mapConcurrently([...this.#folders], (folder) => this.#files.syncFolder(folder));
-          return this.#placed;
-        },
-      },
-    );
+  async #confirm(): Promise<ReadonlySet<string>> {
+    await allEnded(this.#placing);
+    await mapConcurrently([...this.#folders], (folder) => this.#files.syncFolder(folder));
+    return this.#placed;
   }
 
   #clear(keepsHalfOf: (item: ItemInfo) => boolean): void {
@@ -129,54 +112,22 @@ class FolderRestore {
     return this.#options.only?.(item) ?? true;
   }
 
-  /**
-   * After an abort the item goes to the download, which records that it is awaited and then throws. Otherwise the next
-   * backup would take it for deleted.
-   */
-  async #planUnlessAborted(item: ItemInfo, hasParts: boolean): Promise<void> {
-    const { signal } = this.#options;
-    try {
-      await abortable(() => this.#files.yieldToEventLoop(), signal);
-      await this.#plan(item, hasParts);
-    } catch (error) {
-      if (signal?.aborted) this.#offsets.set(item.name, 0);
-      else this.#noteRefusal(item, error as Error);
-    }
-  }
-
-  async #plan(item: ItemInfo, hasParts: boolean): Promise<void> {
-    const { name, bytes } = item;
+  async #planItem({ name, bytes }: ItemInfo, hasParts: boolean): Promise<void> {
+    const compare = (file: string) =>
+      this.#snapshot.compare(name, this.#files.read(file), { signal: this.#options.signal });
     if (name.split('/')[0]?.toLowerCase() === STAGING) fail('path', 'the restore needs this name itself');
     const path = `${this.#root}/${name}`;
     this.#makeFolder(parentOf(path));
     this.#refuseLogs(name);
     const there = this.#files.find(path);
     if (there !== undefined) {
-      if (there.kind !== 'file' || there.bytes !== bytes) refuseTaken();
-      this.#present.set(name, item);
-      return;
+      if (there.kind !== 'file' || there.bytes !== bytes || (await compare(path)) !== bytes) refuseTaken();
+      this.#placed.add(name);
+      return this.#files.syncFile(path);
     }
     const hasPart = hasParts && this.#files.find(this.#partOf(name))?.kind === 'file';
-    const offset = hasPart ? await this.#compare(name, this.#partOf(name)) : 0;
+    const offset = hasPart ? await compare(this.#partOf(name)) : 0;
     this.#offsets.set(name, offset);
-  }
-
-  async #comparePresent(): Promise<void> {
-    for (const item of this.#present.values()) {
-      await abortable(() => this.#files.yieldToEventLoop(), this.#options.signal);
-      await this.#keepIfEqual(item).catch((error) => this.#noteRefusal(item, error));
-    }
-  }
-
-  async #keepIfEqual({ name, bytes }: ItemInfo): Promise<void> {
-    const path = `${this.#root}/${name}`;
-    if ((await this.#compare(name, path)) !== bytes) refuseTaken();
-    await this.#files.syncFile(path);
-    this.#placed.add(name);
-  }
-
-  #compare(name: string, file: string): Promise<number> {
-    return this.#snapshot.compare(name, this.#files.read(file), { signal: this.#options.signal });
   }
 
   #refuseLogs(name: string): void {
@@ -225,9 +176,10 @@ class FolderRestore {
   }
 
   #noteRefusal({ name }: ItemInfo, error: Error & { readonly code?: string }): void {
-    if (error instanceof HoldfastError && error.code === 'path') this.#refused.set(name, error.message);
+    if (error instanceof HoldfastError && error.code === 'path')
+      this.#refused.push({ name, why: error.message });
     else if (REFUSALS.includes(error.code ?? ''))
-      this.#refused.set(name, `the file system refuses it (${error.code})`);
+      this.#refused.push({ name, why: `the file system refuses it (${error.code})` });
     else throw error;
   }
 }

@@ -1,6 +1,7 @@
 /** Remembers which items a device has restored. Only then is their absence from its backups a deletion. */
 import type { Source } from '../device-state.ts';
-import type { Manifest, StoredItem } from '../format/manifest.ts';
+import type { Manifest } from '../format/manifest.ts';
+import type { Wanted } from '../restore.ts';
 import type { Setup } from '../session.ts';
 import { isMutable } from './difference.ts';
 
@@ -70,10 +71,29 @@ export class RestoredItems {
     this.#manifest = manifest;
   }
 
-  /** Comes before the first download, because the process may be killed. */
-  begin(chosen: readonly StoredItem[]): Promise<void> {
-    const isWhole = chosen.some(isMutable) || 2 * chosen.length > this.#manifest.items.size;
-    return isWhole ? this.#remember({ ranges: [], isRestoring: true }) : Promise.resolve();
+  /** Comes before the app compares its files, which can take minutes, because the process may be killed. */
+  async begin(chosen: readonly Wanted[]): Promise<void> {
+    if (this.#isWhole(chosen)) await this.#remember({ ranges: [], isUnfinished: true });
+  }
+
+  /** Unlike the mark of `begin`, this one stays: an app may restore its database now, and its media later. */
+  async beginDownload(wanted: readonly Wanted[]): Promise<void> {
+    if (this.#isWhole(wanted)) await this.#remember({ ranges: [], isRestoring: true });
+  }
+
+  /** Ends the restores that were cut short too, also those of other snapshots: the person has chosen this one. */
+  async finish(chosen: readonly Wanted[]): Promise<void> {
+    if (!this.#isWhole(chosen)) return;
+    await this.#setup.activity.update(({ sources }) => ({
+      sources: sources
+        .map(({ isUnfinished: _, ...source }) => source)
+        .filter(({ ranges, isRestoring }) => isRestoring || ranges?.length !== 0),
+    }));
+  }
+
+  /** Fetching a few photos says nothing about the others. */
+  #isWhole(some: readonly Wanted[]): boolean {
+    return some.some(({ item }) => isMutable(item)) || 2 * some.length > this.#manifest.items.size;
   }
 
   async add(names: readonly string[]): Promise<void> {

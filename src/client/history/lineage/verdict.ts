@@ -47,12 +47,13 @@ const mayBeNew = (change: Change): boolean =>
   isRewritten(change) ||
   (change.before.inPlace && hasShrunk(change));
 
+const isInRestore = (name: string, all: readonly Origin[], mark: 'isRestoring' | 'isUnfinished'): boolean =>
+  all.some(({ source, difference }) => source.isNew && source[mark] && difference.manifest.items.has(name));
+
 /** The state may outlive the data. Then an item that a restore has not reached was not deleted. */
 function isAwaited(name: string, all: readonly Origin[]): boolean {
-  const restored = all.filter(({ source }) => source.ranges !== undefined);
-  const isInRestore = ({ source, difference }: Origin) =>
-    source.isNew && source.isRestoring && difference.manifest.items.has(name);
-  return restored.some(isInRestore) && !restored.some(({ had }) => had(name));
+  const isRestored = all.some(({ source, had }) => source.ranges !== undefined && had(name));
+  return !isRestored && (isInRestore(name, all, 'isRestoring') || isInRestore(name, all, 'isUnfinished'));
 }
 
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
@@ -60,7 +61,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
-  if (change.after === undefined) return isAwaited(name, all) ? 'differs' : 'continues';
+  if (change.after === undefined)
+    return isAwaited(name, all) || isInRestore(name, all, 'isUnfinished') ? 'differs' : 'continues';
   const { isNew, id, unfinishedOpens = 0 } = origin.source;
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {

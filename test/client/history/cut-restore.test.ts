@@ -1,0 +1,199 @@
+/**
+ * Restores into a folder that still has files. The law: wherever a whole restore is cut short, the next backup and prune
+ * lose no item that it had not brought back. Once it has finished, the app may delete items again.
+ */
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
+import { restoreFiles } from '../../../src/client/history/files/restore-files.ts';
+import type { ItemInfo } from '../../../src/client/history/index.ts';
+import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
+import { restoreToFolder } from '../../../src/client/history/node/index.ts';
+import { database, type Given, photo, photos, Site } from './site.ts';
+
+const top = mkdtempSync(join(tmpdir(), 'holdfast-cut-restore-'));
+afterAll(() => rmSync(top, { recursive: true }));
+
+const PHOTOS = photos(10, 1000);
+const ALL = [database(4), ...PHOTOS];
+const isDatabase = ({ name }: ItemInfo) => name === 'db';
+
+/** A device that has backed up `items`, and has the files `present`. */
+class Phone {
+  readonly history = new Site().device();
+  readonly folder = mkdtempSync(join(top, 'phone-'));
+  #items: readonly Given[] = [];
+
+  static async with(items: readonly Given[], present: readonly Given[]): Promise<Phone> {
+    const phone = new Phone();
+    phone.#items = items;
+    await phone.history.backup(items);
+    mkdirSync(join(phone.folder, 'media'));
+    for (const { name, data } of present) writeFileSync(join(phone.folder, name), data);
+    return phone;
+  }
+
+  remove(...names: string[]): void {
+    for (const name of names) rmSync(join(this.folder, name));
+  }
+
+  async restore(only?: (item: ItemInfo) => boolean): Promise<void> {
+    await restoreToFolder(await this.history.open(), this.folder, { ...(only && { only }) });
+  }
+
+  /** From this call of the file system on, every call fails. @returns whether the restore got that far */
+  async restoreUntil(step: number, only: (item: ItemInfo) => boolean = () => true): Promise<boolean> {
+    let steps = 0;
+    const failing = Object.entries(nodeFileSystem).map(([name, call]) => [
+      name,
+      (...given: unknown[]) => {
+        if (name !== 'sha256' && steps++ >= step) throw new Error('cut');
+        return call(...given);
+      },
+    ]);
+    const files = Object.fromEntries(failing) as FileSystem;
+    await restoreFiles(files, await this.history.open(), this.folder, { only }).catch((error) =>
+      expect(error.message).toBe('cut'),
+    );
+    return steps > step;
+  }
+
+  async night() {
+    const present = this.#items.filter(({ name }) => existsSync(join(this.folder, name)));
+    const current = present.map((item) => {
+      const data = readFileSync(join(this.folder, item.name));
+      return { ...item, data, ...(item.version && !data.equals(item.data) && { version: '2' }) };
+    });
+    const { isDefault, rivals = [] } = await this.history.backup(current);
+    await this.history.prune({ keep: 1 });
+    const kept = new Set<string>();
+    for (const { id } of await this.history.list())
+      for (const { name } of (await this.history.open({ id })).items) kept.add(name);
+    const lost = this.#items.map(({ name }) => name).filter((name) => !kept.has(name));
+    return { isDefault, rivals: rivals.length, lost };
+  }
+}
+
+describe('wherever a whole restore is cut, no item is lost', () => {
+  it.each<[string, () => Promise<Phone>]>([
+    ['three photos are missing', () => Phone.with(PHOTOS, PHOTOS.slice(3))],
+    ['the database has grown', () => Phone.with(ALL, [database(5), ...PHOTOS.slice(3)])],
+    [
+      'half of the photos were edited',
+      () => Phone.with(PHOTOS, [...PHOTOS.slice(2, 5), ...photos(10, 1100).slice(5)]),
+    ],
+    [
+      'the missing photos were restored once before',
+      async () => {
+        const phone = await Phone.with(ALL, []);
+        await phone.restore();
+        phone.remove('media/0', 'media/9');
+        return phone;
+      },
+    ],
+  ])('%s', async (_, prepare) => {
+    let isCut = true;
+    for (let step = 0; isCut; step += 5) {
+      const phone = await prepare();
+      isCut = await phone.restoreUntil(step);
+      expect((await phone.night()).lost, `step ${step}`).toEqual([]);
+    }
+  });
+
+  it('it has chosen only the database, which is there', async () => {
+    const phone = await Phone.with(ALL, ALL.slice(0, -3));
+    await phone.restoreUntil(5, isDatabase);
+    expect((await phone.night()).lost).toEqual([]);
+  });
+
+  it('a download could not get its name', async () => {
+    const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
+    const rename = () => {
+      throw new Error('cut');
+    };
+    const restoring = restoreFiles(
+      { ...nodeFileSystem, rename },
+      await phone.history.open(),
+      phone.folder,
+      {},
+    );
+    await expect(restoring).rejects.toThrow('cut');
+    expect((await phone.night()).lost).toEqual([]);
+  });
+
+  it('the app has made a new database in the place of its own', async () => {
+    const phone = await Phone.with(ALL, PHOTOS);
+    await phone.restoreUntil(0);
+    writeFileSync(join(phone.folder, 'db'), database(5).data);
+    expect((await phone.night()).rivals).toBe(1);
+  });
+});
+
+it('awaits the photos after the database alone was downloaded', async () => {
+  const phone = await Phone.with(ALL, PHOTOS.slice(3));
+  await phone.restore(isDatabase);
+  expect((await phone.night()).lost).toEqual([]);
+});
+
+it('syncs the files that it finds in their place', async () => {
+  const phone = await Phone.with(PHOTOS, PHOTOS);
+  const synced: string[] = [];
+  const syncFile = async (path: string) => void synced.push(path);
+  await restoreFiles({ ...nodeFileSystem, syncFile }, await phone.history.open(), phone.folder, {});
+  expect(synced).toHaveLength(10);
+});
+
+describe('the app may delete a photo', () => {
+  it.each<[string, (phone: Phone) => Promise<unknown>]>([
+    ['after a whole restore', (phone) => phone.restore()],
+    [
+      'after a restore that was cut, and repeated',
+      async (phone) => {
+        await phone.restoreUntil(9);
+        await phone.restore();
+      },
+    ],
+    ['after a restore that left one out', (phone) => phone.restore(({ name }) => name !== 'media/0')],
+    ['after a restore of one photo', (phone) => phone.restore(({ name }) => name === 'media/0')],
+    ['after a cut restore of one photo', (phone) => phone.restoreUntil(3, ({ name }) => name === 'media/0')],
+    [
+      'after new messages, and a restore of the database and then of the rest',
+      async (phone) => {
+        writeFileSync(join(phone.folder, 'db'), database(5).data);
+        await phone.restore(isDatabase);
+        await phone.restore((item) => !isDatabase(item));
+      },
+    ],
+    [
+      'after a cut restore of one snapshot, and a whole one of another',
+      async (phone) => {
+        const { id } = (await phone.history.open()).info;
+        await phone.history.backup(ALL.slice(0, -1));
+        await phone.restoreUntil(0);
+        await restoreToFolder(await phone.history.open({ id }), phone.folder);
+      },
+    ],
+  ])('%s', async (_, restore) => {
+    const phone = await Phone.with(ALL, [database(4), ...PHOTOS.slice(1)]);
+    await restore(phone);
+    phone.remove('media/5');
+    expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });
+  });
+});
+
+it('does not end a cut restore by fetching one photo', async () => {
+  const phone = await Phone.with(PHOTOS, PHOTOS.slice(3));
+  await phone.restoreUntil(0);
+  await phone.restore(({ name }) => name === 'media/0');
+  expect((await phone.night()).lost).toEqual([]);
+});
+
+it('does not await an item that the restored snapshot lacks', async () => {
+  const phone = await Phone.with(PHOTOS, []);
+  const snapshot = await phone.history.open();
+  await phone.history.backup([...PHOTOS, photo(99, 1000)]);
+  await restoreToFolder(snapshot, phone.folder);
+  expect(await phone.night()).toMatchObject({ isDefault: true });
+});
