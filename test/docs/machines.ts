@@ -43,7 +43,9 @@ export class Machine {
 
   /** Types one line, and answers its questions. */
   try(line: string, person: Person = () => undefined): Promise<{ code: number | null; screen: string }> {
-    const save = `code=$?; { declare -px; printf 'cd %q\\n' "$PWD"; } >~/.state; exit $code`;
+    // libfaketime names a semaphore there that ends with this line. A program that misses it makes one under its own
+    // process id, and exits if a killed process of that id has left one.
+    const save = `code=$?; unset FAKETIME_SHARED; { declare -px; printf 'cd %q\\n' "$PWD"; } >~/.state; exit $code`;
     // A shell that still runs reads on in the old file.
     rmSync(join(this.home, '.line'), { force: true });
     writeFileSync(join(this.home, '.line'), `. ~/.state\n${line}\n${save}\n`);
