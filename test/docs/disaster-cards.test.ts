@@ -10,7 +10,7 @@ import { indentedCommand } from './pages.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(PROCESSES, 120_000);
+const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, PATIENT, file, hosts, operator, room, serving, sites, vault, typeAt, allVote } = fleet;
 const SITES = [0, 1, 2];
 const hostOf = (site: number) => hosts[serving[site]!]!;

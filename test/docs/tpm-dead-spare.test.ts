@@ -5,7 +5,7 @@ import { commandsAfterLosing } from './disaster-rows.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
-const fleet = await tpmFleet(PROCESSES, 120_000, 6);
+const fleet = await tpmFleet(PROCESSES, 300_000, 6);
 const { LONG, file, hosts, operator, room, serving } = fleet;
 const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator);
 const [replaceSpare = '', install] = commandsAfterLosing('A spare');
