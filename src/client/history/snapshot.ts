@@ -25,7 +25,7 @@ export interface RestoreOptions extends HistoryCallOptions {
   readonly offset?: (item: ItemInfo) => number;
   /**
    * Takes the place of `offset` for an app that needs time to look at what it has. It gets the chosen items, and returns
-   * those to download, each with its offset. If the restore is cut short meanwhile, no missing item counts as deleted.
+   * those to download, each with its offset. If a whole restore is cut short meanwhile, no missing item counts as deleted.
    */
   readonly plan?: (chosen: readonly ItemInfo[]) => Promise<ReadonlyMap<string, number>>;
   /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
