@@ -3,6 +3,7 @@ import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
 import { inTurn } from '../vault/call-queue.ts';
+import type { Ranges } from './lineage/ranges.ts';
 
 export interface Remembered {
   /** The snapshots that it has seen, and that no prune has removed. */
@@ -18,14 +19,14 @@ export interface Remembered {
 /** A snapshot whose data this device has had. */
 export interface Source {
   readonly id: string;
-  /** Pairs of a first position and an end, of the items that it has restored. Absent for a snapshot of its own. */
-  readonly ranges?: readonly number[];
+  /** The items that it has restored. Absent for a snapshot of its own. */
+  readonly ranges?: Ranges;
   /** No backup has shown yet whether the app uses what it restored. */
   readonly isNew: boolean;
   /** The device has begun to restore it as a whole, and so lacks the other items, even if it had them once. */
   readonly isRestoring?: boolean;
-  /** A restore of it as a whole has not returned, so any of its items may be missing, even one that was restored before. */
-  readonly isUnfinished?: boolean;
+  /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
+  readonly pending?: Ranges;
   /** How many calls of `open` have begun since, and not returned. */
   readonly unfinishedOpens?: number;
 }
@@ -56,7 +57,7 @@ const activity: v.Schema<Activity> = v.object({
       ranges: v.exactOptional(v.array(v.int(0))),
       isNew: v.boolean(),
       isRestoring: v.exactOptional(v.boolean()),
-      isUnfinished: v.exactOptional(v.boolean()),
+      pending: v.exactOptional(v.array(v.int(0))),
       unfinishedOpens: v.exactOptional(v.int(0)),
     }),
   ),

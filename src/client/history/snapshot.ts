@@ -25,7 +25,7 @@ export interface RestoreOptions extends HistoryCallOptions {
   readonly offset?: (item: ItemInfo) => number;
   /**
    * Takes the place of `offset` for an app that needs time to look at what it has. It gets the chosen items, and returns
-   * those to download, each with its offset. If a whole restore is cut short meanwhile, no missing item counts as deleted.
+   * those to download, each with its offset. If the restore is cut short meanwhile, no chosen item counts as deleted.
    */
   readonly plan?: (chosen: readonly ItemInfo[]) => Promise<ReadonlyMap<string, number>>;
   /** For an app that saves items after `write` has returned: names those that it has. Called last, also after an error. */
@@ -120,25 +120,36 @@ export function snapshotOf(
     session.advance('done', 1);
   };
 
-  /** Records what the device has got, also after an error. `isAllSaved`: the app has saved all that it was given. */
+  /** The items that `compare` has found whole. Of a wanted item, it may have seen a partial file that is not in its place yet. */
+  function foundBeside(wanted: readonly Wanted[]): string[] {
+    const downloaded = new Set(wanted.map(({ item }) => item.name));
+    return items
+      .filter(({ name, bytes }) => compared.get(name) === bytes && !downloaded.has(name))
+      .map(({ name }) => name);
+  }
+
+  /** A file may be gone by the next restore, which must therefore find it again. */
+  function forgetComparisons(names: readonly string[]): void {
+    for (const name of names) compared.delete(name);
+  }
+
+  /** Records what the device has got, also after an error. */
   async function download(
     wanted: readonly Wanted[],
     write: ItemWriter,
     { confirm, ...options }: HistoryCallOptions & { readonly confirm: RestoreOptions['confirm'] },
-  ): Promise<{ failed: FailedItem[]; isAllSaved: boolean }> {
-    const present = items.filter(({ name, bytes }) => compared.get(name) === bytes).map(({ name }) => name);
+  ): Promise<FailedItem[]> {
+    const present = foundBeside(wanted);
     const given: string[] = [];
     const how = { hashesAll, onRestored: (name: string) => given.push(name) };
-    let failed: FailedItem[];
-    let isSaved: (name: string) => boolean;
     try {
-      failed = await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
+      return await restoreItems(new Session(setup, options), keys, manifest, wanted, write, how);
     } finally {
       const saved = await confirm?.();
-      isSaved = (name) => saved?.has(name) ?? true;
-      await restored?.add([...present, ...given].filter(isSaved));
+      const brought = [...present, ...given].filter((name) => saved?.has(name) ?? true);
+      forgetComparisons(brought);
+      await restored?.add(brought);
     }
-    return { failed, isAllSaved: given.every(isSaved) };
   }
 
   return {
@@ -162,11 +173,13 @@ export function snapshotOf(
       const chosen = items.filter(only);
       const asked = chosen.map((item) => find(item.name, offset?.(item)));
       await restored?.begin(asked);
-      const wanted = plan ? Array.from(await plan(chosen), ([name, from]) => find(name, from)) : asked;
-      await restored?.beginDownload(wanted);
-      const { failed, isAllSaved } = await download(wanted, write, { confirm, ...options });
-      if (isAllSaved) await restored?.finish(asked);
-      return { failed, ...(rivals.length > 0 && { rivals }) };
+      try {
+        const wanted = plan ? Array.from(await plan(chosen), ([name, from]) => find(name, from)) : asked;
+        const failed = await download(wanted, write, { confirm, ...options });
+        return { failed, ...(rivals.length > 0 && { rivals }) };
+      } finally {
+        forgetComparisons(chosen.map(({ name }) => name));
+      }
     },
 
     async compare(name, local, options = {}) {

@@ -1,6 +1,6 @@
 /**
- * Restores into a folder that still has files. The law: wherever a whole restore is cut short, the next backup and prune
- * lose no item that it had not brought back. Once it has finished, the app may delete items again.
+ * Restores into a folder that still has files. The law: wherever a restore is cut short, the next backup and prune
+ * lose no item that it had not brought back. Once an item is back, the app may delete it again.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,6 +18,7 @@ afterAll(() => rmSync(top, { recursive: true }));
 
 const PHOTOS = photos(10, 1000);
 const ALL = [database(4), ...PHOTOS];
+const WITH_LARGE_DATABASE = [database(40), ...PHOTOS];
 const isDatabase = ({ name }: ItemInfo) => name === 'db';
 
 /** A device that has backed up `items`, and has the files `present`. */
@@ -131,10 +132,25 @@ describe('wherever a whole restore is cut, no item is lost', () => {
   });
 });
 
-it('awaits the photos after the database alone was downloaded', async () => {
-  const phone = await Phone.with(ALL, PHOTOS.slice(3));
+it.each([
+  ['downloaded', PHOTOS.slice(3)],
+  ['found in its place', ALL.slice(0, -3)],
+])('awaits the photos after the database alone was %s', async (_, present) => {
+  const phone = await Phone.with(ALL, present);
   await phone.restore(isDatabase);
-  expect((await phone.night()).lost).toEqual([]);
+  expect(await phone.night()).toEqual({ isDefault: false, rivals: 1, lost: [] });
+});
+
+it('keeps the one photo that a cut restore has not brought, and stays the default', async () => {
+  const phone = await Phone.with(PHOTOS, PHOTOS.slice(1));
+  await phone.restoreUntil(3, ({ name }) => name === 'media/0');
+  expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
+});
+
+it('keeps a small database that had no room, because the app has another in its place', async () => {
+  const phone = await Phone.with(ALL, [database(5), ...PHOTOS]);
+  await phone.restore();
+  expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 1 });
 });
 
 it('syncs the files that it finds in their place', async () => {
@@ -155,13 +171,19 @@ describe('the app may delete a photo', () => {
         await phone.restore();
       },
     ],
-    ['after a restore that left one out', (phone) => phone.restore(({ name }) => name !== 'media/0')],
+    ['after a restore that left one out', (phone) => phone.restore(({ name }) => name !== 'media/1')],
     ['after a restore of one photo', (phone) => phone.restore(({ name }) => name === 'media/0')],
-    ['after a cut restore of one photo', (phone) => phone.restoreUntil(3, ({ name }) => name === 'media/0')],
+    [
+      'after a cut restore of one photo, and its repetition',
+      (phone) =>
+        phone
+          .restoreUntil(3, ({ name }) => name === 'media/1')
+          .then(() => phone.restore(({ name }) => name === 'media/1')),
+    ],
     [
       'after new messages, and a restore of the database and then of the rest',
       async (phone) => {
-        writeFileSync(join(phone.folder, 'db'), database(5).data);
+        writeFileSync(join(phone.folder, 'db'), database(41).data);
         await phone.restore(isDatabase);
         await phone.restore((item) => !isDatabase(item));
       },
@@ -170,13 +192,13 @@ describe('the app may delete a photo', () => {
       'after a cut restore of one snapshot, and a whole one of another',
       async (phone) => {
         const { id } = (await phone.history.open()).info;
-        await phone.history.backup(ALL.slice(0, -1));
+        await phone.history.backup(WITH_LARGE_DATABASE.slice(0, -1));
         await phone.restoreUntil(0);
         await restoreToFolder(await phone.history.open({ id }), phone.folder);
       },
     ],
   ])('%s', async (_, restore) => {
-    const phone = await Phone.with(ALL, [database(4), ...PHOTOS.slice(1)]);
+    const phone = await Phone.with(WITH_LARGE_DATABASE, [database(40), ...PHOTOS.slice(1)]);
     await restore(phone);
     phone.remove('media/5');
     expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });

@@ -6,7 +6,7 @@ import type { Lineage } from '../format/record.ts';
 import type { Setup } from '../session.ts';
 import { hasHalfOf } from './ancestry.ts';
 import { type Difference, differenceOf } from './difference.ts';
-import { itemsOfSource } from './sources.ts';
+import { itemsOfSource, pendingItemsOf } from './sources.ts';
 import {
   best,
   judgeByContent,
@@ -135,6 +135,7 @@ class Comparisons {
         difference,
         ancestors,
         had: (name) => has(name) && !isLeftOut(this.#next, name),
+        isPending: pendingItemsOf(source, difference.manifest),
       });
     }
     return origins;
@@ -228,7 +229,7 @@ export async function findSnapshotSuccession(
     rivals,
     sources: origins
       .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, origins))
-      .map(({ source }) => ({ ...source, isNew: false }))
+      .map(({ source: { pending: _, ...source } }) => ({ ...source, isNew: false }))
       .reverse(),
   };
 }

@@ -16,6 +16,7 @@ export interface Origin {
   /** With its own id. */
   readonly ancestors: ReadonlySet<string>;
   had(name: string): boolean;
+  isPending(name: string): boolean;
 }
 
 const VERDICTS: readonly Verdict[] = ['continues', 'resembles', 'differs'];
@@ -47,13 +48,12 @@ const mayBeNew = (change: Change): boolean =>
   isRewritten(change) ||
   (change.before.inPlace && hasShrunk(change));
 
-const isInRestore = (name: string, all: readonly Origin[], mark: 'isRestoring' | 'isUnfinished'): boolean =>
-  all.some(({ source, difference }) => source.isNew && source[mark] && difference.manifest.items.has(name));
-
-/** The state may outlive the data. Then an item that a restore has not reached was not deleted. */
-function isAwaited(name: string, all: readonly Origin[]): boolean {
+/** The restores that still await an item. The state may outlive the data, so such an item was not deleted. */
+function restoresAwaiting(name: string, all: readonly Origin[]): Source[] {
   const isRestored = all.some(({ source, had }) => source.ranges !== undefined && had(name));
-  return !isRestored && (isInRestore(name, all, 'isRestoring') || isInRestore(name, all, 'isUnfinished'));
+  const awaits = ({ source, difference, isPending }: Origin): boolean =>
+    isPending(name) || (source.isRestoring === true && !isRestored && difference.manifest.items.has(name));
+  return all.filter((origin) => origin.source.isNew && awaits(origin)).map(({ source }) => source);
 }
 
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
@@ -61,8 +61,10 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
+  const awaiting = restoresAwaiting(name, all);
+  // A few photos that did not arrive must not keep the device's backups from being the default.
   if (change.after === undefined)
-    return isAwaited(name, all) || isInRestore(name, all, 'isUnfinished') ? 'differs' : 'continues';
+    return worst(awaiting.map(({ isRestoring }) => (isRestoring ? 'differs' : 'resembles')));
   const { isNew, id, unfinishedOpens = 0 } = origin.source;
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {
@@ -80,7 +82,7 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   // The app may have read the item only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
   // It may have deleted its own item to make room for a restore that was then cut.
-  const isRestoreCut = isAwaited(name, all) || (unfinishedOpens > 0 && change.before.inPlace);
+  const isRestoreCut = awaiting.length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
   // Not every cut leaves a mark in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');

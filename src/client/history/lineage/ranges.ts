@@ -1,0 +1,47 @@
+/** Sets of positions in a manifest, small enough for a device's state. */
+
+/** Pairs of a first position and an end, in ascending order. */
+export type Ranges = readonly number[];
+
+type Pair = [start: number, end: number];
+
+function pairsOf(bounds: readonly number[]): Pair[] {
+  const pairs: Pair[] = [];
+  for (let at = 0; at + 1 < bounds.length; at += 2)
+    pairs.push([bounds[at] as number, bounds[at + 1] as number]);
+  return pairs;
+}
+
+export function unionOf(some: Ranges, more: Ranges): Ranges {
+  const joined: Pair[] = [];
+  for (const [start, end] of pairsOf([...some, ...more]).sort(([first], [second]) => first - second)) {
+    const last = joined[joined.length - 1];
+    if (last !== undefined && start <= last[1]) last[1] = Math.max(last[1], end);
+    else joined.push([start, end]);
+  }
+  return joined.flat();
+}
+
+export const rangesOf = (positions: readonly number[]): Ranges =>
+  unionOf(
+    [],
+    positions.flatMap((at) => [at, at + 1]),
+  );
+
+function complementOf(ranges: Ranges): Ranges {
+  const gaps = pairsOf([0, ...ranges, Number.POSITIVE_INFINITY]);
+  return gaps.filter(([start, end]) => start < end).flat();
+}
+
+export const without = (some: Ranges, others: Ranges): Ranges =>
+  complementOf(unionOf(complementOf(some), others));
+
+/** At most `count` ranges. Later positions are left out. */
+export const subsetOf = (ranges: Ranges, count: number): Ranges => ranges.slice(0, 2 * count);
+
+/** At most `count` ranges. Later gaps are filled. */
+export const supersetOf = (ranges: Ranges, count: number): Ranges =>
+  ranges.length > 2 * count ? [...ranges.slice(0, 2 * count - 1), ...ranges.slice(-1)] : ranges;
+
+export const elementsIn = <T>(ranges: Ranges, all: readonly T[]): T[] =>
+  pairsOf(ranges).flatMap(([start, end]) => all.slice(start, end));

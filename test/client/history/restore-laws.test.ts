@@ -1,0 +1,239 @@
+/**
+ * Generated restores on a phone that loses files, by docs/spec/history.md, "Awaited items". The laws: the next backup and prune
+ * keep every awaited item that is gone. If none is gone, that backup continues the last one.
+ */
+import { buffer } from 'node:stream/consumers';
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import type { ItemInfo, Snapshot } from '../../../src/client/history/index.ts';
+import {
+  elementsIn,
+  rangesOf,
+  subsetOf,
+  supersetOf,
+  unionOf,
+  without,
+} from '../../../src/client/history/lineage/ranges.ts';
+import { database, type Given, photo, photos, Site } from './site.ts';
+
+const SEED = 81;
+const PHOTOS = photos(12, 100);
+const ITEMS = [database(1), ...PHOTOS];
+const NAMES = ITEMS.map(({ name }) => name);
+/** Fewer than half, or the backup would be a rival by its size alone. */
+const LOSABLE = PHOTOS.slice(0, 5).map(({ name }) => name);
+
+interface Restore {
+  readonly snapshot: number;
+  readonly chosen: readonly string[];
+  /** How the app leaves out what it has. */
+  readonly resumes: 'never' | 'only' | 'plan';
+  /** After so many files that it has compared or written. */
+  readonly cutAt: number | undefined;
+  /** Nothing is written to the state after the cut. */
+  readonly isKilled: boolean;
+}
+
+/** The app's files, and what the specification says that the device awaits. */
+class Phone {
+  readonly files = new Map(ITEMS.map((item) => [item.name, item]));
+  readonly snapshots: Snapshot[] = [];
+  readonly #texts = memoryTexts();
+  #isDead = false;
+  readonly history = new Site().device({
+    state: {
+      getItem: (name) => this.#texts.getItem(name),
+      setItem: (name, text) => (this.#isDead ? undefined : this.#texts.setItem(name, text)),
+    },
+  });
+  readonly #records = new Map<number, { pending: Set<string>; brought: Set<string>; isWhole: boolean }>();
+
+  /** With snapshots that differ in one photo, which is always there. */
+  static async withSnapshots(count: number): Promise<Phone> {
+    const phone = new Phone();
+    for (let at = 0; at < count; at++) {
+      if (at > 0) phone.files.set(`media/${100 + at}`, photo(100 + at, 100));
+      await phone.history.backup([...phone.files.values()]);
+      phone.snapshots.push(await phone.history.open());
+    }
+    return phone;
+  }
+
+  async restore({ snapshot: number, resumes, cutAt, isKilled, ...asked }: Restore): Promise<void> {
+    const snapshot = this.snapshots[number]!;
+    const chosen = asked.chosen.filter((name) => resumes !== 'only' || !this.files.has(name));
+    const isWhole = chosen.includes('db') || 2 * chosen.length > snapshot.items.length;
+    this.#begin(number, chosen, isWhole);
+    const [found, written]: [string[], string[]] = [[], []];
+    let isPlanned = false;
+    let steps = 0;
+    const step = (): void => {
+      if (steps++ < (cutAt ?? Number.POSITIVE_INFINITY)) return;
+      this.#isDead = isKilled;
+      throw new Error('cut');
+    };
+    const plan = async (items: readonly ItemInfo[]) => {
+      const missing = new Map<string, number>();
+      for (const { name } of items) {
+        step();
+        const file = this.files.get(name);
+        if (file === undefined) missing.set(name, 0);
+        else if (await snapshot.compare(name, file.data)) found.push(name);
+      }
+      isPlanned = true;
+      return missing;
+    };
+    const write = async ({ name }: ItemInfo, pieces: AsyncIterable<Uint8Array>) => {
+      const data = await buffer(pieces);
+      step();
+      this.files.set(name, { ...ITEMS.find((item) => item.name === name)!, data });
+      written.push(name);
+    };
+    await snapshot
+      .restore(write, { only: ({ name }) => chosen.includes(name), ...(resumes === 'plan' && { plan }) })
+      .catch((error) => expect(error.message).toBe('cut'));
+    if (!this.#isDead) this.#bring(number, [...(isPlanned ? found : []), ...written]);
+    // A new process opens the snapshot anew.
+    if (this.#isDead) {
+      this.#isDead = false;
+      this.snapshots[number] = await this.history.open({ id: snapshot.info.id });
+    }
+  }
+
+  async read(number: number, name: string): Promise<void> {
+    await this.snapshots[number]!.read(name);
+    this.#bring(number, [name]);
+  }
+
+  isAwaited(name: string): boolean {
+    const records = [...this.#records.values()];
+    const isRestored = records.some(({ brought }) => brought.has(name));
+    return records.some(({ pending, isWhole }) => pending.has(name) || (isWhole && !isRestored));
+  }
+
+  async night() {
+    const { isDefault, rivals = [] } = await this.history.backup([...this.files.values()]);
+    await this.history.prune({ keep: 1 });
+    const kept = new Set<string>();
+    for (const { id } of await this.history.list())
+      for (const { name } of (await this.history.open({ id })).items) kept.add(name);
+    return { isDefault, rivals: rivals.length, kept };
+  }
+
+  #recordOf(number: number) {
+    if (!this.#records.has(number))
+      this.#records.set(number, { pending: new Set(), brought: new Set(), isWhole: false });
+    return this.#records.get(number)!;
+  }
+
+  #begin(number: number, chosen: readonly string[], isWhole: boolean): void {
+    const record = this.#recordOf(number);
+    for (const name of chosen) record.pending.add(name);
+    if (!isWhole) return;
+    record.isWhole = true;
+    for (const other of this.#records.values()) {
+      if (other === record || !other.isWhole) continue;
+      other.brought = other.brought.difference(other.pending);
+      other.pending.clear();
+    }
+  }
+
+  #bring(number: number, names: readonly string[]): void {
+    const { pending, brought } = this.#recordOf(number);
+    for (const name of names) {
+      pending.delete(name);
+      brought.add(name);
+    }
+  }
+}
+
+const snapshotNumber = fc.nat(1);
+const restore = fc.record({
+  snapshot: snapshotNumber,
+  chosen: fc.oneof(
+    fc.constantFrom(NAMES, ['db'], NAMES.slice(1)),
+    fc.subarray(LOSABLE, { minLength: 1 }),
+    fc.subarray(NAMES),
+  ),
+  resumes: fc.constantFrom('never', 'only', 'plan'),
+  cutAt: fc.option(fc.nat(15), { nil: undefined, freq: 2 }),
+  isKilled: fc.boolean(),
+});
+const operation = fc.oneof(
+  { weight: 3, arbitrary: fc.record({ restore }) },
+  { weight: 2, arbitrary: fc.record({ lose: fc.subarray(LOSABLE, { minLength: 1 }) }) },
+  fc.record({ read: fc.tuple(snapshotNumber, fc.constantFrom(...LOSABLE)) }),
+);
+
+it('keeps the awaited items that are gone, and otherwise makes no rival', { timeout: 120_000 }, async () => {
+  const seen = { kept: 0, deleted: 0 };
+  const law = fc.asyncProperty(fc.array(operation, { minLength: 2, maxLength: 8 }), async (operations) => {
+    const phone = await Phone.withSnapshots(2);
+    for (const next of operations) {
+      if ('restore' in next) await phone.restore(next.restore);
+      else if ('read' in next) await phone.read(...next.read);
+      else for (const name of next.lose) phone.files.delete(name);
+    }
+    const gone = NAMES.filter((name) => !phone.files.has(name));
+    const awaited = gone.filter((name) => phone.isAwaited(name));
+    const night = await phone.night();
+    if (awaited.length > 0) expect([...night.kept]).toEqual(expect.arrayContaining(awaited));
+    else expect(night).toMatchObject({ isDefault: true, rivals: 0 });
+    if (gone.length > 0) seen[awaited.length > 0 ? 'kept' : 'deleted']++;
+  });
+  await fc.assert(law, { seed: SEED, numRuns: 300 });
+  expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(30);
+});
+
+const WHOLE: Restore = { snapshot: 0, chosen: NAMES, resumes: 'never', cutAt: undefined, isKilled: false };
+
+it('lets the app delete a photo after it has resumed with "only"', async () => {
+  const phone = await Phone.withSnapshots(1);
+  phone.files.clear();
+  await phone.restore({ ...WHOLE, cutAt: 10 });
+  await phone.restore({ ...WHOLE, resumes: 'only' });
+  phone.files.delete('media/0');
+  expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });
+});
+
+it('remembers a cut restore while the app reads from many other snapshots', async () => {
+  const phone = await Phone.withSnapshots(10);
+  phone.files.delete('media/0');
+  await phone.restore({ ...WHOLE, snapshot: 9, chosen: ['media/0'], cutAt: 0 });
+  for (let number = 0; number < 9; number++) await phone.read(number, 'media/1');
+  expect((await phone.night()).kept).toContain('media/0');
+});
+
+it('does not take a whole partial file for its item', async () => {
+  const phone = await Phone.withSnapshots(1);
+  const [{ name, data }] = PHOTOS as [Given];
+  phone.files.delete(name);
+  const [snapshot] = phone.snapshots as [Snapshot];
+  const bytes = await snapshot.compare(name, data);
+  const restoring = snapshot.restore(() => Promise.reject(new Error('cut')), {
+    only: (item) => item.name === name,
+    offset: () => bytes,
+  });
+  await expect(restoring).rejects.toThrow('cut');
+  expect((await phone.night()).kept).toContain(name);
+});
+
+describe('ranges', () => {
+  const ALL = Array.from({ length: 30 }, (_, at) => at);
+  const positions = fc.shuffledSubarray(ALL);
+  const setOf = (ranges: readonly number[]) => new Set(elementsIn(ranges, ALL));
+
+  it('are joined, subtracted and shortened as sets are', () => {
+    const law = fc.property(positions, positions, fc.integer({ min: 1, max: 9 }), (first, second, count) => {
+      const [some, others] = [new Set(first), new Set(second)];
+      const ranges = rangesOf(first);
+      expect(setOf(unionOf(ranges, rangesOf(second)))).toEqual(some.union(others));
+      expect(without(ranges, rangesOf(second))).toEqual(rangesOf([...some.difference(others)]));
+      const [fewer, more] = [subsetOf(ranges, count), supersetOf(ranges, count)];
+      expect([setOf(fewer).isSubsetOf(some), setOf(more).isSupersetOf(some)]).toEqual([true, true]);
+      expect([fewer.length, more.length]).toEqual(Array(2).fill(Math.min(ranges.length, 2 * count)));
+    });
+    fc.assert(law, { seed: SEED });
+  });
+});
