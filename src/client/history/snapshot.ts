@@ -97,8 +97,7 @@ export function snapshotOf(
   const items = [...manifest.items.values()].map(describeItem);
   // Attack: a thief's manifest names chunks of the current key, whose tags are valid, as its own items.
   const hashesAll = info.earlierKey;
-  // Where a part of the manifest is lost, the positions of the items are unknown.
-  const restored = items.length === info.items ? new RestoredItems(setup, info.id, manifest) : undefined;
+  const restored = new RestoredItems(setup, info, manifest);
   /** How many bytes of an item `compare` has found on the device. */
   const compared = new Map<string, number>();
 
@@ -116,7 +115,7 @@ export function snapshotOf(
     session.advance('total', 1);
     const chunks = readChunks(session, keys, chunksOf(manifest, wanted.item, wanted.offset), { hashesAll });
     yield* new ItemReader().pieces(session, chunks, wanted);
-    if (wanted.offset <= (compared.get(name) ?? 0)) await restored?.add([name]);
+    if (wanted.offset <= (compared.get(name) ?? 0)) await restored.add([name]);
     session.advance('done', 1);
   };
 
@@ -148,7 +147,7 @@ export function snapshotOf(
       const saved = await confirm?.();
       const brought = [...present, ...given].filter((name) => saved?.has(name) ?? true);
       forgetComparisons(brought);
-      await restored?.add(brought);
+      await restored.add(brought);
     }
   }
 
@@ -171,14 +170,16 @@ export function snapshotOf(
 
     async restore(write, { only = () => true, offset, plan, confirm, ...options } = {}) {
       const chosen = items.filter(only);
-      const asked = chosen.map((item) => find(item.name, offset?.(item)));
-      await restored?.begin(asked);
+      const names = chosen.map(({ name }) => name);
+      await restored.begin(names);
       try {
-        const wanted = plan ? Array.from(await plan(chosen), ([name, from]) => find(name, from)) : asked;
+        const wanted = plan
+          ? Array.from(await plan(chosen), ([name, from]) => find(name, from))
+          : chosen.map((item) => find(item.name, offset?.(item)));
         const failed = await download(wanted, write, { confirm, ...options });
         return { failed, ...(rivals.length > 0 && { rivals }) };
       } finally {
-        forgetComparisons(chosen.map(({ name }) => name));
+        forgetComparisons(names);
       }
     },
 

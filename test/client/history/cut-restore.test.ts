@@ -188,21 +188,22 @@ describe('the app may delete a photo', () => {
         await phone.restore((item) => !isDatabase(item));
       },
     ],
-    [
-      'after a cut restore of one snapshot, and a whole one of another',
-      async (phone) => {
-        const { id } = (await phone.history.open()).info;
-        await phone.history.backup(WITH_LARGE_DATABASE.slice(0, -1));
-        await phone.restoreUntil(0);
-        await restoreToFolder(await phone.history.open({ id }), phone.folder);
-      },
-    ],
   ])('%s', async (_, restore) => {
     const phone = await Phone.with(WITH_LARGE_DATABASE, [database(40), ...PHOTOS.slice(1)]);
     await restore(phone);
     phone.remove('media/5');
     expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });
   });
+});
+
+it('stays the default if a photo is deleted after a cut restore of one snapshot, and a whole one of another', async () => {
+  const phone = await Phone.with(ALL, ALL);
+  const { id } = (await phone.history.open()).info;
+  await phone.history.backup(ALL.slice(0, -1));
+  await phone.restoreUntil(0);
+  await restoreToFolder(await phone.history.open({ id }), phone.folder);
+  phone.remove('media/5');
+  expect(await phone.night()).toEqual({ isDefault: true, rivals: 1, lost: [] });
 });
 
 it('does not end a cut restore by fetching one photo', async () => {

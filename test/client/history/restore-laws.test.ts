@@ -4,7 +4,7 @@
  */
 import { buffer } from 'node:stream/consumers';
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { ItemInfo, Snapshot } from '../../../src/client/history/index.ts';
 import {
@@ -15,7 +15,7 @@ import {
   unionOf,
   without,
 } from '../../../src/client/history/lineage/ranges.ts';
-import { database, type Given, photo, photos, Site } from './site.ts';
+import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';
 
 const SEED = 81;
 const PHOTOS = photos(12, 100);
@@ -41,7 +41,8 @@ class Phone {
   readonly snapshots: Snapshot[] = [];
   readonly #texts = memoryTexts();
   #isDead = false;
-  readonly history = new Site().device({
+  readonly site = new Site();
+  readonly history = this.site.device({
     state: {
       getItem: (name) => this.#texts.getItem(name),
       setItem: (name, text) => (this.#isDead ? undefined : this.#texts.setItem(name, text)),
@@ -112,13 +113,24 @@ class Phone {
     return records.some(({ pending, isWhole }) => pending.has(name) || (isWhole && !isRestored));
   }
 
-  async night() {
+  /** A backup, during whose upload something else happens. */
+  backUpDuring(meanwhile: () => Promise<void>) {
+    const { data, ...slow } = photo(99, 100);
+    return this.history.backup([
+      ...this.files.values(),
+      { ...slow, data: () => meanwhile().then(() => data) },
+    ]);
+  }
+
+  /** The second night shows whether the first has left a way to continue its rival after all. */
+  async nights() {
     const { isDefault, rivals = [] } = await this.history.backup([...this.files.values()]);
+    await this.history.backup([...this.files.values()]);
     await this.history.prune({ keep: 1 });
-    const kept = new Set<string>();
+    const items: ItemInfo[] = [];
     for (const { id } of await this.history.list())
-      for (const { name } of (await this.history.open({ id })).items) kept.add(name);
-    return { isDefault, rivals: rivals.length, kept };
+      items.push(...(await this.history.open({ id, partial: true })).items);
+    return { isDefault, rivals: rivals.length, kept: new Set(items.map(({ name }) => name)), items };
   }
 
   #recordOf(number: number) {
@@ -130,13 +142,7 @@ class Phone {
   #begin(number: number, chosen: readonly string[], isWhole: boolean): void {
     const record = this.#recordOf(number);
     for (const name of chosen) record.pending.add(name);
-    if (!isWhole) return;
-    record.isWhole = true;
-    for (const other of this.#records.values()) {
-      if (other === record || !other.isWhole) continue;
-      other.brought = other.brought.difference(other.pending);
-      other.pending.clear();
-    }
+    record.isWhole ||= isWhole;
   }
 
   #bring(number: number, names: readonly string[]): void {
@@ -168,7 +174,8 @@ const operation = fc.oneof(
 
 it('keeps the awaited items that are gone, and otherwise makes no rival', { timeout: 120_000 }, async () => {
   const seen = { kept: 0, deleted: 0 };
-  const law = fc.asyncProperty(fc.array(operation, { minLength: 2, maxLength: 8 }), async (operations) => {
+  const story = fc.array(operation, { minLength: 2, maxLength: 8 });
+  const law = fc.asyncProperty(story, fc.nat(4), async (operations, ending) => {
     const phone = await Phone.withSnapshots(2);
     for (const next of operations) {
       if ('restore' in next) await phone.restore(next.restore);
@@ -177,9 +184,12 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
     }
     const gone = NAMES.filter((name) => !phone.files.has(name));
     const awaited = gone.filter((name) => phone.isAwaited(name));
-    const night = await phone.night();
+    // It removes the first snapshot, and with it the names of what its restores await.
+    const isPruned = ending === 0;
+    if (isPruned) await phone.history.prune({ keep: 1 });
+    const night = await phone.nights();
     if (awaited.length > 0) expect([...night.kept]).toEqual(expect.arrayContaining(awaited));
-    else expect(night).toMatchObject({ isDefault: true, rivals: 0 });
+    else if (!isPruned) expect(night).toMatchObject({ isDefault: true, rivals: 0 });
     if (gone.length > 0) seen[awaited.length > 0 ? 'kept' : 'deleted']++;
   });
   await fc.assert(law, { seed: SEED, numRuns: 300 });
@@ -194,15 +204,129 @@ it('lets the app delete a photo after it has resumed with "only"', async () => {
   await phone.restore({ ...WHOLE, cutAt: 10 });
   await phone.restore({ ...WHOLE, resumes: 'only' });
   phone.files.delete('media/0');
-  expect(await phone.night()).toMatchObject({ isDefault: true, rivals: 0 });
+  expect(await phone.nights()).toMatchObject({ isDefault: true, rivals: 0 });
 });
 
-it('remembers a cut restore while the app reads from many other snapshots', async () => {
+const LOST = 'media/0';
+const CUT: Restore = { ...WHOLE, cutAt: 0 };
+const ONE_PHOTO: Restore = { ...WHOLE, chosen: ['media/1'] };
+const DATABASE: Restore = { ...WHOLE, chosen: ['db'] };
+
+it.each<[string, Restore]>([
+  ['a cut restore of one photo', { ...CUT, chosen: [LOST] }],
+  ['a restore of the database', DATABASE],
+])('remembers %s while the app reads from many other snapshots', async (_, first) => {
   const phone = await Phone.withSnapshots(10);
-  phone.files.delete('media/0');
-  await phone.restore({ ...WHOLE, snapshot: 9, chosen: ['media/0'], cutAt: 0 });
+  phone.files.delete(LOST);
+  await phone.restore({ ...first, snapshot: 9 });
   for (let number = 0; number < 9; number++) await phone.read(number, 'media/1');
-  expect((await phone.night()).kept).toContain('media/0');
+  expect((await phone.nights()).kept).toContain(LOST);
+});
+
+describe('a photo that is gone is kept', () => {
+  it.each<[string, (phone: Phone, lose: () => void) => Promise<unknown>]>([
+    [
+      'if a restore is cut while a backup without it uploads',
+      (phone, lose) => {
+        lose();
+        return phone.backUpDuring(() => phone.restore(CUT));
+      },
+    ],
+    [
+      'if a restore is cut while the backup before uploads',
+      (phone) => phone.backUpDuring(() => phone.restore(CUT)),
+    ],
+    [
+      'if "offset" throws',
+      (phone) => {
+        const offset = () => JSON.parse('');
+        return expect(phone.snapshots[0]!.restore(async () => {}, { offset })).rejects.toThrow(SyntaxError);
+      },
+    ],
+    [
+      'if it was restored from one snapshot before a restore of another was cut',
+      async (phone) => {
+        await phone.restore(WHOLE);
+        await phone.restore({ ...CUT, snapshot: 1 });
+        await phone.restore(DATABASE);
+      },
+    ],
+    [
+      'if an earlier restore has found it',
+      async (phone) => {
+        await phone.snapshots[1]!.compare(LOST, PHOTOS[0]!.data);
+        await phone.restore({ ...ONE_PHOTO, snapshot: 1 });
+        const cut = (await phone.history.open()).restore(() => Promise.reject(new Error('cut')));
+        await expect(cut).rejects.toThrow('cut');
+        await phone.restore({ ...ONE_PHOTO, snapshot: 1 });
+      },
+    ],
+    [
+      'if the restored snapshot is pruned, and then a backup fails at its last step',
+      async (phone) => {
+        await phone.restore(CUT);
+        await phone.history.prune({ keep: 1 });
+        const { put } = phone.site.storage;
+        const failing = vi.spyOn(phone.site.storage, 'put');
+        failing.mockImplementation((name, ...rest) =>
+          name.startsWith('snapshots/') ? Promise.reject(new Error('cut')) : put(name, ...rest),
+        );
+        await expect(phone.history.backup([...phone.files.values()])).rejects.toThrow();
+        failing.mockRestore();
+      },
+    ],
+  ])('%s', async (_, story) => {
+    const phone = await Phone.withSnapshots(2);
+    const lose = () => void phone.files.delete(LOST);
+    await story(phone, lose);
+    lose();
+    expect((await phone.nights()).kept).toContain(LOST);
+  });
+});
+
+it('does not let a backup continue with items that a restore has brought too late for it', async () => {
+  const phone = await Phone.withSnapshots(1);
+  phone.files.delete(LOST);
+  await phone.restore({ ...CUT, chosen: [LOST] });
+  const { rivals } = await phone.backUpDuring(() => phone.restore(WHOLE));
+  expect(rivals).toHaveLength(1);
+});
+
+it('keeps a video of which a cut restore has written the start', async () => {
+  const phone = await Phone.withSnapshots(0);
+  const video = photo(50, 3 * MIB);
+  await phone.history.backup([...ITEMS, video, photo(51, 3 * MIB)]);
+  const cut = (await phone.history.open()).restore(() => Promise.reject(new Error('cut')), {
+    only: ({ name }) => name === video.name,
+  });
+  await expect(cut).rejects.toThrow('cut');
+  for (const item of [{ ...video, version: '2', data: noise(50, MIB) }, photo(51, 3 * MIB)])
+    phone.files.set(item.name, item);
+  const { items } = await phone.nights();
+  expect(items).toContainEqual(expect.objectContaining({ name: video.name, bytes: 3 * MIB }));
+});
+
+it('records the restore of a snapshot whose list of items is partly lost', async () => {
+  const phone = await Phone.withSnapshots(0);
+  const history = phone.site.device({ format: 2 });
+  const many = photos(900, 10);
+  await history.backup(many);
+  const before = new Set(phone.site.names('packs/'));
+  await history.backup([...many, photo(5000, 10)]);
+  for (const name of phone.site.names('packs/')) if (!before.has(name)) phone.site.objects.delete(name);
+  const snapshot = await history.open({ partial: true });
+  expect(snapshot.items.length).toBeLessThan(snapshot.info.items);
+  await expect(snapshot.restore(() => Promise.reject(new Error('cut')))).rejects.toThrow('cut');
+  for (const _ of [1, 2]) expect((await history.backup(many.slice(1))).rivals).toHaveLength(1);
+});
+
+it('awaits items only until the next backup', async () => {
+  const site = new Site();
+  await site.device().backup(ITEMS);
+  const history = site.device();
+  await (await history.open()).restore((_, pieces) => buffer(pieces), { only: ({ name }) => name === 'db' });
+  await history.backup(ITEMS.slice(0, -1));
+  expect((await history.backup(ITEMS.slice(0, -2))).rivals).toHaveLength(1);
 });
 
 it('does not take a whole partial file for its item', async () => {
@@ -216,7 +340,7 @@ it('does not take a whole partial file for its item', async () => {
     offset: () => bytes,
   });
   await expect(restoring).rejects.toThrow('cut');
-  expect((await phone.night()).kept).toContain(name);
+  expect((await phone.nights()).kept).toContain(name);
 });
 
 describe('ranges', () => {

@@ -10,7 +10,7 @@ import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
 import { deviceOf, findSnapshotSuccession } from '../lineage/continuation.ts';
-import { withSource } from '../lineage/sources.ts';
+import { mayAwaitItems, withRestoresSince, withSource } from '../lineage/sources.ts';
 import { ManifestReader } from '../manifest-reader.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf, unlessDamaged } from '../session.ts';
@@ -39,8 +39,10 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   // With the number from its start, a slow backup would be the first to be pruned.
   const catalogue = await readCurrentCatalogue(session, atStart.inventory);
   const { keys } = catalogue;
-  const known = [...(await activity.read()).sources.filter(({ isNew }) => !isNew), ...draft.restored];
-  const judged = new Set(known.map((source) => JSON.stringify(source)));
+  const now = (await activity.read()).sources;
+  const older = now.filter(({ isNew }) => !isNew);
+  const judged = new Set([...older, ...draft.restored].map((source) => JSON.stringify(source)));
+  const known = [...older, ...withRestoresSince(draft.restored, now)];
   const { items, bytes, lineage, rivals, sources } = await relate(session, catalogue, draft, known);
   const id = keys.current.newId(nextSequence(catalogue));
   const digest = await writeDocument(session, MANIFEST, id, encodeRoot(root));
@@ -71,7 +73,8 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   await activity.update((before) => ({
     sources: [
       ...before.sources.filter(
-        (source) => catalogue.records.has(source.id) || isRecent(catalogue, source.id),
+        (source) =>
+          catalogue.records.has(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
       ),
       own,
     ],

@@ -6,7 +6,7 @@ import type { Lineage } from '../format/record.ts';
 import type { Setup } from '../session.ts';
 import { hasHalfOf } from './ancestry.ts';
 import { type Difference, differenceOf } from './difference.ts';
-import { itemsOfSource, pendingItemsOf } from './sources.ts';
+import { itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
 import {
   best,
   judgeByContent,
@@ -123,8 +123,22 @@ class Comparisons {
     return undefined;
   }
 
+  /** Whether a restore may await items whose names are unknown, because its snapshot is pruned or damaged. */
+  async #awaitsUnknownItems(): Promise<boolean> {
+    for (const { id } of this.#next.sources.filter(mayAwaitItems)) if (!(await this.with(id))) return true;
+    return false;
+  }
+
+  /** Whether the new snapshot may lack items of this one against the person's will. Needs no manifest. */
+  async mayLack(id: string): Promise<boolean> {
+    const { items = 0, bytes = 0 } = this.entryOf(id)?.record?.content ?? {};
+    const isSmaller = this.#next.items < items || this.#next.bytes < bytes;
+    return this.#next.leftOut.size > 0 || (isSmaller && (await this.#awaitsUnknownItems()));
+  }
+
   async originsOf(sources: readonly Source[]): Promise<Origin[]> {
     const origins: Origin[] = [];
+    const isAnyPending = await this.#awaitsUnknownItems();
     for (const source of sources) {
       const difference = await (source.ranges ? this.with(source.id) : this.withNearest(source.id));
       if (difference === undefined) continue;
@@ -135,7 +149,7 @@ class Comparisons {
         difference,
         ancestors,
         had: (name) => has(name) && !isLeftOut(this.#next, name),
-        isPending: pendingItemsOf(source, difference.manifest),
+        isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
     return origins;
@@ -182,7 +196,8 @@ export async function findSnapshotSuccession(
     const difference = await compare.withNearest(id);
     const source = sources.find((known) => known.id === id);
     const isOwn = sources.some((known) => known.id === id && known.ranges === undefined);
-    const atMost = (await compare.with(id)) || (isOwn && next.leftOut.size === 0) ? 'continues' : 'resembles';
+    const atMost =
+      (await compare.with(id)) || (isOwn && !(await compare.mayLack(id))) ? 'continues' : 'resembles';
     if (difference === undefined) return atMost;
     const verdicts = [judgeBySources(difference, origins)];
     if (!hasBackedUp || compare.entryOf(id)?.record?.content.lineage?.device === next.device)
@@ -229,7 +244,7 @@ export async function findSnapshotSuccession(
     rivals,
     sources: origins
       .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, origins))
-      .map(({ source: { pending: _, ...source } }) => ({ ...source, isNew: false }))
+      .map(({ source }) => judgedSource(source))
       .reverse(),
   };
 }

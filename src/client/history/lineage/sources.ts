@@ -1,8 +1,8 @@
 /** Remembers which items a device has asked for and restored. Only then is their absence from its backups a deletion. */
 import type { Source } from '../device-state.ts';
-import type { Manifest } from '../format/manifest.ts';
-import type { Wanted } from '../restore.ts';
+import type { Manifest, StoredItem } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
+import type { SnapshotInfo } from '../types.ts';
 import { isMutable } from './difference.ts';
 import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
 
@@ -10,8 +10,8 @@ import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, witho
 const LIMITS = { ranges: 2000, sources: 8 };
 
 /** Such a source keeps missing items from counting as deleted, so it must not be forgotten. */
-const mayAwaitItems = ({ isNew, isRestoring, pending = [] }: Source): boolean =>
-  isNew && (isRestoring === true || pending.length > 0);
+export const mayAwaitItems = ({ isRestoring, pending = [] }: Source): boolean =>
+  isRestoring === true || pending.length > 0;
 
 export function withSource(sources: readonly Source[], added: Source): readonly Source[] {
   const { id, isNew } = added;
@@ -39,11 +39,21 @@ export const itemsOfSource = ({ ranges }: Source, manifest: Manifest): ((name: s
 export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((name: string) => boolean) =>
   itemsIn(pending, manifest);
 
-/** The items that it did not bring are still awaited, but now a restore of any snapshot may bring them. */
-function superseded(source: Source): Source {
-  const { pending = [], ranges = [], ...rest } = source;
-  if (!source.isNew || !source.isRestoring) return source;
-  return { ...rest, ranges: subsetOf(without(ranges, pending), LIMITS.ranges) };
+/** What stays of a source once a backup has judged it. It awaits nothing. */
+export const judgedSource = ({ isRestoring: _, pending: __, ...source }: Source): Source => ({
+  ...source,
+  isNew: false,
+});
+
+/**
+ * A backup may lack what was restored after it had begun, so those items do not count as restored. But what a restore
+ * has asked for meanwhile is awaited.
+ */
+export function withRestoresSince(atStart: readonly Source[], now: readonly Source[]): readonly Source[] {
+  return now.filter(mayAwaitItems).reduce((sources, source) => {
+    const earlier = atStart.find(({ id }) => id === source.id)?.pending ?? [];
+    return withSource(sources, { ...source, ranges: [], pending: unionOf(earlier, source.pending ?? []) });
+  }, atStart);
 }
 
 /** An app may have deleted its data to make room for a restore, which is then cut before it knows its snapshot. */
@@ -62,41 +72,38 @@ export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T
 
 export class RestoredItems {
   readonly #setup: Setup;
-  readonly #id: string;
+  readonly #info: SnapshotInfo;
   readonly #manifest: Manifest;
+  /** Where a part of the manifest is lost, the positions of the items are unknown. */
+  readonly #isPartial: boolean;
   #positions: ReadonlyMap<string, number> | undefined;
 
-  constructor(setup: Setup, id: string, manifest: Manifest) {
+  constructor(setup: Setup, info: SnapshotInfo, manifest: Manifest) {
     this.#setup = setup;
-    this.#id = id;
+    this.#info = info;
     this.#manifest = manifest;
+    this.#isPartial = manifest.items.size !== info.items;
   }
 
   /** Comes before the app compares its files, which can take minutes, because the process may be killed. */
-  async begin(chosen: readonly Wanted[]): Promise<void> {
+  async begin(chosen: readonly string[]): Promise<void> {
     if (chosen.length === 0) return;
-    const ranges = this.#rangesOf(chosen.map(({ item }) => item.name));
-    const isWhole = this.#isWhole(chosen);
-    await this.#setup.activity.update(({ sources }) => ({
-      sources: this.#withNews(
-        sources.map((source) => (isWhole && source.id !== this.#id ? superseded(source) : source)),
-        { ranges: [], ...(isWhole && { isRestoring: true }) },
-        (pending) => unionOf(pending, ranges),
-      ),
-    }));
+    const ranges = this.#isPartial ? [0, this.#info.items] : this.#rangesOf(chosen);
+    await this.#remember({ ranges: [], ...(this.#isWhole(chosen) && { isRestoring: true }) }, (pending) =>
+      unionOf(pending, ranges),
+    );
   }
 
   async add(names: readonly string[]): Promise<void> {
-    if (names.length === 0) return;
+    if (names.length === 0 || this.#isPartial) return;
     const ranges = this.#rangesOf(names);
-    await this.#setup.activity.update(({ sources }) => ({
-      sources: this.#withNews(sources, { ranges }, (pending) => without(pending, ranges)),
-    }));
+    await this.#remember({ ranges }, (pending) => without(pending, ranges));
   }
 
   /** An app may restore its database now, and its media later. Fetching a few photos says nothing about the others. */
-  #isWhole(some: readonly Wanted[]): boolean {
-    return some.some(({ item }) => isMutable(item)) || 2 * some.length > this.#manifest.items.size;
+  #isWhole(names: readonly string[]): boolean {
+    const { items } = this.#manifest;
+    return names.some((name) => isMutable(items.get(name) as StoredItem)) || 2 * names.length > items.size;
   }
 
   #rangesOf(names: readonly string[]): Ranges {
@@ -104,13 +111,12 @@ export class RestoredItems {
     return rangesOf(names.map((name) => this.#positions?.get(name) as number));
   }
 
-  #withNews(
-    sources: readonly Source[],
-    news: Partial<Source>,
-    changePending: (before: Ranges) => Ranges,
-  ): readonly Source[] {
-    const known = sources.find(({ id, isNew }) => id === this.#id && isNew);
-    const pending = supersetOf(changePending(known?.pending ?? []), LIMITS.ranges);
-    return withSource(sources, { id: this.#id, isNew: true, ...news, pending });
+  async #remember(news: Partial<Source>, changePending: (before: Ranges) => Ranges): Promise<void> {
+    const { id } = this.#info;
+    await this.#setup.activity.update(({ sources }) => {
+      const known = sources.find((source) => source.id === id && source.isNew);
+      const pending = supersetOf(changePending(known?.pending ?? []), LIMITS.ranges);
+      return { sources: withSource(sources, { id, isNew: true, ...news, pending }) };
+    });
   }
 }

@@ -41,19 +41,29 @@ const isReset = (change: Change): boolean =>
 const isSmallDatabase = ({ before }: Change): boolean =>
   before.inPlace && before.bytes < LARGE_DATABASE_BYTES;
 
-/** Its content cannot rule out that it is a new item of that name. */
+/** Its content cannot rule out that it is a new item of that name, or one that a restore has half written. */
 const mayBeNew = (change: Change): boolean =>
-  change.sharedBytes === 0 ||
-  isSmallDatabase(change) ||
-  isRewritten(change) ||
-  (change.before.inPlace && hasShrunk(change));
+  !change.before.inPlace || isSmallDatabase(change) || isRewritten(change) || hasShrunk(change);
 
 /** The restores that still await an item. The state may outlive the data, so such an item was not deleted. */
-function restoresAwaiting(name: string, all: readonly Origin[]): Source[] {
-  const isRestored = all.some(({ source, had }) => source.ranges !== undefined && had(name));
-  const awaits = ({ source, difference, isPending }: Origin): boolean =>
-    isPending(name) || (source.isRestoring === true && !isRestored && difference.manifest.items.has(name));
-  return all.filter((origin) => origin.source.isNew && awaits(origin)).map(({ source }) => source);
+function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
+  const isRestored = all.some((origin) => hasRestored(origin, name));
+  return all.filter(
+    ({ source, difference, isPending }) =>
+      isPending(name) || (source.isRestoring && !isRestored && difference.manifest.items.has(name)),
+  );
+}
+
+const hasRestored = ({ source, had }: Origin, name: string): boolean =>
+  source.ranges !== undefined && had(name);
+
+/** Only the lack of a whole restore keeps a backup from being the default, unless another snapshot has brought the item. */
+function judgeGone(name: string, all: readonly Origin[]): Verdict {
+  const judge = (restore: Origin): Verdict =>
+    restore.source.isRestoring && !all.some((other) => other !== restore && hasRestored(other, name))
+      ? 'differs'
+      : 'resembles';
+  return worst(restoresAwaiting(name, all).map(judge));
 }
 
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
@@ -61,10 +71,7 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
-  const awaiting = restoresAwaiting(name, all);
-  // A few photos that did not arrive must not keep the device's backups from being the default.
-  if (change.after === undefined)
-    return worst(awaiting.map(({ isRestoring }) => (isRestoring ? 'differs' : 'resembles')));
+  if (change.after === undefined) return judgeGone(name, all);
   const { isNew, id, unfinishedOpens = 0 } = origin.source;
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {
@@ -82,7 +89,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   // The app may have read the item only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
   // It may have deleted its own item to make room for a restore that was then cut.
-  const isRestoreCut = awaiting.length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
+  const isRestoreCut =
+    restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
   // Not every cut leaves a mark in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
