@@ -23,7 +23,7 @@ export interface Source {
   readonly ranges?: Ranges;
   /** No backup has shown yet whether the app uses what it restored. */
   readonly isNew: boolean;
-  /** The device has begun to restore it as a whole, and so lacks the other items, even if it had them once. */
+  /** The device has begun to restore it as a whole, and so lacks the items that have not come, even if it had them once. */
   readonly isRestoring?: boolean;
   /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
   readonly pending?: Ranges;

@@ -32,6 +32,9 @@ export interface Published {
   readonly catalogue: Catalogue;
 }
 
+/** A restore that has gone on must be judged again. An older source must not come back because `open` has marked it. */
+const identityOf = (source: Source): string => (source.isNew ? JSON.stringify(source) : source.id);
+
 /** Each call takes a new id. @returns undefined if a prune has removed, or may remove, something that it needs */
 export async function publish(session: Session, draft: Draft): Promise<Published | undefined> {
   const { state, activity, clock } = session.setup;
@@ -41,7 +44,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   const { keys } = catalogue;
   const now = (await activity.read()).sources;
   const older = now.filter(({ isNew }) => !isNew);
-  const judged = new Set([...older, ...draft.restored].map((source) => JSON.stringify(source)));
+  const judged = new Set([...older, ...draft.restored].map(identityOf));
   const known = [...older, ...withRestoresSince(draft.restored, now)];
   const { items, bytes, lineage, rivals, sources } = await relate(session, catalogue, draft, known);
   const id = keys.current.newId(nextSequence(catalogue));
@@ -87,7 +90,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   await state.update(({ seen }) => ({ own: ownDigest, seen: union(seen, [id]) }));
   if (!(await isSafe(session, id))) return undefined;
   await activity.update((before) => {
-    const meanwhile = before.sources.filter((source) => !judged.has(JSON.stringify(source)));
+    const meanwhile = before.sources.filter((source) => !judged.has(identityOf(source)));
     return { sources: [...sources, ...meanwhile, own].reduce(withSource, []), isCompacting: false };
   });
   return { id, isDefault: lineage.isDefault, rivals, catalogue: { ...catalogue, inventory } };

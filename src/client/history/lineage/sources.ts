@@ -13,6 +13,9 @@ const LIMITS = { ranges: 2000, sources: 8 };
 export const mayAwaitItems = ({ isRestoring, pending = [] }: Source): boolean =>
   isRestoring === true || pending.length > 0;
 
+/** Stands in for the restores beyond the limit. No snapshot has its id, so all items are awaited. */
+const FORGOTTEN_RESTORE: Source = { id: '', isNew: true, ranges: [], isRestoring: true };
+
 export function withSource(sources: readonly Source[], added: Source): readonly Source[] {
   const { id, isNew } = added;
   const known = sources.find((source) => source.id === id && source.isNew === isNew);
@@ -22,7 +25,8 @@ export function withSource(sources: readonly Source[], added: Source): readonly 
   const alike = [...sources.filter((source) => source !== known && source.isNew === isNew), joined];
   return [
     ...sources.filter((source) => source.isNew !== isNew),
-    ...alike.filter((source, at) => at >= alike.length - LIMITS.sources || mayAwaitItems(source)),
+    ...(alike.slice(0, -LIMITS.sources).some(mayAwaitItems) ? [FORGOTTEN_RESTORE] : []),
+    ...alike.slice(-LIMITS.sources),
   ];
 }
 
@@ -116,7 +120,10 @@ export class RestoredItems {
     await this.#setup.activity.update(({ sources }) => {
       const known = sources.find((source) => source.id === id && source.isNew);
       const pending = supersetOf(changePending(known?.pending ?? []), LIMITS.ranges);
-      return { sources: withSource(sources, { id, isNew: true, ...news, pending }) };
+      const missing = without([0, this.#info.items], unionOf(known?.ranges ?? [], news.ranges ?? []));
+      // Otherwise a prune of the snapshot would make all items awaited.
+      const finished = pending.length === 0 && missing.length === 0 && { isRestoring: false };
+      return { sources: withSource(sources, { id, isNew: true, ...news, pending, ...finished }) };
     });
   }
 }

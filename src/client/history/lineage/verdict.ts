@@ -71,8 +71,11 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
-  if (change.after === undefined) return judgeGone(name, all);
   const { isNew, id, unfinishedOpens = 0 } = origin.source;
+  if (change.after === undefined) {
+    const mayBeAwaited = unfinishedOpens > 0 && !all.some((other) => hasRestored(other, name));
+    return worst([judgeGone(name, all), mayBeAwaited ? 'resembles' : 'continues']);
+  }
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {
     const competes = (isNew || other.source.isNew) && other.had(name) && !other.ancestors.has(id);

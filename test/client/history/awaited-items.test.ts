@@ -1,0 +1,156 @@
+/** What a device awaits beside failed calls, running backups and prunes (docs/spec/history.md, "Awaited items"). */
+import { describe, expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import type { History, Item, ItemInfo, Snapshot } from '../../../src/client/history/index.ts';
+import { database, type Given, photo, photos, restored, Site } from './site.ts';
+
+const ITEMS = [database(40), ...photos(12, 100)];
+const LOST = 'media/0';
+const REST = ITEMS.filter(({ name }) => name !== LOST);
+const CONTINUES = { isDefault: true, rivals: 0 };
+const RESEMBLES = { isDefault: true, rivals: 1 };
+const DIFFERS = { isDefault: false, rivals: 1 };
+
+const named = (wanted: string) => (item: ItemInfo) => item.name === wanted;
+const cut = (snapshot: Snapshot, only: (item: ItemInfo) => boolean = () => true) =>
+  expect(snapshot.restore(() => Promise.reject(new Error('cut')), { only })).rejects.toThrow('cut');
+
+async function backUp(history: History, items: readonly Item[]) {
+  const { isDefault, rivals = [] } = await history.backup(items);
+  return { isDefault, rivals: rivals.length };
+}
+
+/** A device that has backed up, and has opened that snapshot. */
+async function phoneWith(items: readonly Given[] = ITEMS) {
+  const [site, state] = [new Site(), memoryTexts()];
+  const beforeManifest: (() => Promise<unknown>)[] = [];
+  const put: Site['storage']['put'] = async (name, ...rest) => {
+    if (name.startsWith('manifests/')) await beforeManifest.pop()?.();
+    return site.storage.put(name, ...rest);
+  };
+  const history = site.device({ state, storage: { ...site.storage, put } });
+  await history.backup(items);
+  return {
+    site,
+    history,
+    beforeManifest,
+    snapshot: await history.open(),
+    activity: async () => String(await state.getItem('holdfast.history.main.activity')),
+    failToOpen: () => expect(history.open({ id: 'none' })).rejects.toThrow(),
+  };
+}
+
+describe('an open that fails', () => {
+  it('keeps the photos that are gone', async () => {
+    const { history, failToOpen } = await phoneWith();
+    await failToOpen();
+    expect(await backUp(history, REST)).toEqual(RESEMBLES);
+  });
+
+  it('does not keep one that a later restore has brought', async () => {
+    const { history, snapshot, failToOpen } = await phoneWith();
+    await failToOpen();
+    await restored(snapshot);
+    expect(await backUp(history, REST)).toEqual(CONTINUES);
+  });
+
+  it('does not let the second backup continue what the first one could not', async () => {
+    const { history, snapshot, beforeManifest, failToOpen } = await phoneWith();
+    await cut(snapshot);
+    beforeManifest.push(failToOpen);
+    for (const _ of [1, 2]) expect(await backUp(history, REST)).toEqual(DIFFERS);
+  });
+});
+
+describe('a finished restore awaits nothing', () => {
+  it('when the former phone has pruned its snapshot', async () => {
+    const { site, history: former } = await phoneWith();
+    const next = site.device();
+    await restored(await next.open());
+    await former.backup([...ITEMS, photo(20, 100)]);
+    await former.prune({ keep: 1 });
+    await restored(await next.open());
+    expect(await backUp(next, [...REST, photo(20, 100)])).toEqual(CONTINUES);
+  });
+
+  it('when its snapshot was a rival, and is deleted', async () => {
+    const { site, history } = await phoneWith();
+    const { id } = await site.device().backup([photo(70, 100)]);
+    await restored(await history.open({ id }));
+    await history.delete({ id });
+    expect(await backUp(history, REST)).toEqual(CONTINUES);
+  });
+
+  it('until it is repeated, and cut', async () => {
+    const { history, snapshot } = await phoneWith();
+    await restored(snapshot);
+    await cut(snapshot);
+    expect(await backUp(history, REST)).toEqual(DIFFERS);
+  });
+});
+
+it('awaits in a running backup what was pending at its start', async () => {
+  const { history, snapshot } = await phoneWith();
+  await cut(snapshot, named(LOST));
+  const { data, ...slow } = photo(99, 100);
+  const restoreMeanwhile = async () => {
+    await restored(snapshot, named(LOST));
+    await cut(snapshot, named('media/1'));
+    return data;
+  };
+  expect(await backUp(history, [...REST, { ...slow, data: restoreMeanwhile }])).toEqual(RESEMBLES);
+});
+
+it('does not continue with the start of a large database', async () => {
+  const { history, snapshot } = await phoneWith();
+  await cut(snapshot);
+  expect(await backUp(history, [database(30), ...ITEMS.slice(1)])).toEqual(RESEMBLES);
+});
+
+it.each([
+  ['fewer bytes', [...REST, { ...photo(0, 50), version: '2' }], RESEMBLES],
+  ['fewer items', [...REST.slice(0, -1), photo(99, 1000)], RESEMBLES],
+  ['as much', ITEMS, CONTINUES],
+])('compares the totals if its own manifest is damaged: %s', async (_, items, expected) => {
+  const { site, history, snapshot } = await phoneWith();
+  await cut(snapshot);
+  site.flip(`manifests/${snapshot.info.id}`);
+  expect(await backUp(history, items)).toEqual(expected);
+});
+
+describe("the device's state", () => {
+  it('does not change by a restore of nothing', async () => {
+    const { snapshot, activity } = await phoneWith();
+    const before = await activity();
+    await restored(snapshot, () => false);
+    expect(await activity()).toBe(before);
+  });
+
+  it('has no positions from a list of items that is partly lost', async () => {
+    const [site, state, many] = [new Site(), memoryTexts(), photos(900, 10)];
+    const history = site.device({ format: 2, state });
+    await history.backup(many);
+    const before = new Set(site.names('packs/'));
+    await history.backup([...many, photo(5000, 10)]);
+    for (const name of site.names('packs/')) if (!before.has(name)) site.objects.delete(name);
+    await restored(await history.open({ partial: true }), named(LOST));
+    expect(await state.getItem('holdfast.history.main.activity')).toMatch(/"pending":\s*\[\s*0,\s*901\s*\]/);
+  });
+
+  it('names a bounded number of snapshots', async () => {
+    const { site, history, activity } = await phoneWith();
+    const other = site.device();
+    for (let day = 0; day < 15; day++) await cut(await history.open(await other.backup([photo(day, 10)])));
+    // Its own, the last eight, and one for all before them.
+    expect((await activity()).match(/"id"/g)).toHaveLength(10);
+  });
+
+  it('has a bounded number of ranges', { timeout: 60_000 }, async () => {
+    const data = new Uint8Array();
+    const { snapshot, activity } = await phoneWith(
+      Array.from({ length: 4100 }, (_, at) => ({ name: `${at}`, version: '1', data })),
+    );
+    await cut(snapshot, ({ name }) => Number(name) % 2 === 0);
+    expect(/"pending":\s*\[([^\]]*)/.exec(await activity())?.[1]?.split(',')).toHaveLength(2 * 2000);
+  });
+});
