@@ -108,7 +108,10 @@ describe('the rule for parsers', () => {
   });
 });
 
-describe('fuzzing guided by coverage', { tags: 'long' }, () => {
+/** The targets take turns, so the default limit would end the test even on an idle machine. */
+const FUZZING_TIMEOUT_MS = 2 * 3_600_000;
+
+describe('fuzzing guided by coverage', { tags: 'long', timeout: FUZZING_TIMEOUT_MS }, () => {
   it('finds no input that breaks a parser', () => {
     const seconds = process.env['HOLDFAST_FUZZ_SECONDS'] ?? '20';
     const { status, stderr } = spawnSync(

@@ -138,7 +138,8 @@ function builtInClone(prefix: string, umask: string): string {
   return digestOf((JSON.parse(printed) as { file: string }).file);
 }
 
-describe('two clones, each with an installation of its own,', { tags: 'long' }, () => {
+// Each clone installs and builds everything, which takes many minutes beside other tests.
+describe('two clones, each with an installation of its own,', { tags: 'long', timeout: 3_600_000 }, () => {
   test('give the same archive, byte for byte', () => {
     const built = process.env['HOLDFAST_BUILT_RELEASE'];
     const first = built === undefined ? builtInClone('holdfast-clone-a-', '022') : digestOf(built);
