@@ -97,7 +97,7 @@ export function snapshotOf(
   const items = [...manifest.items.values()].map(describeItem);
   // Attack: a thief's manifest names chunks of the current key, whose tags are valid, as its own items.
   const hashesAll = info.earlierKey;
-  const restored = new RestoredItems(setup, info, manifest);
+  const restored = new RestoredItems(setup, info.id, manifest, info.items ?? items.length);
   /** How many bytes of an item `compare` has found on the device. */
   const compared = new Map<string, number>();
 

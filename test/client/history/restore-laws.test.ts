@@ -315,7 +315,7 @@ it('records the restore of a snapshot whose list of items is partly lost', async
   await history.backup([...many, photo(5000, 10)]);
   for (const name of phone.site.names('packs/')) if (!before.has(name)) phone.site.objects.delete(name);
   const snapshot = await history.open({ partial: true });
-  expect(snapshot.items.length).toBeLessThan(snapshot.info.items);
+  expect(snapshot.items.length).toBeLessThan(snapshot.info.items!);
   await expect(snapshot.restore(() => Promise.reject(new Error('cut')))).rejects.toThrow('cut');
   for (const _ of [1, 2]) expect((await history.backup(many.slice(1))).rivals).toHaveLength(1);
 });
@@ -346,16 +346,17 @@ it('does not take a whole partial file for its item', async () => {
 describe('ranges', () => {
   const ALL = Array.from({ length: 30 }, (_, at) => at);
   const positions = fc.shuffledSubarray(ALL);
-  const setOf = (ranges: readonly number[]) => new Set(elementsIn(ranges, ALL));
+  const listOf = (ranges: readonly number[]) => elementsIn(ranges, ALL);
 
   it('are joined, subtracted and shortened as sets are', () => {
-    const law = fc.property(positions, positions, fc.integer({ min: 1, max: 9 }), (first, second, count) => {
-      const [some, others] = [new Set(first), new Set(second)];
-      const ranges = rangesOf(first);
-      expect(setOf(unionOf(ranges, rangesOf(second)))).toEqual(some.union(others));
-      expect(without(ranges, rangesOf(second))).toEqual(rangesOf([...some.difference(others)]));
+    const law = fc.property(positions, positions, fc.integer({ min: 1, max: 9 }), (some, others, count) => {
+      const ranges = rangesOf(some);
+      const union = ALL.filter((at) => some.includes(at) || others.includes(at));
+      expect(listOf(unionOf(ranges, rangesOf(others)))).toEqual(union);
+      expect(without(ranges, rangesOf(others))).toEqual(rangesOf(some.filter((at) => !others.includes(at))));
       const [fewer, more] = [subsetOf(ranges, count), supersetOf(ranges, count)];
-      expect([setOf(fewer).isSubsetOf(some), setOf(more).isSupersetOf(some)]).toEqual([true, true]);
+      expect(some).toEqual(expect.arrayContaining(listOf(fewer)));
+      expect(listOf(more)).toEqual(expect.arrayContaining(some));
       expect([fewer.length, more.length]).toEqual(Array(2).fill(Math.min(ranges.length, 2 * count)));
     });
     fc.assert(law, { seed: SEED });

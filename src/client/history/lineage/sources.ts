@@ -2,7 +2,6 @@
 import type { Source } from '../device-state.ts';
 import type { Manifest, StoredItem } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
-import type { SnapshotInfo } from '../types.ts';
 import { isMutable } from './difference.ts';
 import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
 
@@ -76,23 +75,26 @@ export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T
 
 export class RestoredItems {
   readonly #setup: Setup;
-  readonly #info: SnapshotInfo;
+  readonly #id: string;
+  readonly #all: Ranges;
   readonly #manifest: Manifest;
   /** Where a part of the manifest is lost, the positions of the items are unknown. */
   readonly #isPartial: boolean;
   #positions: ReadonlyMap<string, number> | undefined;
 
-  constructor(setup: Setup, info: SnapshotInfo, manifest: Manifest) {
+  /** @param count how many items the snapshot's record names */
+  constructor(setup: Setup, id: string, manifest: Manifest, count: number) {
     this.#setup = setup;
-    this.#info = info;
+    this.#id = id;
+    this.#all = [0, count];
     this.#manifest = manifest;
-    this.#isPartial = manifest.items.size !== info.items;
+    this.#isPartial = manifest.items.size !== count;
   }
 
   /** Comes before the app compares its files, which can take minutes, because the process may be killed. */
   async begin(chosen: readonly string[]): Promise<void> {
     if (chosen.length === 0) return;
-    const ranges = this.#isPartial ? [0, this.#info.items] : this.#rangesOf(chosen);
+    const ranges = this.#isPartial ? this.#all : this.#rangesOf(chosen);
     await this.#remember({ ranges: [], ...(this.#isWhole(chosen) && { isRestoring: true }) }, (pending) =>
       unionOf(pending, ranges),
     );
@@ -116,11 +118,11 @@ export class RestoredItems {
   }
 
   async #remember(news: Partial<Source>, changePending: (before: Ranges) => Ranges): Promise<void> {
-    const { id } = this.#info;
+    const id = this.#id;
     await this.#setup.activity.update(({ sources }) => {
       const known = sources.find((source) => source.id === id && source.isNew);
       const pending = supersetOf(changePending(known?.pending ?? []), LIMITS.ranges);
-      const missing = without([0, this.#info.items], unionOf(known?.ranges ?? [], news.ranges ?? []));
+      const missing = without(this.#all, unionOf(known?.ranges ?? [], news.ranges ?? []));
       // Otherwise a prune of the snapshot would make all items awaited.
       const finished = pending.length === 0 && missing.length === 0 && { isRestoring: false };
       return { sources: withSource(sources, { id, isNew: true, ...news, pending, ...finished }) };
