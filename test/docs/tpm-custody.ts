@@ -14,6 +14,8 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
   const { typed, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
   const { prepare, signRoot, install, publish, verified, backUp, restore } = fleet;
   const { witness, tryPublish, afterWait, signNextImage, upgrade } = fleet;
+  // It builds an image, and four hosts boot.
+  const UPGRADE = { timeout: 2 * LONG.timeout };
   const refused = async (command: string) => (await operator.try(command)).screen;
 
   test(
@@ -153,7 +155,7 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     },
   );
 
-  test('a new policy and a new image wait side by side, and then all hosts take them', LONG, async () => {
+  test('a new policy and a new image wait side by side, and then all hosts take them', UPGRADE, async () => {
     const changePolicy = typed('Change the sealed policy', 'holdfast appliance policy');
     expect(await operator.type(changePolicy)).toContain('that the deployment file describes');
     appendFileSync(vault('tpm-vendors.pem'), readFileSync(vault('ca.pem')));
@@ -174,8 +176,15 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     expect(await refused(upgrade('node-2'))).toContain('has not approved');
     await witness.approve();
     const before = await unverifiedStarts();
-    for (const node of ['node-1-spare-2', 'node-1', 'node-2', 'node-3']) await operator.type(upgrade(node));
-    for (const host of [...serving, 4]) await until(host, { image: second, settled: true });
+    const upgraded = { image: second, settled: true };
+    await operator.type(upgrade('node-1-spare-2'));
+    for (const [site, host] of serving.entries()) {
+      await operator.type(upgrade(`node-${site + 1}`));
+      // The guide says one site at a time. Simulated hosts bear all at once, but emulated ones boot so slowly that the
+      // first one's trial would end while it waits for the last.
+      if (kind === VIRTUAL_MACHINES) await until(host, upgraded);
+    }
+    for (const host of [...serving, 4]) await until(host, upgraded);
     await allVote();
     expect(await unverifiedStarts()).toEqual(before);
     expect(await verified()).not.toContain(' is bad');
