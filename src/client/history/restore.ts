@@ -54,6 +54,9 @@ export class ItemReader {
   }
 }
 
+/** The app then need not read any piece. An offset of 0 says nothing, because it is the default. */
+const isThereAlready = ({ item, offset }: Wanted): boolean => offset > 0 && offset === item.bytes;
+
 function batchesOf(all: readonly Wanted[]): Wanted[][] {
   const batches: Wanted[][] = [];
   let bytes = 0;
@@ -94,9 +97,9 @@ export async function restoreItems(
       // The reader is asked, because the app may have wrapped or swallowed its error.
       if (reader.damage !== undefined) failed.push({ name: wanted.item.name, why: reader.damage });
       else if (reader.error !== undefined) throw reader.error;
+      if (reader.isComplete || isThereAlready(wanted)) onRestored(wanted.item.name);
       // The app may still hold the pieces, so the next item must not share their stream.
-      if (reader.isComplete) onRestored(wanted.item.name);
-      else stream = undefined;
+      if (!reader.isComplete) stream = undefined;
       session.advance('done', 1);
     }
     return failed;

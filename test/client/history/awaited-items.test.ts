@@ -1,4 +1,5 @@
 /** What a device awaits beside failed calls, running backups and prunes (docs/spec/history.md, "Awaited items"). */
+import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { History, Item, ItemInfo, Snapshot } from '../../../src/client/history/index.ts';
@@ -152,5 +153,24 @@ describe("the device's state", () => {
     );
     await cut(snapshot, ({ name }) => Number(name) % 2 === 0);
     expect(/"pending":\s*\[([^\]]*)/.exec(await activity())?.[1]?.split(',')).toHaveLength(2 * 2000);
+  });
+});
+
+describe('an item that the app has whole, and whose pieces it does not read', () => {
+  it.each([
+    ['is restored if "offset" says so', 100, CONTINUES],
+    ['is awaited if a byte is missing', 99, DIFFERS],
+  ])('%s', async (_, offset, expected) => {
+    const { history, snapshot } = await phoneWith();
+    await snapshot.restore(async ({ name }, pieces) => name === LOST || buffer(pieces), {
+      offset: ({ name }) => (name === LOST ? offset : 0),
+    });
+    expect(await backUp(history, REST)).toEqual(expected);
+  });
+
+  it('is awaited if it is empty, because the app may have skipped it', async () => {
+    const { history, snapshot } = await phoneWith([...REST, photo(0, 0)]);
+    await snapshot.restore(async ({ name }, pieces) => name === LOST || buffer(pieces));
+    expect(await backUp(history, REST)).toEqual(DIFFERS);
   });
 });

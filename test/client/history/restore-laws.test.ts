@@ -48,6 +48,7 @@ class Phone {
       setItem: (name, text) => (this.#isDead ? undefined : this.#texts.setItem(name, text)),
     },
   });
+  #hasFailedToOpen = false;
   readonly #records = new Map<number, { pending: Set<string>; brought: Set<string>; isWhole: boolean }>();
 
   /** With snapshots that differ in one photo, which is always there. */
@@ -107,9 +108,15 @@ class Phone {
     this.#bring(number, [name]);
   }
 
+  async failToOpen(): Promise<void> {
+    await expect(this.history.open({ id: 'none' })).rejects.toThrow();
+    this.#hasFailedToOpen = true;
+  }
+
   isAwaited(name: string): boolean {
     const records = [...this.#records.values()];
     const isRestored = records.some(({ brought }) => brought.has(name));
+    if (this.#hasFailedToOpen && !isRestored) return true;
     return records.some(({ pending, isWhole }) => pending.has(name) || (isWhole && !isRestored));
   }
 
@@ -167,21 +174,28 @@ const restore = fc.record({
   isKilled: fc.boolean(),
 });
 const operation = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ restore }) },
-  { weight: 2, arbitrary: fc.record({ lose: fc.subarray(LOSABLE, { minLength: 1 }) }) },
-  fc.record({ read: fc.tuple(snapshotNumber, fc.constantFrom(...LOSABLE)) }),
+  { weight: 9, arbitrary: fc.record({ restore }) },
+  { weight: 6, arbitrary: fc.record({ lose: fc.subarray(LOSABLE, { minLength: 1 }) }) },
+  { weight: 3, arbitrary: fc.record({ read: fc.tuple(snapshotNumber, fc.constantFrom(...LOSABLE)) }) },
+  fc.record({ failToOpen: fc.constant(true) }),
 );
+type Operation = typeof operation extends fc.Arbitrary<infer T> ? T : never;
+
+async function perform(phone: Phone, operations: readonly Operation[]): Promise<void> {
+  for (const next of operations) {
+    if ('restore' in next) await phone.restore(next.restore);
+    else if ('read' in next) await phone.read(...next.read);
+    else if ('failToOpen' in next) await phone.failToOpen();
+    else for (const name of next.lose) phone.files.delete(name);
+  }
+}
 
 it('keeps the awaited items that are gone, and otherwise makes no rival', { timeout: 120_000 }, async () => {
   const seen = { kept: 0, deleted: 0 };
   const story = fc.array(operation, { minLength: 2, maxLength: 8 });
   const law = fc.asyncProperty(story, fc.nat(4), async (operations, ending) => {
     const phone = await Phone.withSnapshots(2);
-    for (const next of operations) {
-      if ('restore' in next) await phone.restore(next.restore);
-      else if ('read' in next) await phone.read(...next.read);
-      else for (const name of next.lose) phone.files.delete(name);
-    }
+    await perform(phone, operations);
     const gone = NAMES.filter((name) => !phone.files.has(name));
     const awaited = gone.filter((name) => phone.isAwaited(name));
     // It removes the first snapshot, and with it the names of what its restores await.
@@ -194,6 +208,26 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
   });
   await fc.assert(law, { seed: SEED, numRuns: 300 });
   expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(30);
+});
+
+it('keeps them also if the restores run while a backup uploads', { timeout: 120_000 }, async () => {
+  let stories = 0;
+  const story = fc.array(operation, { minLength: 1, maxLength: 4 });
+  const law = fc.asyncProperty(story, story, async (before, meanwhile) => {
+    const phone = await Phone.withSnapshots(2);
+    await perform(phone, before);
+    // A killed process takes its backup with it.
+    const alive = meanwhile.map((next) =>
+      'restore' in next ? { restore: { ...next.restore, isKilled: false } } : next,
+    );
+    const goneAtStart = NAMES.filter((name) => !phone.files.has(name));
+    await phone.backUpDuring(() => perform(phone, alive));
+    const awaited = goneAtStart.filter((name) => !phone.files.has(name) && phone.isAwaited(name));
+    expect([...(await phone.nights()).kept]).toEqual(expect.arrayContaining(awaited));
+    if (awaited.length > 0) stories++;
+  });
+  await fc.assert(law, { seed: SEED, numRuns: 100 });
+  expect(stories).toBeGreaterThan(15);
 });
 
 const WHOLE: Restore = { snapshot: 0, chosen: NAMES, resumes: 'never', cutAt: undefined, isKilled: false };

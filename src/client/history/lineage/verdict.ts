@@ -100,6 +100,21 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   return worst(verdicts);
 }
 
+/**
+ * The SDK does not see where an app puts an item. If most of those that are new to the device miss its backup, the app
+ * has only shown them, or put them into another folder.
+ * @returns the names of those that miss it in that case
+ */
+function unusedItemsOf({ source, difference, had }: Origin, all: readonly Origin[]): string[] {
+  if (!source.isNew) return [];
+  const older = all.filter((origin) => !origin.source.isNew);
+  const gained = [...difference.manifest.items.keys()].filter(
+    (name) => had(name) && !older.some((origin) => origin.had(name)),
+  );
+  const gone = gained.filter((name) => difference.changes.has(name) && !difference.changes.get(name)?.after);
+  return 2 * gone.length > gained.length ? gone : [];
+}
+
 /** Each item must be unchanged, or have been on this device. */
 export function judgeBySources(earlier: Difference, origins: readonly Origin[]): Verdict {
   if (losesMost(earlier)) return 'differs';
@@ -109,12 +124,16 @@ export function judgeBySources(earlier: Difference, origins: readonly Origin[]):
         .filter(({ difference }) => haveSame(name, difference.manifest, earlier.manifest))
         .map((origin) => judgeChange(name, origin, origins)),
     );
-  const atMost = [...earlier.changes.values()].some(isReset) ? 'resembles' : 'continues';
+  const hasUnusedItem = origins
+    .flatMap((origin) => unusedItemsOf(origin, origins))
+    .some((name) => earlier.changes.has(name));
+  const atMost = hasUnusedItem || [...earlier.changes.values()].some(isReset) ? 'resembles' : 'continues';
   return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
 }
 
 /** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
 export const staysSource = (origin: Origin, all: readonly Origin[]): boolean =>
+  unusedItemsOf(origin, all).length === 0 &&
   [...origin.difference.changes].every(([name, change]) => {
     const isLost =
       isReset(change) || (isMutable(change.before) && 2 * keptBytesOf(change) < change.before.bytes);
