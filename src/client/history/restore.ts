@@ -97,7 +97,7 @@ export async function restoreItems(
       // The reader is asked, because the app may have wrapped or swallowed its error.
       if (reader.damage !== undefined) failed.push({ name: wanted.item.name, why: reader.damage });
       else if (reader.error !== undefined) throw reader.error;
-      if (reader.isComplete || isThereAlready(wanted)) onRestored(wanted.item.name);
+      else if (reader.isComplete || isThereAlready(wanted)) onRestored(wanted.item.name);
       // The app may still hold the pieces, so the next item must not share their stream.
       if (!reader.isComplete) stream = undefined;
       session.advance('done', 1);

@@ -2,15 +2,15 @@
  * An app may fetch another snapshot's items only to show or export them (docs/spec/history.md, "Lineage").
  * The law: if most of the items that the device has gained miss its backup, later prunes keep them all.
  */
-import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { History } from '../../../src/client/history/index.ts';
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
-import { type Given, photo, photos, restored, Site } from './site.ts';
+import { newFolder } from './samples.ts';
+import { database, type Given, noise, photo, photos, restored, Site } from './site.ts';
 
 const COMMON = photos(10, 100);
 const ONLY_THEIRS = [20, 21, 22].map((seed) => photo(seed, 100));
@@ -33,12 +33,6 @@ async function nights(history: History, items: readonly Given[]) {
   const kept: string[] = [];
   for (const { id } of await history.list()) kept.push(...namesOf((await history.open({ id })).items));
   return { rivals: rivals.length, kept };
-}
-
-function newFolder(): string {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-unused-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  return folder;
 }
 
 it('keeps the items of a rival that was restored into another folder', async () => {
@@ -67,11 +61,35 @@ it('keeps them on a phone that has got its other items from the former phone', a
   expect((await nights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
 });
 
-it('takes an item for arrived that the app has changed since', async () => {
-  const { history, theirs } = await phoneWithRival(true);
-  await restored(theirs);
-  const edited = { ...photo(30, 100), name: 'media/20', version: '2' };
-  expect((await nights(history, [...COMMON, edited, ONLY_THEIRS[1]!])).rivals).toBe(0);
+it('makes no rival of a gained database that has grown', async () => {
+  const site = new Site();
+  const { id } = await site.device().backup([...COMMON, database(40)]);
+  const history = site.device();
+  await history.backup(COMMON);
+  await restored(await history.open({ id }));
+  expect((await nights(history, [...COMMON, database(41)])).rivals).toBe(0);
+});
+
+it('makes no rival on a new phone whose only item has changed altogether', async () => {
+  const site = new Site();
+  await site.device().backup([{ name: 'notes', data: noise(1, 100) }]);
+  const history = site.device();
+  await restored(await history.open());
+  expect((await nights(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
+});
+
+it.each([
+  ['keeps a database that has shrunk', 50, 1],
+  ['continues one that has grown', 61, 0],
+])('after its own snapshot was pruned, a phone %s', async (_, chunks, rivals) => {
+  const site = new Site();
+  const [old, next] = [site.device(), site.device()];
+  await old.backup([database(50)]);
+  await restored(await next.open());
+  await next.backup([database(60)]);
+  await next.prune({ keep: 1 });
+  await restored(await old.open());
+  expect((await nights(old, [database(chunks)])).rivals).toBe(rivals);
 });
 
 it("keeps a file that the app moves away in the guide's order, if it is killed before the second call", async () => {

@@ -136,8 +136,8 @@ class Comparisons {
     return this.#next.leftOut.size > 0 || (isSmaller && (await this.#awaitsUnknownItems()));
   }
 
-  async originsOf(sources: readonly Source[]): Promise<Origin[]> {
-    const origins: Origin[] = [];
+  async originsOf(sources: readonly Source[], hasBackedUp: boolean): Promise<Origin[]> {
+    const origins: Omit<Origin, 'hadUnknownData'>[] = [];
     const isAnyPending = await this.#awaitsUnknownItems();
     for (const source of sources) {
       const difference = await (source.ranges ? this.with(source.id) : this.withNearest(source.id));
@@ -152,7 +152,8 @@ class Comparisons {
         isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
-    return origins;
+    const hadUnknownData = hasBackedUp && origins.every(({ source }) => source.ranges !== undefined);
+    return origins.map((origin) => ({ ...origin, hadUnknownData }));
   }
 
   /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
@@ -182,12 +183,12 @@ export async function findSnapshotSuccession(
   const { ancestry, expectedRivals } = catalogue;
   const compare = new Comparisons(catalogue, next, read);
   const sources = await readSources(setup, catalogue, next.sources);
-  const origins = await compare.originsOf(sources);
+  const hasBackedUp = (await setup.state.read()).own !== '';
+  const origins = await compare.originsOf(sources, hasBackedUp);
   const defaultId = ancestry.defaultId ?? ancestry.heads[0];
   const heads = ancestry.heads.filter(
     (id, at) => (at < LIMITS.compared || id === defaultId) && compare.mayContinue(id),
   );
-  const hasBackedUp = (await setup.state.read()).own !== '';
   const closest = setup.hasState || hasBackedUp ? undefined : await compare.closest(heads);
 
   async function judge(id: string): Promise<Verdict> {

@@ -43,7 +43,7 @@ export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((
   itemsIn(pending, manifest);
 
 /** What stays of a source once a backup has judged it. It awaits nothing. */
-export const judgedSource = ({ isRestoring: _, pending: __, ...source }: Source): Source => ({
+export const judgedSource = ({ isRestoring: _, pending: __, restores: ___, ...source }: Source): Source => ({
   ...source,
   isNew: false,
 });
@@ -73,6 +73,8 @@ export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T
   return opened;
 }
 
+type News = Partial<Source> & Required<Pick<Source, 'ranges' | 'pending'>>;
+
 export class RestoredItems {
   readonly #setup: Setup;
   readonly #id: string;
@@ -95,15 +97,19 @@ export class RestoredItems {
   async begin(chosen: readonly string[]): Promise<void> {
     if (chosen.length === 0) return;
     const ranges = this.#isPartial ? this.#all : this.#rangesOf(chosen);
-    await this.#remember({ ranges: [], ...(this.#isWhole(chosen) && { isRestoring: true }) }, (pending) =>
-      unionOf(pending, ranges),
-    );
+    const isWhole = this.#isWhole(chosen);
+    await this.#remember(({ pending = [], restores = 0 }) => ({
+      ranges: [],
+      pending: unionOf(pending, ranges),
+      restores: restores + 1,
+      ...(isWhole && { isRestoring: true }),
+    }));
   }
 
   async add(names: readonly string[]): Promise<void> {
     if (names.length === 0 || this.#isPartial) return;
     const ranges = this.#rangesOf(names);
-    await this.#remember({ ranges }, (pending) => without(pending, ranges));
+    await this.#remember(({ pending = [] }) => ({ ranges, pending: without(pending, ranges) }));
   }
 
   /** An app may restore its database now, and its media later. Fetching a few photos says nothing about the others. */
@@ -117,12 +123,14 @@ export class RestoredItems {
     return rangesOf(names.map((name) => this.#positions?.get(name) as number));
   }
 
-  async #remember(news: Partial<Source>, changePending: (before: Ranges) => Ranges): Promise<void> {
+  /** @param newsFor gives the ranges to add, and all that is pending now */
+  async #remember(newsFor: (known: Partial<Source>) => News): Promise<void> {
     const id = this.#id;
     await this.#setup.activity.update(({ sources }) => {
       const known = sources.find((source) => source.id === id && source.isNew);
-      const pending = supersetOf(changePending(known?.pending ?? []), LIMITS.ranges);
-      const missing = without(this.#all, unionOf(known?.ranges ?? [], news.ranges ?? []));
+      const news = newsFor(known ?? {});
+      const pending = supersetOf(news.pending, LIMITS.ranges);
+      const missing = without(this.#all, unionOf(known?.ranges ?? [], news.ranges));
       // Otherwise a prune of the snapshot would make all items awaited.
       const finished = pending.length === 0 && missing.length === 0 && { isRestoring: false };
       return { sources: withSource(sources, { id, isNew: true, ...news, pending, ...finished }) };

@@ -15,6 +15,8 @@ export interface Origin {
   readonly difference: Difference;
   /** With its own id. */
   readonly ancestors: ReadonlySet<string>;
+  /** The device has backed up before, but that snapshot is gone. So nothing tells what it had beside this source. */
+  readonly hadUnknownData: boolean;
   had(name: string): boolean;
   isPending(name: string): boolean;
 }
@@ -66,6 +68,12 @@ function judgeGone(name: string, all: readonly Origin[]): Verdict {
   return worst(restoresAwaiting(name, all).map(judge));
 }
 
+/** The app may have deleted the item to make room for that snapshot, whether or not the restore has finished. */
+const isDisplacedByRestore = (name: string, all: readonly Origin[]): boolean =>
+  all.some(
+    ({ source, difference }) => source.isRestoring !== undefined && !difference.manifest.items.has(name),
+  );
+
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
 function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verdict {
   const change = origin.difference.changes.get(name);
@@ -74,7 +82,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const { isNew, id, unfinishedOpens = 0 } = origin.source;
   if (change.after === undefined) {
     const mayBeAwaited = unfinishedOpens > 0 && !all.some((other) => hasRestored(other, name));
-    return worst([judgeGone(name, all), mayBeAwaited ? 'resembles' : 'continues']);
+    const isInDoubt = mayBeAwaited || isDisplacedByRestore(name, all);
+    return worst([judgeGone(name, all), isInDoubt ? 'resembles' : 'continues']);
   }
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
   const verdicts = all.map((other): Verdict => {
@@ -103,16 +112,28 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
 /**
  * The SDK does not see where an app puts an item. If most of those that are new to the device miss its backup, the app
  * has only shown them, or put them into another folder.
- * @returns the names of those that miss it in that case
  */
-function unusedItemsOf({ source, difference, had }: Origin, all: readonly Origin[]): string[] {
-  if (!source.isNew) return [];
-  const older = all.filter((origin) => !origin.source.isNew);
+function unusedItemsOf({ difference, had, hadUnknownData }: Origin, older: readonly Origin[]): string[] {
   const gained = [...difference.manifest.items.keys()].filter(
     (name) => had(name) && !older.some((origin) => origin.had(name)),
   );
-  const gone = gained.filter((name) => difference.changes.has(name) && !difference.changes.get(name)?.after);
-  return 2 * gone.length > gained.length ? gone : [];
+  const gainedWith = (isMissing: (change: Change) => boolean): string[] =>
+    gained.filter((name) => {
+      const change = difference.changes.get(name);
+      return change !== undefined && (change.after === undefined || isMissing(change));
+    });
+  // Its own items would pass for gained ones, and outnumber the others.
+  if (hadUnknownData) return gainedWith(hasShrunk);
+  // Two devices can give one name to different items.
+  const missing = gainedWith(({ sharedBytes }) => older.length > 0 && sharedBytes === 0);
+  return 2 * missing.length > gained.length ? missing : [];
+}
+
+function hasUnusedItem({ changes }: Difference, all: readonly Origin[]): boolean {
+  const older = all.filter(({ source }) => !source.isNew);
+  return all
+    .filter(({ source }) => source.isNew)
+    .some((origin) => unusedItemsOf(origin, older).some((name) => changes.has(name)));
 }
 
 /** Each item must be unchanged, or have been on this device. */
@@ -124,16 +145,14 @@ export function judgeBySources(earlier: Difference, origins: readonly Origin[]):
         .filter(({ difference }) => haveSame(name, difference.manifest, earlier.manifest))
         .map((origin) => judgeChange(name, origin, origins)),
     );
-  const hasUnusedItem = origins
-    .flatMap((origin) => unusedItemsOf(origin, origins))
-    .some((name) => earlier.changes.has(name));
-  const atMost = hasUnusedItem || [...earlier.changes.values()].some(isReset) ? 'resembles' : 'continues';
+  const isInDoubt = hasUnusedItem(earlier, origins) || [...earlier.changes.values()].some(isReset);
+  const atMost = isInDoubt ? 'resembles' : 'continues';
   return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
 }
 
 /** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
 export const staysSource = (origin: Origin, all: readonly Origin[]): boolean =>
-  unusedItemsOf(origin, all).length === 0 &&
+  !hasUnusedItem(origin.difference, all) &&
   [...origin.difference.changes].every(([name, change]) => {
     const isLost =
       isReset(change) || (isMutable(change.before) && 2 * keptBytesOf(change) < change.before.bytes);
