@@ -41,7 +41,9 @@ const SETTINGS = {
 };
 const ULIMITS = { nofile: 4096, nproc: 4096 };
 
+/** Sets `arp_notify` as docs/use/containers.md advises. Otherwise a new container can cut off those that run. */
 const START = `cd "$0" && ip link set lo up && mount -t tmpfs shm /dev/shm
+  echo 1 >/proc/sys/net/ipv4/conf/all/arp_notify
   mkdir -p containers /var/lib/containers && mount --bind containers /var/lib/containers
   mount --bind resolv.conf /etc/resolv.conf && install -D -t /run/bin crun
   mkdir /sys/fs/cgroup/podman && echo $$ >/sys/fs/cgroup/podman/cgroup.procs
