@@ -23,11 +23,8 @@ export interface Source {
   readonly ranges?: Ranges;
   /** No backup has shown yet whether the app uses what it restored. */
   readonly isNew: boolean;
-  /**
-   * The device has begun to restore it as a whole, and so lacks the items that have not come, even if it had them once.
-   * It becomes false when all have come.
-   */
-  readonly isRestoring?: boolean;
+  /** Until it has finished, the device lacks the items that have not come, even if it had them once. */
+  readonly wholeRestore?: 'begun' | 'finished';
   /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
   readonly pending?: Ranges;
   /** How many restores of it have begun. By this a running backup notices a repeat that changes nothing else. */
@@ -61,7 +58,7 @@ const activity: v.Schema<Activity> = v.object({
       id: v.string(),
       ranges: v.exactOptional(v.array(v.int(0))),
       isNew: v.boolean(),
-      isRestoring: v.exactOptional(v.boolean()),
+      wholeRestore: v.exactOptional(v.picklist(['begun', 'finished'])),
       pending: v.exactOptional(v.array(v.int(0))),
       restores: v.exactOptional(v.int(0)),
       unfinishedOpens: v.exactOptional(v.int(0)),

@@ -15,6 +15,7 @@ import {
   unionOf,
   without,
 } from '../../../src/client/history/lineage/ranges.ts';
+import { twoNights } from './nights.ts';
 import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';
 
 const SEED = 81;
@@ -129,15 +130,8 @@ class Phone {
     ]);
   }
 
-  /** The second night shows whether the first has left a way to continue its rival after all. */
-  async nights() {
-    const { isDefault, rivals = [] } = await this.history.backup([...this.files.values()]);
-    await this.history.backup([...this.files.values()]);
-    await this.history.prune({ keep: 1 });
-    const items: ItemInfo[] = [];
-    for (const { id } of await this.history.list())
-      items.push(...(await this.history.open({ id, partial: true })).items);
-    return { isDefault, rivals: rivals.length, kept: new Set(items.map(({ name }) => name)), items };
+  nights() {
+    return twoNights(this.history, [...this.files.values()]);
   }
 
   #recordOf(number: number) {
@@ -202,7 +196,7 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
     const isPruned = ending === 0;
     if (isPruned) await phone.history.prune({ keep: 1 });
     const night = await phone.nights();
-    if (awaited.length > 0) expect([...night.kept]).toEqual(expect.arrayContaining(awaited));
+    if (awaited.length > 0) expect(night.kept).toEqual(expect.arrayContaining(awaited));
     else if (!isPruned) expect(night).toMatchObject({ isDefault: true, rivals: 0 });
     if (gone.length > 0) seen[awaited.length > 0 ? 'kept' : 'deleted']++;
   });
@@ -223,7 +217,7 @@ it('keeps them also if the restores run while a backup uploads', { timeout: 120_
     const goneAtStart = NAMES.filter((name) => !phone.files.has(name));
     await phone.backUpDuring(() => perform(phone, alive));
     const awaited = goneAtStart.filter((name) => !phone.files.has(name) && phone.isAwaited(name));
-    expect([...(await phone.nights()).kept]).toEqual(expect.arrayContaining(awaited));
+    expect((await phone.nights()).kept).toEqual(expect.arrayContaining(awaited));
     if (awaited.length > 0) stories++;
   });
   await fc.assert(law, { seed: SEED, numRuns: 100 });

@@ -5,6 +5,7 @@ import { restoreFiles } from '../../../src/client/history/files/restore-files.ts
 import { type History, openHistory, type Snapshot } from '../../../src/client/history/index.ts';
 import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
+import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
 import { contentOf, database, type Given, MIB, noise, photo, photos, restored, Site } from './site.ts';
 
@@ -21,8 +22,7 @@ async function lostAfterNights(
   items: readonly Given[],
   wanted: readonly Given[],
 ) {
-  for (const _ of [1, 2]) await history.backup(items);
-  await history.prune({ keep: 1 });
+  await twoNights(history, items);
   const kept = new Set<string>();
   for (const { id } of await history.list())
     for (const digest of Object.values(await site.restored(id))) kept.add(digest);

@@ -5,12 +5,12 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import type { History } from '../../../src/client/history/index.ts';
 import { restoreToFolder } from '../../../src/client/history/node/index.ts';
+import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
-import { database, type Given, noise, photo, photos, restored, Site } from './site.ts';
+import { database, noise, photo, photos, restored, Site } from './site.ts';
 
 const COMMON = photos(10, 100);
 const ONLY_THEIRS = [20, 21, 22].map((seed) => photo(seed, 100));
@@ -25,20 +25,10 @@ async function phoneWithRival(hasBackedUp: boolean) {
   return { history, theirs: await history.open({ id }) };
 }
 
-/** The second night shows whether the first has left a way to continue the other snapshot after all. */
-async function nights(history: History, items: readonly Given[]) {
-  const { rivals = [] } = await history.backup(items);
-  await history.backup(items);
-  await history.prune({ keep: 1 });
-  const kept: string[] = [];
-  for (const { id } of await history.list()) kept.push(...namesOf((await history.open({ id })).items));
-  return { rivals: rivals.length, kept };
-}
-
 it('keeps the items of a rival that was restored into another folder', async () => {
   const { history, theirs } = await phoneWithRival(true);
   expect((await restoreToFolder(theirs, newFolder())).failed).toEqual([]);
-  expect((await nights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
+  expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
 });
 
 it('keeps what was only fetched, and continues a snapshot whose items the app has taken over', async () => {
@@ -48,7 +38,7 @@ it('keeps what was only fetched, and continues a snapshot whose items the app ha
     if (isAll) await restored(theirs);
     for (const [at, { name }] of ONLY_THEIRS.entries())
       await (how[at] === 'read' ? theirs.read(name) : restored(theirs, (item) => item.name === name));
-    const { rivals, kept } = await nights(history, [...COMMON, ...taken]);
+    const { rivals, kept } = await twoNights(history, [...COMMON, ...taken]);
     if (taken.length > 1) expect(rivals).toBe(0);
     else expect(kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
   });
@@ -58,7 +48,7 @@ it('keeps what was only fetched, and continues a snapshot whose items the app ha
 it('keeps them on a phone that has got its other items from the former phone', async () => {
   const { history, theirs } = await phoneWithRival(false);
   for (const { name } of ONLY_THEIRS) await theirs.read(name);
-  expect((await nights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
+  expect((await twoNights(history, COMMON)).kept).toEqual(expect.arrayContaining(namesOf(ONLY_THEIRS)));
 });
 
 it('makes no rival of a gained database that has grown', async () => {
@@ -67,7 +57,7 @@ it('makes no rival of a gained database that has grown', async () => {
   const history = site.device();
   await history.backup(COMMON);
   await restored(await history.open({ id }));
-  expect((await nights(history, [...COMMON, database(41)])).rivals).toBe(0);
+  expect((await twoNights(history, [...COMMON, database(41)])).rivals).toBe(0);
 });
 
 it('makes no rival on a new phone whose only item has changed altogether', async () => {
@@ -75,21 +65,57 @@ it('makes no rival on a new phone whose only item has changed altogether', async
   await site.device().backup([{ name: 'notes', data: noise(1, 100) }]);
   const history = site.device();
   await restored(await history.open());
-  expect((await nights(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
+  expect((await twoNights(history, [{ name: 'notes', data: noise(2, 100) }])).rivals).toBe(0);
 });
 
-it.each([
-  ['keeps a database that has shrunk', 50, 1],
-  ['continues one that has grown', 61, 0],
-])('after its own snapshot was pruned, a phone %s', async (_, chunks, rivals) => {
+describe("the phone's own last snapshot is unknown", () => {
+  /** The next phone has continued it, and the old phone has then fetched that snapshot. */
+  async function oldPhone(how: string) {
+    const site = new Site();
+    const [old, next] = [site.device(), site.device()];
+    await old.backup([database(45), ...COMMON]);
+    const { id } = await old.backup([database(50), ...COMMON]);
+    await restored(await next.open());
+    await next.backup([database(60), ...COMMON]);
+    if (how === 'pruned') await next.prune({ keep: 1 });
+    else site.flip(`${how === 'without a manifest' ? 'manifests' : 'snapshots'}/${id}`);
+    await restored(await old.open());
+    return old;
+  }
+
+  describe.each(['pruned', 'without a manifest', 'without a record'])('%s', (how) => {
+    it.each([55, 61])('a database of %i chunks takes the place of the other, which stays', async (chunks) => {
+      const night = await twoNights(await oldPhone(how), [database(chunks), ...COMMON]);
+      expect(night.isDefault).toBe(true);
+      expect(night.items).toContainEqual(expect.objectContaining({ name: 'db', bytes: 60 * 8192 }));
+    });
+  });
+
+  it('makes no rival if the restored items are as they were', async () => {
+    const night = await twoNights(await oldPhone('pruned'), [database(60), ...COMMON, ...ONLY_THEIRS]);
+    expect(night).toMatchObject({ isDefault: true, rivals: 0 });
+  });
+});
+
+it('makes no rival on a phone that catches up while its own last snapshot is there', async () => {
   const site = new Site();
   const [old, next] = [site.device(), site.device()];
   await old.backup([database(50)]);
   await restored(await next.open());
   await next.backup([database(60)]);
-  await next.prune({ keep: 1 });
   await restored(await old.open());
-  expect((await nights(old, [database(chunks)])).rivals).toBe(rivals);
+  expect(await twoNights(old, [database(61)])).toMatchObject({ isDefault: true, rivals: 0 });
+});
+
+it("keeps a rival through a merge in the guide's order, until the app replaces it", async () => {
+  const [site, state] = [new Site(), memoryTexts()];
+  const { id } = await site.device().backup([...COMMON, ...ONLY_THEIRS]);
+  const history = site.device({ state });
+  await restoreToFolder(await site.device({ state, stateName: 'export' }).open({ id }), newFolder());
+  const merged = [...COMMON, ...ONLY_THEIRS.slice(1)];
+  expect((await twoNights(history, merged)).kept).toContain(ONLY_THEIRS[0]!.name);
+  expect(await history.backup(merged, { replaces: [id] })).toMatchObject({ isDefault: true });
+  expect((await twoNights(history, merged)).kept).toEqual(namesOf(merged));
 });
 
 it("keeps a file that the app moves away in the guide's order, if it is killed before the second call", async () => {
@@ -100,7 +126,29 @@ it("keeps a file that the app moves away in the guide's order, if it is killed b
   const snapshot = await history.open();
   expect(namesOf((await restoreToFolder(snapshot, folder)).failed)).toEqual(['media-0']);
   renameSync(join(folder, 'media-0'), join(newFolder(), 'media-0'));
-  expect((await nights(history, items.slice(1))).kept).toContain('media-0');
+  expect((await twoNights(history, items.slice(1))).kept).toContain('media-0');
   expect((await restoreToFolder(await history.open(), folder)).failed).toEqual([]);
   expect(readFileSync(join(folder, 'media-0'))).toEqual(Buffer.from(items[0]!.data));
 });
+
+it.each([1, 4, 9])('keeps %i files that the app deletes after its state', async (count) => {
+  const site = new Site();
+  await site.device().backup(COMMON);
+  const withEmptyState = site.device({ state: memoryTexts() });
+  await withEmptyState.open();
+  const { kept } = await twoNights(withEmptyState, COMMON.slice(count));
+  expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
+});
+
+it.each([1, 4, 9])(
+  'keeps %i chosen files that the app deletes in "plan" before it is killed',
+  async (count) => {
+    const history = new Site().device();
+    await history.backup(COMMON);
+    const chosen = namesOf(COMMON.slice(0, count));
+    const killed = () => Promise.reject(new Error('cut'));
+    const only = ({ name }: { name: string }) => chosen.includes(name);
+    await expect((await history.open()).restore(killed, { only, plan: killed })).rejects.toThrow('cut');
+    expect((await twoNights(history, COMMON.slice(count))).kept).toEqual(expect.arrayContaining(chosen));
+  },
+);

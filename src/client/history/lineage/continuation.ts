@@ -13,6 +13,7 @@ import {
   judgeByLikeness,
   judgeBySources,
   type Origin,
+  type Past,
   staysSource,
   type Verdict,
   worst,
@@ -49,6 +50,9 @@ export type ReadManifest = (entry: Entry) => Promise<Manifest | undefined>;
 
 export const deviceOf = (setup: Setup, activity: Activity): string => setup.device ?? activity.device;
 
+const entryWith = (digest: string, entries: readonly Entry[]): Entry | undefined =>
+  entries.find(({ status, record }) => status === 'ok' && record?.digest === digest);
+
 /** The device's sources that the storage still has, the latest first. */
 export async function readSources(
   setup: Setup,
@@ -66,7 +70,7 @@ export async function readSources(
     return before?.status === 'ok' ? [{ ...source, id: before.id }] : [];
   });
   // Release 0.5 remembered only this.
-  const last = entries.find(({ status, record }) => status === 'ok' && record?.digest === own);
+  const last = entryWith(own, entries);
   if (last !== undefined && last.record?.content.lineage === undefined)
     sources.push({ id: last.id, isNew: false });
   return sources.reverse();
@@ -136,8 +140,9 @@ class Comparisons {
     return this.#next.leftOut.size > 0 || (isSmaller && (await this.#awaitsUnknownItems()));
   }
 
-  async originsOf(sources: readonly Source[], hasBackedUp: boolean): Promise<Origin[]> {
-    const origins: Omit<Origin, 'hadUnknownData'>[] = [];
+  /** @param own the digest of the device's last record, or empty */
+  async pastOf(sources: readonly Source[], own: string): Promise<Past> {
+    const origins: Origin[] = [];
     const isAnyPending = await this.#awaitsUnknownItems();
     for (const source of sources) {
       const difference = await (source.ranges ? this.with(source.id) : this.withNearest(source.id));
@@ -152,8 +157,9 @@ class Comparisons {
         isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
-    const hadUnknownData = hasBackedUp && origins.every(({ source }) => source.ranges !== undefined);
-    return origins.map((origin) => ({ ...origin, hadUnknownData }));
+    const last = entryWith(own, this.#catalogue.entries);
+    const isLastKnown = last !== undefined && (await this.with(last.id)) !== undefined;
+    return { origins, hadUnknownData: own !== '' && !isLastKnown };
   }
 
   /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
@@ -183,8 +189,9 @@ export async function findSnapshotSuccession(
   const { ancestry, expectedRivals } = catalogue;
   const compare = new Comparisons(catalogue, next, read);
   const sources = await readSources(setup, catalogue, next.sources);
-  const hasBackedUp = (await setup.state.read()).own !== '';
-  const origins = await compare.originsOf(sources, hasBackedUp);
+  const { own } = await setup.state.read();
+  const hasBackedUp = own !== '';
+  const past = await compare.pastOf(sources, own);
   const defaultId = ancestry.defaultId ?? ancestry.heads[0];
   const heads = ancestry.heads.filter(
     (id, at) => (at < LIMITS.compared || id === defaultId) && compare.mayContinue(id),
@@ -200,7 +207,7 @@ export async function findSnapshotSuccession(
     const atMost =
       (await compare.with(id)) || (isOwn && !(await compare.mayLack(id))) ? 'continues' : 'resembles';
     if (difference === undefined) return atMost;
-    const verdicts = [judgeBySources(difference, origins)];
+    const verdicts = [judgeBySources(difference, past)];
     if (!hasBackedUp || compare.entryOf(id)?.record?.content.lineage?.device === next.device)
       verdicts.push(judgeByLikeness(difference));
     // Even without a state, a process knows what it has not restored or could not read.
@@ -243,8 +250,8 @@ export async function findSnapshotSuccession(
       rivals: expected.slice(0, LIMITS.rivals),
     },
     rivals,
-    sources: origins
-      .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, origins))
+    sources: past.origins
+      .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, past))
       .map(({ source }) => judgedSource(source))
       .reverse(),
   };

@@ -9,11 +9,11 @@ import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, witho
 const LIMITS = { ranges: 2000, sources: 8 };
 
 /** Such a source keeps missing items from counting as deleted, so it must not be forgotten. */
-export const mayAwaitItems = ({ isRestoring, pending = [] }: Source): boolean =>
-  isRestoring === true || pending.length > 0;
+export const mayAwaitItems = ({ wholeRestore, pending = [] }: Source): boolean =>
+  wholeRestore === 'begun' || pending.length > 0;
 
 /** Stands in for the restores beyond the limit. No snapshot has its id, so all items are awaited. */
-const FORGOTTEN_RESTORE: Source = { id: '', isNew: true, ranges: [], isRestoring: true };
+const FORGOTTEN_RESTORE: Source = { id: '', isNew: true, ranges: [], wholeRestore: 'begun' };
 
 export function withSource(sources: readonly Source[], added: Source): readonly Source[] {
   const { id, isNew } = added;
@@ -43,7 +43,7 @@ export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((
   itemsIn(pending, manifest);
 
 /** What stays of a source once a backup has judged it. It awaits nothing. */
-export const judgedSource = ({ isRestoring: _, pending: __, restores: ___, ...source }: Source): Source => ({
+export const judgedSource = ({ wholeRestore: _, pending: __, restores: ___, ...source }: Source): Source => ({
   ...source,
   isNew: false,
 });
@@ -102,7 +102,7 @@ export class RestoredItems {
       ranges: [],
       pending: unionOf(pending, ranges),
       restores: restores + 1,
-      ...(isWhole && { isRestoring: true }),
+      ...(isWhole && { wholeRestore: 'begun' }),
     }));
   }
 
@@ -131,9 +131,10 @@ export class RestoredItems {
       const news = newsFor(known ?? {});
       const pending = supersetOf(news.pending, LIMITS.ranges);
       const missing = without(this.#all, unionOf(known?.ranges ?? [], news.ranges));
+      const source: Source = { id, isNew: true, ...news, pending };
       // Otherwise a prune of the snapshot would make all items awaited.
-      const finished = pending.length === 0 && missing.length === 0 && { isRestoring: false };
-      return { sources: withSource(sources, { id, isNew: true, ...news, pending, ...finished }) };
+      const isFinished = pending.length === 0 && missing.length === 0;
+      return { sources: withSource(sources, isFinished ? { ...source, wholeRestore: 'finished' } : source) };
     });
   }
 }

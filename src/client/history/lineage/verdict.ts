@@ -15,10 +15,15 @@ export interface Origin {
   readonly difference: Difference;
   /** With its own id. */
   readonly ancestors: ReadonlySet<string>;
-  /** The device has backed up before, but that snapshot is gone. So nothing tells what it had beside this source. */
-  readonly hadUnknownData: boolean;
   had(name: string): boolean;
   isPending(name: string): boolean;
+}
+
+/** What the device has had before the new snapshot. */
+export interface Past {
+  readonly origins: readonly Origin[];
+  /** It has backed up, but its last snapshot is pruned or damaged. So nothing tells what it had beside the origins. */
+  readonly hadUnknownData: boolean;
 }
 
 const VERDICTS: readonly Verdict[] = ['continues', 'resembles', 'differs'];
@@ -52,7 +57,8 @@ function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
   const isRestored = all.some((origin) => hasRestored(origin, name));
   return all.filter(
     ({ source, difference, isPending }) =>
-      isPending(name) || (source.isRestoring && !isRestored && difference.manifest.items.has(name)),
+      isPending(name) ||
+      (source.wholeRestore === 'begun' && !isRestored && difference.manifest.items.has(name)),
   );
 }
 
@@ -62,7 +68,8 @@ const hasRestored = ({ source, had }: Origin, name: string): boolean =>
 /** Only the lack of a whole restore keeps a backup from being the default, unless another snapshot has brought the item. */
 function judgeGone(name: string, all: readonly Origin[]): Verdict {
   const judge = (restore: Origin): Verdict =>
-    restore.source.isRestoring && !all.some((other) => other !== restore && hasRestored(other, name))
+    restore.source.wholeRestore === 'begun' &&
+    !all.some((other) => other !== restore && hasRestored(other, name))
       ? 'differs'
       : 'resembles';
   return worst(restoresAwaiting(name, all).map(judge));
@@ -71,7 +78,7 @@ function judgeGone(name: string, all: readonly Origin[]): Verdict {
 /** The app may have deleted the item to make room for that snapshot, whether or not the restore has finished. */
 const isDisplacedByRestore = (name: string, all: readonly Origin[]): boolean =>
   all.some(
-    ({ source, difference }) => source.isRestoring !== undefined && !difference.manifest.items.has(name),
+    ({ source, difference }) => source.wholeRestore !== undefined && !difference.manifest.items.has(name),
   );
 
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
@@ -113,50 +120,50 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
  * The SDK does not see where an app puts an item. If most of those that are new to the device miss its backup, the app
  * has only shown them, or put them into another folder.
  */
-function unusedItemsOf({ difference, had, hadUnknownData }: Origin, older: readonly Origin[]): string[] {
-  const gained = [...difference.manifest.items.keys()].filter(
+function unusedItemsOf({ difference, had }: Origin, { origins, hadUnknownData }: Past): string[] {
+  const { manifest, changes } = difference;
+  // Its own database, with other messages, would pass for the restored one after a day of use.
+  if (hadUnknownData) return [...changes.keys()].filter(had);
+  const older = origins.filter(({ source }) => !source.isNew);
+  const gained = [...manifest.items.keys()].filter(
     (name) => had(name) && !older.some((origin) => origin.had(name)),
   );
-  const gainedWith = (isMissing: (change: Change) => boolean): string[] =>
-    gained.filter((name) => {
-      const change = difference.changes.get(name);
-      return change !== undefined && (change.after === undefined || isMissing(change));
-    });
-  // Its own items would pass for gained ones, and outnumber the others.
-  if (hadUnknownData) return gainedWith(hasShrunk);
-  // Two devices can give one name to different items.
-  const missing = gainedWith(({ sharedBytes }) => older.length > 0 && sharedBytes === 0);
+  const missing = gained.filter((name) => {
+    const change = changes.get(name);
+    if (change === undefined) return false;
+    // Two devices can give one name to different items.
+    return change.after === undefined || (older.length > 0 && change.sharedBytes === 0);
+  });
   return 2 * missing.length > gained.length ? missing : [];
 }
 
-function hasUnusedItem({ changes }: Difference, all: readonly Origin[]): boolean {
-  const older = all.filter(({ source }) => !source.isNew);
-  return all
+const hasUnusedItem = ({ changes }: Difference, past: Past): boolean =>
+  past.origins
     .filter(({ source }) => source.isNew)
-    .some((origin) => unusedItemsOf(origin, older).some((name) => changes.has(name)));
-}
+    .some((origin) => unusedItemsOf(origin, past).some((name) => changes.has(name)));
 
 /** Each item must be unchanged, or have been on this device. */
-export function judgeBySources(earlier: Difference, origins: readonly Origin[]): Verdict {
+export function judgeBySources(earlier: Difference, past: Past): Verdict {
   if (losesMost(earlier)) return 'differs';
+  const { origins } = past;
   const judgeItem = (name: string): Verdict =>
     best(
       origins
         .filter(({ difference }) => haveSame(name, difference.manifest, earlier.manifest))
         .map((origin) => judgeChange(name, origin, origins)),
     );
-  const isInDoubt = hasUnusedItem(earlier, origins) || [...earlier.changes.values()].some(isReset);
+  const isInDoubt = hasUnusedItem(earlier, past) || [...earlier.changes.values()].some(isReset);
   const atMost = isInDoubt ? 'resembles' : 'continues';
   return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
 }
 
 /** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
-export const staysSource = (origin: Origin, all: readonly Origin[]): boolean =>
-  !hasUnusedItem(origin.difference, all) &&
+export const staysSource = (origin: Origin, past: Past): boolean =>
+  !hasUnusedItem(origin.difference, past) &&
   [...origin.difference.changes].every(([name, change]) => {
     const isLost =
       isReset(change) || (isMutable(change.before) && 2 * keptBytesOf(change) < change.before.bytes);
-    return !origin.had(name) || (!isLost && judgeChange(name, origin, all) === 'continues');
+    return !origin.had(name) || (!isLost && judgeChange(name, origin, past.origins) === 'continues');
   });
 
 /** Equal versions promise equal content, so the earlier one was wrong. A thief can have made it. */

@@ -1,0 +1,118 @@
+/**
+ * Generated days of several phones on which nobody deletes anything (docs/spec/history.md, "Unused items").
+ * The law: no export of another snapshot lets a prune remove a message or photo that was ever backed up.
+ */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import { type Given, noise, photo, restored, Site } from './site.ts';
+
+const PAGE_BYTES = 8192;
+const PAGES = 40;
+
+/** Each number is that of the step that made it. */
+interface Data {
+  readonly messages: readonly number[];
+  readonly photos: readonly number[];
+}
+
+/** As in SQLite, a message changes the header and one page. Some need a new page, and the others fill free room. */
+function databaseOf(messages: readonly number[]): Given {
+  const pages = Array.from({ length: PAGES }, (_, at) => `page ${at}`);
+  for (const message of messages) {
+    pages[0] += ` ${message}`;
+    if (message % 3 === 0) pages.push(`message ${message}`);
+    else pages[1 + (message % 4)] += ` ${message}`;
+  }
+  return { name: 'db', inPlace: true, data: Buffer.concat(pages.map((page) => noise(page, PAGE_BYTES))) };
+}
+
+class Household {
+  readonly #site = new Site();
+  /** By the id of a snapshot. */
+  readonly #backedUp = new Map<string, Data>();
+  readonly #phones = [0, 1, 2].map(() => {
+    const state = memoryTexts();
+    return {
+      history: this.#site.device({ state }),
+      exports: this.#site.device({ state, stateName: 'export' }),
+      // They got it from the same former phone.
+      data: { messages: [], photos: [100, 101, 102, 103] } as Data,
+      lastId: '',
+    };
+  });
+  exportsAfterOwnPrune = 0;
+
+  async perform({ act, phone: number, snapshot }: Step, stepNumber: number): Promise<void> {
+    const phone = this.#phones[number]!;
+    const { messages, photos } = phone.data;
+    const ids = await this.#ids();
+    const id = ids[snapshot % ids.length];
+    if (act === 'write') phone.data = { photos, messages: [...messages, stepNumber] };
+    else if (act === 'take a photo') phone.data = { messages, photos: [...photos, stepNumber] };
+    else if (act === 'night') {
+      const items = [databaseOf(messages), ...photos.map((seed) => photo(seed, 100))];
+      phone.lastId = (await phone.history.backup(items)).id;
+      this.#backedUp.set(phone.lastId, phone.data);
+      await phone.history.prune({ keep: 1, keepRivals: 100 });
+    } else if (id === undefined) return;
+    else if (act === 'restore') {
+      await restored(await phone.history.open({ id }));
+      phone.data = this.#backedUp.get(id)!;
+    } else if (act === 'export under another name') await restored(await phone.exports.open({ id }));
+    else if (phone.lastId !== '') {
+      await restored(await phone.history.open({ id }));
+      if (!ids.includes(phone.lastId)) this.exportsAfterOwnPrune++;
+    }
+  }
+
+  async lost(): Promise<number[]> {
+    const numbersIn = ({ messages, photos }: Data) => [...messages, ...photos];
+    const kept = new Set((await this.#ids()).flatMap((id) => numbersIn(this.#backedUp.get(id)!)));
+    return [...this.#backedUp.values()].flatMap(numbersIn).filter((number) => !kept.has(number));
+  }
+
+  async #ids(): Promise<string[]> {
+    return (await this.#site.device().list()).map(({ id }) => id);
+  }
+}
+
+const ACTS = ['write', 'take a photo', 'night', 'restore', 'export', 'export under another name'] as const;
+interface Step {
+  readonly act: (typeof ACTS)[number];
+  readonly phone: number;
+  readonly snapshot: number;
+}
+
+/** A phone's turn. It often begins with a restore or an export, and often ends with a night. */
+const turn = fc
+  .record({
+    phone: fc.constantFrom(0, 0, 1, 1, 2),
+    snapshot: fc.constantFrom(0, 0, 0, 1, 2),
+    first: fc.constantFrom('restore', 'restore', 'export', 'export', ...ACTS),
+    middle: fc.array(fc.constantFrom('write', 'write', ...ACTS), { maxLength: 2 }),
+    last: fc.constantFrom('night', 'night', 'night', 'write'),
+  })
+  .map(({ phone, snapshot, first, middle, last }) =>
+    [first, ...middle, last].map((act, at): Step => ({ act, phone, snapshot: snapshot * (at + 1) })),
+  );
+
+/** The person moves to a second phone, and the first stays in use. */
+const OPENING: Step[] = [
+  { act: 'night', phone: 0, snapshot: 0 },
+  { act: 'restore', phone: 1, snapshot: 0 },
+  { act: 'write', phone: 1, snapshot: 0 },
+  { act: 'night', phone: 1, snapshot: 0 },
+];
+
+it('keeps all that was backed up, whatever the phones export', { timeout: 300_000 }, async () => {
+  let exportsAfterOwnPrune = 0;
+  const law = fc.asyncProperty(fc.array(turn, { minLength: 2, maxLength: 5 }), async (turns) => {
+    const household = new Household();
+    for (const [at, step] of [...OPENING, ...turns.flat()].entries()) await household.perform(step, at);
+    expect(await household.lost()).toEqual([]);
+    exportsAfterOwnPrune += household.exportsAfterOwnPrune;
+  });
+  await fc.assert(law, { seed: 81, numRuns: 100 });
+  expect(exportsAfterOwnPrune).toBeGreaterThan(20);
+});
