@@ -42,11 +42,11 @@ x-core: &core
   healthcheck:
     disable: true
 
+# Each depends on its core, so that it stops first. A server whose core ends before it exits with an error,
+# and Podman 4.3 then restarts it in the middle of "down".
 x-server: &server
   <<: *program
   user: "10002:10002"
-  depends_on:
-    users: { condition: service_completed_successfully }
 
 services:
   # Gives each store to the servers' user, and writes node-N/shared. It runs to its end before the nodes start.
@@ -75,6 +75,7 @@ services:
 
   node-1:
     <<: *server
+    depends_on: [core-1]
     command: ["node", "server", "--config", "${PWD}/.holdfast/node-1/shared/node.json"]
     volumes:
       - ./.holdfast/node-1/shared:${PWD}/.holdfast/node-1/shared:ro
@@ -93,6 +94,7 @@ services:
 
   node-2:
     <<: *server
+    depends_on: [core-2]
     command: ["node", "server", "--config", "${PWD}/.holdfast/node-2/shared/node.json"]
     volumes:
       - ./.holdfast/node-2/shared:${PWD}/.holdfast/node-2/shared:ro
@@ -111,6 +113,7 @@ services:
 
   node-3:
     <<: *server
+    depends_on: [core-3]
     command: ["node", "server", "--config", "${PWD}/.holdfast/node-3/shared/node.json"]
     volumes:
       - ./.holdfast/node-3/shared:${PWD}/.holdfast/node-3/shared:ro
@@ -129,6 +132,7 @@ services:
 
   node-4:
     <<: *server
+    depends_on: [core-4]
     command: ["node", "server", "--config", "${PWD}/.holdfast/node-4/shared/node.json"]
     volumes:
       - ./.holdfast/node-4/shared:${PWD}/.holdfast/node-4/shared:ro
@@ -147,6 +151,7 @@ services:
 
   node-5:
     <<: *server
+    depends_on: [core-5]
     command: ["node", "server", "--config", "${PWD}/.holdfast/node-5/shared/node.json"]
     volumes:
       - ./.holdfast/node-5/shared:${PWD}/.holdfast/node-5/shared:ro

@@ -33,6 +33,8 @@ x-core: &core
   user: "10001:10001"
   command: [node, core, --config, /shared/node.json]
 
+# Each depends on its core, so that it stops first. A server whose core ends before it exits with an error,
+# and Podman 4.3 then restarts it in the middle of "down".
 x-server: &server
   <<: *program
   attach: false
@@ -112,6 +114,7 @@ services:
     volumes: ["core-1:/fleet/node-1", "shared-1:/shared"]
   node-1:
     <<: *server
+    depends_on: [core-1]
     volumes: ["store-1:/fleet/node-1/data", "shared-1:/shared:ro"]
 
   core-2:
@@ -120,6 +123,7 @@ services:
     volumes: ["core-2:/fleet/node-2", "shared-2:/shared"]
   node-2:
     <<: *server
+    depends_on: [core-2]
     volumes: ["store-2:/fleet/node-2/data", "shared-2:/shared:ro"]
 
   core-3:
@@ -128,6 +132,7 @@ services:
     volumes: ["core-3:/fleet/node-3", "shared-3:/shared"]
   node-3:
     <<: *server
+    depends_on: [core-3]
     volumes: ["store-3:/fleet/node-3/data", "shared-3:/shared:ro"]
 
   core-4:
@@ -136,6 +141,7 @@ services:
     volumes: ["core-4:/fleet/node-4", "shared-4:/shared"]
   node-4:
     <<: *server
+    depends_on: [core-4]
     volumes: ["store-4:/fleet/node-4/data", "shared-4:/shared:ro"]
 
   core-5:
@@ -144,6 +150,7 @@ services:
     volumes: ["core-5:/fleet/node-5", "shared-5:/shared"]
   node-5:
     <<: *server
+    depends_on: [core-5]
     volumes: ["store-5:/fleet/node-5/data", "shared-5:/shared:ro"]
 
 volumes:

@@ -38,7 +38,10 @@ const service = v.strictObject({
   cap_add: v.optional(v.array(v.string())),
   working_dir: v.optional(v.string()),
   depends_on: v.optional(
-    v.strictObject({ users: v.strictObject({ condition: v.literal('service_completed_successfully') }) }),
+    v.union([
+      v.strictObject({ users: v.strictObject({ condition: v.literal('service_completed_successfully') }) }),
+      v.array(v.string()),
+    ]),
   ),
   security_opt: v.strictTuple([v.literal('no-new-privileges:true')]),
   restart: v.string(),
@@ -138,10 +141,9 @@ describe.each(nodes)('%s', (name) => {
     const started = (part: string) => ({
       image: 'holdfast',
       command: ['node', part, '--config', shared],
-      depends_on: { users: {} },
     });
-    expect(core).toMatchObject({ ...started('core'), user: USER });
-    expect(server).toMatchObject({ ...started('server'), user: '10002:10002' });
+    expect(core).toMatchObject({ ...started('core'), user: USER, depends_on: { users: {} } });
+    expect(server).toMatchObject({ ...started('server'), user: '10002:10002', depends_on: [coreOf(name)] });
     expect([core.environment, server.environment]).toEqual([memberOf(name).environment, {}]);
     expect([core.cap_add, server.cap_add]).toEqual([undefined, undefined]);
     expect(volumesOf(core)).toEqual([mount(own, true), mount(join(own, 'tokens'), true)]);

@@ -14,6 +14,7 @@ const COMPOSE = join(ROOT, 'node_modules/.conda/bin/docker-compose');
 
 interface Service {
   readonly user: string;
+  readonly depends_on?: object;
   readonly cap_add?: readonly string[];
   readonly ports?: readonly { host_ip: string; published: string; target: number }[];
   readonly volumes: readonly { type: string; source: string; read_only?: true }[];
@@ -34,6 +35,14 @@ describe.runIf(existsSync(COMPOSE))('compose.yaml', () => {
     const env = { HOLDFAST_USER: '1000:1000', HOLDFAST_TOKENS: '../tokens', PWD: ROOT };
     expect(servicesOf('compose.yaml', env)).toEqual(servicesOf('compose.fleet-on-host.yaml', env));
   });
+
+  it.each(['compose.fleet.yaml', 'compose.fleet-on-host.yaml'])(
+    '%s stops each server before its core',
+    (file) => {
+      const services = servicesOf(file, { HOLDFAST_USER: '1000:1000', PWD: ROOT });
+      for (const n of [1, 2, 3, 4, 5]) expect(services[`node-${n}`]?.depends_on).toHaveProperty(`core-${n}`);
+    },
+  );
 
   it('publishes only the ports for clients, and only on loopback', async () => {
     const { nodes, accountsPort, vaultPagePort } = await chooseParameters(5, 'pinned', 18_400);
