@@ -31,6 +31,10 @@ export interface Source {
   readonly restores?: number;
   /** How many calls of `open` have begun since, and not returned. */
   readonly unfinishedOpens?: number;
+  /** Of a snapshot of its own: those that it continues, the nearest first. They stand in if its record is damaged. */
+  readonly continues?: readonly string[];
+  /** Of a snapshot of its own: no restore or read has gone on since its backup began. */
+  readonly isAfterRestores?: boolean;
 }
 
 /** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
@@ -62,6 +66,8 @@ const activity: v.Schema<Activity> = v.object({
       pending: v.exactOptional(v.array(v.int(0))),
       restores: v.exactOptional(v.int(0)),
       unfinishedOpens: v.exactOptional(v.int(0)),
+      continues: v.exactOptional(texts),
+      isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),
   abandoned: texts,

@@ -171,12 +171,13 @@ export function snapshotOf(
     async restore(write, { only = () => true, offset, plan, confirm, ...options } = {}) {
       const chosen = items.filter(only);
       const names = chosen.map(({ name }) => name);
-      await restored.begin(names);
       try {
-        const wanted = plan
-          ? Array.from(await plan(chosen), ([name, from]) => find(name, from))
-          : chosen.map((item) => find(item.name, offset?.(item)));
-        const failed = await download(wanted, write, { confirm, ...options });
+        const failed = await restored.whileRestoring(names, async () => {
+          const wanted = plan
+            ? Array.from(await plan(chosen), ([name, from]) => find(name, from))
+            : chosen.map((item) => find(item.name, offset?.(item)));
+          return download(wanted, write, { confirm, ...options });
+        });
         return { failed, ...(rivals.length > 0 && { rivals }) };
       } finally {
         forgetComparisons(names);

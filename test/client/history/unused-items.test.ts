@@ -140,15 +140,36 @@ it.each([1, 4, 9])('keeps %i files that the app deletes after its state', async 
   expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
 });
 
-it.each([1, 4, 9])(
-  'keeps %i chosen files that the app deletes in "plan" before it is killed',
-  async (count) => {
-    const history = new Site().device();
-    await history.backup(COMMON);
-    const chosen = namesOf(COMMON.slice(0, count));
-    const killed = () => Promise.reject(new Error('cut'));
-    const only = ({ name }: { name: string }) => chosen.includes(name);
-    await expect((await history.open()).restore(killed, { only, plan: killed })).rejects.toThrow('cut');
-    expect((await twoNights(history, COMMON.slice(count))).kept).toEqual(expect.arrayContaining(chosen));
-  },
-);
+it('keeps the chosen files that the app deletes in "plan", whatever backups run before it is done', async () => {
+  const story = fc.record({
+    deleted: fc.subarray(namesOf(COMMON), { minLength: 1, maxLength: 4 }),
+    isWhole: fc.boolean(),
+    backupsInPlan: fc.nat(2),
+    // The app still lists the deleted files.
+    nightsUnreadable: fc.nat(2),
+    format: fc.constantFrom(1, 2),
+  });
+  const law = fc.asyncProperty(
+    story,
+    async ({ deleted, isWhole, backupsInPlan, nightsUnreadable, format }) => {
+      const history = new Site().device({ format });
+      const killed = () => Promise.reject(new Error('cut'));
+      const isDeleted = ({ name }: { name: string }) => deleted.includes(name);
+      await history.backup(COMMON);
+      const plan = async () => {
+        for (let count = 0; count < backupsInPlan; count++) await history.backup(COMMON);
+        return killed();
+      };
+      const only = isWhole ? () => true : isDeleted;
+      await expect((await history.open()).restore(killed, { only, plan })).rejects.toThrow('cut');
+      const listed = COMMON.map((item) => (isDeleted(item) ? { ...item, version: '2', data: killed } : item));
+      for (let count = 0; count < nightsUnreadable; count++) {
+        await history.backup([...listed].reverse(), { skipUnreadable: true });
+        await history.prune({ keep: 1 });
+      }
+      const rest = COMMON.filter((item) => !isDeleted(item));
+      expect((await twoNights(history, rest)).kept).toEqual(expect.arrayContaining(deleted));
+    },
+  );
+  await fc.assert(law, { seed: 81, numRuns: 40 });
+});

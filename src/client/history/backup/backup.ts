@@ -5,6 +5,7 @@ import { isCheckDue } from '../check-progress.ts';
 import { isObjectId } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { isLockedOut, requireCurrentKey } from '../key-check.ts';
+import { isBeingRestored } from '../lineage/sources.ts';
 import type { Session } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -24,6 +25,7 @@ export async function backUp(
     fail('malformed', '"replaces" must be a list of ids of snapshots');
   // What a restore brings from now on is not among the items, although nobody has deleted it.
   const restored = (await session.setup.activity.read()).sources.filter(({ isNew }) => isNew);
+  const beingRestored = restored.filter(isBeingRestored);
   const keyChecked = await requireCurrentKey(session);
   const lockedOut = keyChecked && (await isLockedOut(session));
   let items = await collect(given, session.setup.format);
@@ -47,7 +49,7 @@ export async function backUp(
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
       const published = await session.withRetries(() =>
-        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, restored }),
+        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, restored, beingRestored }),
       );
       if (published === undefined) continue;
       await checkpoints.discard();

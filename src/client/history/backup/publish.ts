@@ -10,7 +10,7 @@ import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
 import { deviceOf, findSnapshotSuccession } from '../lineage/continuation.ts';
-import { mayAwaitItems, withRestoresSince, withSource } from '../lineage/sources.ts';
+import { mayAwaitItems, sourceAwaiting, withRestoresSince, withSource } from '../lineage/sources.ts';
 import { ManifestReader } from '../manifest-reader.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf, unlessDamaged } from '../session.ts';
@@ -22,6 +22,8 @@ interface Draft extends Uploaded {
   readonly replaces: readonly string[];
   /** The new sources when the backup began. */
   readonly restored: readonly Source[];
+  /** Those of them whose restore was running. It may yet delete files that this backup has, so it is judged again. */
+  readonly beingRestored: readonly Source[];
 }
 
 export interface Published {
@@ -44,9 +46,11 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   const { keys } = catalogue;
   const now = (await activity.read()).sources;
   const older = now.filter(({ isNew }) => !isNew);
-  const judged = new Set([...older, ...draft.restored].map(identityOf));
+  const ended = draft.restored.filter((source) => !draft.beingRestored.includes(source));
+  const judged = new Set([...older, ...ended].map(identityOf));
+  const isJudged = (source: Source): boolean => judged.has(identityOf(source));
   const known = [...older, ...withRestoresSince(draft.restored, now)];
-  const { items, bytes, lineage, rivals, sources } = await relate(session, catalogue, draft, known);
+  const { items, bytes, lineage, rivals, sources, awaited } = await relate(session, catalogue, draft, known);
   const id = keys.current.newId(nextSequence(catalogue));
   const digest = await writeDocument(session, MANIFEST, id, encodeRoot(root));
 
@@ -72,14 +76,14 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   });
   await refuseReplacedKey(session);
   // The record may arrive although this call never learns it.
-  const own: Source = { id, isNew: false };
+  const own: Source = { id, isNew: false, continues: lineage.continues };
   await activity.update((before) => ({
     sources: [
       ...before.sources.filter(
         (source) =>
           catalogue.records.has(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
       ),
-      own,
+      { ...own, isAfterRestores: before.sources.filter(({ isNew }) => isNew).every(isJudged) },
     ],
   }));
   const ownDigest = await writeDocument(session, RECORD, id, record).catch(async (error) => {
@@ -90,8 +94,9 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   await state.update(({ seen }) => ({ own: ownDigest, seen: union(seen, [id]) }));
   if (!(await isSafe(session, id))) return undefined;
   await activity.update((before) => {
-    const meanwhile = before.sources.filter((source) => !judged.has(identityOf(source)));
-    return { sources: [...sources, ...meanwhile, own].reduce(withSource, []), isCompacting: false };
+    const meanwhile = before.sources.filter((source) => !isJudged(source));
+    const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
+    return { sources: [...sources, ...meanwhile, own, ...waits].reduce(withSource, []), isCompacting: false };
   });
   return { id, isDefault: lineage.isDefault, rivals, catalogue: { ...catalogue, inventory } };
 }
@@ -113,6 +118,7 @@ async function relate(
     ...size,
     manifest,
     leftOut,
+    unreadable: new Set(skipped.map(({ name }) => name)),
     replaces,
     sources,
     device: deviceOf(setup, await setup.activity.read()),

@@ -9,6 +9,7 @@ import { type Difference, differenceOf } from './difference.ts';
 import { itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
 import {
   best,
+  isAwaited,
   judgeByContent,
   judgeByLikeness,
   judgeBySources,
@@ -30,12 +31,14 @@ export interface Candidate {
   readonly device: string;
   /** Items that are absent because they could not be read. The person has not deleted them. */
   readonly leftOut: ReadonlySet<string>;
+  /** Those, and the items that keep their last copy. */
+  readonly unreadable: ReadonlySet<string>;
   readonly replaces: readonly string[];
   readonly sources: readonly Source[];
 }
 
-const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
-  [name, ...foldersOf(name)].some((path) => leftOut.has(path));
+const isAmong = (paths: ReadonlySet<string>, name: string): boolean =>
+  [name, ...foldersOf(name)].some((path) => paths.has(path));
 
 export interface SnapshotSuccession {
   readonly lineage: Lineage;
@@ -43,6 +46,8 @@ export interface SnapshotSuccession {
   readonly rivals: readonly string[];
   /** What stays a source beside it. */
   readonly sources: readonly Source[];
+  /** Awaited items of which it has only the last copy. The device may still lack them. */
+  readonly awaited: ReadonlySet<string>;
 }
 
 /** Gives undefined for a damaged one. */
@@ -60,14 +65,12 @@ export async function readSources(
   known?: readonly Source[],
 ): Promise<Source[]> {
   const { own } = await setup.state.read();
-  const activity = await setup.activity.read();
-  const isOwn = ({ record }: Entry): boolean => record?.content.lineage?.device === deviceOf(setup, activity);
-  const sources = (known ?? activity.sources).flatMap((source) => {
-    const at = entries.findIndex(({ id }) => id === source.id);
-    if (entries[at]?.status === 'ok') return [source];
-    // With the record of its last snapshot, the storage has lost the link to the one before.
-    const before = at >= 0 && source.ranges === undefined ? entries.slice(at).find(isOwn) : undefined;
-    return before?.status === 'ok' ? [{ ...source, id: before.id }] : [];
+  const statusOf = (id: string): Entry['status'] | undefined =>
+    entries.find((entry) => entry.id === id)?.status;
+  const sources = (known ?? (await setup.activity.read()).sources).flatMap((source) => {
+    const standIns = statusOf(source.id) === undefined ? [] : (source.continues ?? []);
+    const id = [source.id, ...standIns].find((one) => statusOf(one) === 'ok');
+    return id === undefined ? [] : [{ ...source, id }];
   });
   // Release 0.5 remembered only this.
   const last = entryWith(own, entries);
@@ -153,13 +156,29 @@ class Comparisons {
         source,
         difference,
         ancestors,
-        had: (name) => has(name) && !isLeftOut(this.#next, name),
+        had: (name) => has(name) && !isAmong(this.#next.leftOut, name),
         isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
-    const last = entryWith(own, this.#catalogue.entries);
-    const isLastKnown = last !== undefined && (await this.with(last.id)) !== undefined;
-    return { origins, hadUnknownData: own !== '' && !isLastKnown };
+    return { origins, hadUnknownData: own !== '' && !(await this.#opensLast(own)) };
+  }
+
+  /** Whether the device's last snapshot opens. A backup that was cut may have made one after `own`. */
+  async #opensLast(own: string): Promise<boolean> {
+    const tried = this.#next.sources.filter(({ ranges }) => ranges === undefined).slice(-1)[0];
+    for (const last of [tried, entryWith(own, this.#catalogue.entries)])
+      if (last !== undefined && (await this.with(last.id))) return true;
+    return false;
+  }
+
+  /** The app has not meant to give up an item that it has listed, such as one that it has merged from this snapshot. */
+  async lacksUnreadable(id: string): Promise<boolean> {
+    const { unreadable } = this.#next;
+    if (unreadable.size === 0) return false;
+    const difference = await this.with(id);
+    return (
+      difference === undefined || [...difference.changes.keys()].some((name) => isAmong(unreadable, name))
+    );
   }
 
   /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
@@ -199,7 +218,7 @@ export async function findSnapshotSuccession(
   const closest = setup.hasState || hasBackedUp ? undefined : await compare.closest(heads);
 
   async function judge(id: string): Promise<Verdict> {
-    if (next.replaces.includes(id)) return 'continues';
+    if (next.replaces.includes(id)) return (await compare.lacksUnreadable(id)) ? 'resembles' : 'continues';
     if (!compare.mayContinue(id)) return 'differs';
     const difference = await compare.withNearest(id);
     const source = sources.find((known) => known.id === id);
@@ -212,7 +231,7 @@ export async function findSnapshotSuccession(
       verdicts.push(judgeByLikeness(difference));
     // Even without a state, a process knows what it has not restored or could not read.
     const lacksKnowingly = [...difference.changes].some(
-      ([name, { after }]) => !after && (source || isLeftOut(next, name)),
+      ([name, { after }]) => !after && (source || isAmong(next.leftOut, name)),
     );
     if (id === closest && !lacksKnowingly) verdicts.push(judgeByContent(difference));
     return worst([best(verdicts), atMost]);
@@ -254,5 +273,8 @@ export async function findSnapshotSuccession(
       .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, past))
       .map(({ source }) => judgedSource(source))
       .reverse(),
+    awaited: new Set(
+      [...next.unreadable].filter((name) => next.manifest.items.has(name) && isAwaited(name, past)),
+    ),
   };
 }

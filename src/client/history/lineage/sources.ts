@@ -73,6 +73,18 @@ export async function whileOpening<T>({ activity }: Setup, open: () => Promise<T
   return opened;
 }
 
+/** Only this process can tell a restore that runs from one that was killed. */
+const runningRestores = new Set<{ readonly id: string }>();
+
+export const isBeingRestored = ({ id }: Source): boolean =>
+  [...runningRestores].some((restore) => restore.id === id);
+
+/** Makes the device await these items of its new snapshot. */
+export function sourceAwaiting(id: string, { items }: Manifest, names: ReadonlySet<string>): Source {
+  const positions = [...items.keys()].flatMap((name, at) => (names.has(name) ? [at] : []));
+  return { id, isNew: true, ranges: [], pending: supersetOf(rangesOf(positions), LIMITS.ranges) };
+}
+
 type News = Partial<Source> & Required<Pick<Source, 'ranges' | 'pending'>>;
 
 export class RestoredItems {
@@ -93,8 +105,19 @@ export class RestoredItems {
     this.#isPartial = manifest.items.size !== count;
   }
 
+  async whileRestoring<T>(chosen: readonly string[], restore: () => Promise<T>): Promise<T> {
+    const running = { id: this.#id };
+    runningRestores.add(running);
+    try {
+      await this.#begin(chosen);
+      return await restore();
+    } finally {
+      runningRestores.delete(running);
+    }
+  }
+
   /** Comes before the app compares its files, which can take minutes, because the process may be killed. */
-  async begin(chosen: readonly string[]): Promise<void> {
+  async #begin(chosen: readonly string[]): Promise<void> {
     if (chosen.length === 0) return;
     const ranges = this.#isPartial ? this.#all : this.#rangesOf(chosen);
     const isWhole = this.#isWhole(chosen);
@@ -134,7 +157,8 @@ export class RestoredItems {
       const source: Source = { id, isNew: true, ...news, pending };
       // Otherwise a prune of the snapshot would make all items awaited.
       const isFinished = pending.length === 0 && missing.length === 0;
-      return { sources: withSource(sources, isFinished ? { ...source, wholeRestore: 'finished' } : source) };
+      const earlier = sources.map(({ isAfterRestores: _, ...other }) => other);
+      return { sources: withSource(earlier, isFinished ? { ...source, wholeRestore: 'finished' } : source) };
     });
   }
 }

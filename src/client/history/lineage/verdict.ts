@@ -62,6 +62,9 @@ function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
   );
 }
 
+export const isAwaited = (name: string, { origins }: Past): boolean =>
+  restoresAwaiting(name, origins).length > 0;
+
 const hasRestored = ({ source, had }: Origin, name: string): boolean =>
   source.ranges !== undefined && had(name);
 
@@ -81,15 +84,27 @@ const isDisplacedByRestore = (name: string, all: readonly Origin[]): boolean =>
     ({ source, difference }) => source.wholeRestore !== undefined && !difference.manifest.items.has(name),
   );
 
+/** The person may have deleted the device's earlier item of that name, and never have used the restored one. */
+const hadOtherContent = (name: string, { difference }: Origin, all: readonly Origin[]): boolean =>
+  all.some(
+    (other) =>
+      !other.source.isNew &&
+      other.had(name) &&
+      !haveSame(name, difference.manifest, other.difference.manifest),
+  );
+
 /** Whether the app made this change to the origin's item, and not to another item of that name that it had. */
 function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verdict {
   const change = origin.difference.changes.get(name);
   if (!origin.had(name)) return 'differs';
   if (change === undefined) return 'continues';
-  const { isNew, id, unfinishedOpens = 0 } = origin.source;
+  const { isNew, id, isAfterRestores, unfinishedOpens = 0 } = origin.source;
   if (change.after === undefined) {
     const mayBeAwaited = unfinishedOpens > 0 && !all.some((other) => hasRestored(other, name));
-    const isInDoubt = mayBeAwaited || isDisplacedByRestore(name, all);
+    const isInDoubt =
+      mayBeAwaited ||
+      (!isAfterRestores && isDisplacedByRestore(name, all)) ||
+      (isNew && hadOtherContent(name, origin, all));
     return worst([judgeGone(name, all), isInDoubt ? 'resembles' : 'continues']);
   }
   const inDoubt = hasShrunk(change) ? 'differs' : 'resembles';
@@ -100,10 +115,10 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
     const lead =
       change.sharedBytes - (other.difference.changes.get(name)?.sharedBytes ?? Number.POSITIVE_INFINITY);
     const isLater = origin.ancestors.has(other.source.id);
-    if (lead > 0 || (lead === 0 && isLater && !isNew)) return 'continues';
-    if (lead === 0) return inDoubt;
+    if (lead > 0 || (lead === 0 && isLater && isAfterRestores)) return 'continues';
     // The person has gone back to an earlier snapshot.
-    return isLater && other.source.isNew ? 'resembles' : 'differs';
+    if (isLater && other.source.isNew) return 'resembles';
+    return lead === 0 ? inDoubt : 'differs';
   });
   // The app may have read the item only to show it.
   if (isNew && (isRewritten(change) || isReset(change))) verdicts.push(inDoubt);
@@ -132,7 +147,7 @@ function unusedItemsOf({ difference, had }: Origin, { origins, hadUnknownData }:
     const change = changes.get(name);
     if (change === undefined) return false;
     // Two devices can give one name to different items.
-    return change.after === undefined || (older.length > 0 && change.sharedBytes === 0);
+    return change.after === undefined || (older.length > 0 && 2 * change.sharedBytes <= change.before.bytes);
   });
   return 2 * missing.length > gained.length ? missing : [];
 }
