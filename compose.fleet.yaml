@@ -21,6 +21,8 @@ x-program: &program
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   restart: on-failure
+  # Without it, Podman 4.3 kills at once.
+  stop_grace_period: 20s
   ulimits:
     core: 0
   healthcheck:

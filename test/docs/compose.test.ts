@@ -125,6 +125,12 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     expect(await shell.type(`${on('new')} restore <<<830947 && ${on('new')} show`)).toContain('Hello');
   });
 
+  test('every server and core ends by itself at a stop', async () => {
+    await shell.type('docker compose stop');
+    const names = 'holdfast-{core,node}-{1..5}-1';
+    expect(await shell.type(`docker inspect --format '{{.State.ExitCode}}' ${names}`)).toBe('0\n'.repeat(10));
+  });
+
   test('after down and up the command restores, also with a dead core', async () => {
     await shell.type('docker compose down');
     await up();

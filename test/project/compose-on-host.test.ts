@@ -45,6 +45,7 @@ const service = v.strictObject({
   ),
   security_opt: v.strictTuple([v.literal('no-new-privileges:true')]),
   restart: v.string(),
+  stop_grace_period: v.string(),
   ports: v.optional(v.array(v.string())),
   ulimits: v.strictObject({ core: v.literal(0) }),
   entrypoint: v.optional(v.array(v.string())),

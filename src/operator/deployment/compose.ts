@@ -37,6 +37,8 @@ function nodeService(part: 'core' | 'server', node: ContainerNode) {
   return {
     command: ['node', part, '--config', '/etc/holdfast/node.json'],
     ...EVERY_SERVICE,
+    // Without it, Podman 4.3 kills at once, and a running guess is counted but not answered.
+    stop_grace_period: '60s',
     ...(!hasOldImage(node) && { labels: { 'holdfast.settings': settingsDigests(node.etc)[part] } }),
   };
 }
