@@ -27,13 +27,13 @@ export interface Source {
   readonly wholeRestore?: 'begun' | 'finished';
   /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
   readonly pending?: Ranges;
-  /** How many restores of it have begun. By this a running backup notices a repeat that changes nothing else. */
+  /** Rises when a restore of it begins, or a mutable item has come. By this a running backup notices a repeat. */
   readonly restores?: number;
   /** How many calls of `open` have begun since, and not returned. */
   readonly unfinishedOpens?: number;
-  /** Of a snapshot of its own: those that it continues, the nearest first. They stand in if its record is damaged. */
-  readonly continues?: readonly string[];
-  /** Of a snapshot of its own: no restore or read has gone on since its backup began. */
+  /** Of a snapshot of its own: the newest that it continues without `replaces`. They are sources if its record is damaged. */
+  readonly standIns?: readonly string[];
+  /** Of a snapshot of its own: no source's `restores` has risen since its backup began. */
   readonly isAfterRestores?: boolean;
 }
 
@@ -66,7 +66,7 @@ const activity: v.Schema<Activity> = v.object({
       pending: v.exactOptional(v.array(v.int(0))),
       restores: v.exactOptional(v.int(0)),
       unfinishedOpens: v.exactOptional(v.int(0)),
-      continues: v.exactOptional(texts),
+      standIns: v.exactOptional(texts),
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),

@@ -100,7 +100,7 @@ export interface SnapshotOptions extends HistoryCallOptions {
 export interface BackupOptions extends HistoryCallOptions {
   /** An item that cannot be read keeps its last copy, and does not fail the backup. */
   readonly skipUnreadable?: boolean;
-  /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire. */
+  /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire, unless an item was skipped. */
   readonly replaces?: readonly string[];
 }
 

@@ -1,40 +1,16 @@
 /** Which data a device takes for its own after damage, cut backups and restores (docs/spec/history.md, "Lineage"). */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { twoNights } from './nights.ts';
-import { database, digestOf, type Given, noise, photo, photos, restored, Site } from './site.ts';
+import { newFolder } from './samples.ts';
+import { database, type Given, noise, photo, photos, restored, Site } from './site.ts';
+import { day, deviceWithCuts, isKept, killed, NO_RIVAL, pages } from './stories.ts';
 
 const COMMON = photos(10, 100);
-const killed = () => Promise.reject(new Error('cut'));
-
-/** A large database that begins with these pages. */
-function pages(...first: string[]): Given {
-  const texts = [...first, ...Array.from({ length: 40 }, (_, at) => `page ${at}`)];
-  return { name: 'db', inPlace: true, data: Buffer.concat(texts.map((text) => noise(text, 8192))) };
-}
-
-async function isKept(site: Site, { name, data }: Given): Promise<boolean> {
-  for (const { id } of await site.device().list())
-    if ((await site.restored(id))[name] === digestOf(data)) return true;
-  return false;
-}
-
-/** A device whose backup can be cut after its record has arrived, and before it learns that. */
-function deviceWithCuts(site: Site) {
-  let cut: AbortController | undefined;
-  const put: typeof site.storage.put = async (name, bytes, call) => {
-    await site.storage.put(name, bytes, call);
-    if (cut === undefined || !name.startsWith('snapshots/')) return;
-    cut.abort();
-    await killed();
-  };
-  const history = site.device({ storage: { ...site.storage, put } });
-  async function cutBackup(items: readonly Given[]) {
-    cut = new AbortController();
-    await expect(history.backup(items, { signal: cut.signal })).rejects.toThrow();
-    cut = undefined;
-  }
-  return { history, cutBackup };
-}
+const X = photo(20, 100);
 
 it('takes only restored items for unused, if the own last record is damaged', async () => {
   const site = new Site();
@@ -66,16 +42,14 @@ it('takes no rival for the snapshot before a damaged record', async () => {
 });
 
 describe('after a backup that was cut when its record had arrived', () => {
-  const NO_RIVAL = { isDefault: true, rivals: 0 };
-
   it('a new phone continues it, also without a photo that it has taken since its restore', async () => {
     const site = new Site();
-    await site.device().backup([pages('header 1', 'leaf 1'), ...COMMON]);
+    await site.device().backup([day(1), ...COMMON]);
     const { history, cutBackup } = deviceWithCuts(site);
     await restored(await history.open());
-    await cutBackup([pages('header 2', 'leaf 2'), ...COMMON, photo(20, 100)]);
+    await cutBackup([day(2), ...COMMON, photo(20, 100)]);
     expect(await history.list()).toHaveLength(2);
-    expect(await twoNights(history, [pages('header 3', 'leaf 3'), ...COMMON])).toMatchObject(NO_RIVAL);
+    expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it('a phone restores and continues it, although the one before is pruned', async () => {
@@ -89,14 +63,14 @@ describe('after a backup that was cut when its record had arrived', () => {
 });
 
 describe('a phone that goes back to an ancestor has the default, and keeps the later snapshot', () => {
-  const later = pages('header 2', 'leaf 2');
+  const later = day(2);
 
   it.each(['before', 'during', 'cut'])(
     'if the same pages change again (the later backup: %s)',
     async (when) => {
       const site = new Site();
       const { history, cutBackup } = deviceWithCuts(site);
-      const { id } = await history.backup([pages('header 1', 'leaf 1')]);
+      const { id } = await history.backup([day(1)]);
       const goBack = async () => restored(await history.open({ id }));
       const data = async () => {
         if (when === 'during') await goBack();
@@ -104,14 +78,14 @@ describe('a phone that goes back to an ancestor has the default, and keeps the l
       };
       await (when === 'cut' ? cutBackup([later]) : history.backup([{ ...later, data }]));
       if (when !== 'during') await goBack();
-      expect(await twoNights(history, [pages('header 3', 'leaf 3')])).toMatchObject({ isDefault: true });
+      expect(await twoNights(history, [day(3)])).toMatchObject({ isDefault: true });
       expect(await isKept(site, later)).toBe(true);
     },
   );
 
   it('if other pages change', async () => {
     const history = new Site().device();
-    const { id } = await history.backup([pages('header 1', 'leaf 1')]);
+    const { id } = await history.backup([day(1)]);
     await history.backup([later]);
     await restored(await history.open({ id }));
     const night = await twoNights(history, [pages('header 3', 'leaf 1')]);
@@ -142,35 +116,13 @@ describe("an export keeps the other phone's item", () => {
   });
 });
 
-describe('"replaces" with an unreadable item', () => {
-  const [mine, theirs] = [database(40, 'mine'), database(40, 'theirs')];
-
-  it.each<[string, Given, boolean]>([
-    ['keeps a snapshot that has the only copy', photo(20, 100), true],
-    ['keeps it if the last copy is from before the merge', mine, true],
-    ['gives it up if the last copy is the same', COMMON[0]!, false],
-  ])('%s', async (_, unreadable, stays) => {
-    const site = new Site();
-    const history = site.device();
-    await history.backup([mine, ...COMMON]);
-    const { id } = await site.device().backup([theirs, ...COMMON, photo(20, 100)]);
-    const items = [mine, ...COMMON, photo(20, 100)].map((item) =>
-      item.name === unreadable.name ? { ...item, version: '2', data: killed } : item,
-    );
-    const { skipped, isDefault } = await history.backup(items, { skipUnreadable: true, replaces: [id] });
-    expect([skipped.length, isDefault]).toEqual([1, true]);
-    await history.prune({ keep: 1 });
-    expect((await history.list()).some((info) => info.id === id)).toBe(stays);
-  });
-});
-
 it('makes no rival if the person deletes just half of what the device has gained', async () => {
   const site = new Site();
   const { id } = await site.device().backup([...COMMON, photo(20, 100), photo(21, 100)]);
   const history = site.device();
   await history.backup(COMMON);
   await restored(await history.open({ id }));
-  expect(await twoNights(history, [...COMMON, photo(20, 100)])).toMatchObject({ isDefault: true, rivals: 0 });
+  expect(await twoNights(history, [...COMMON, photo(20, 100)])).toMatchObject(NO_RIVAL);
 });
 
 it('forgets that a restore was whole once a backup has judged it', async () => {
@@ -195,4 +147,147 @@ it('takes no snapshot of its own for a restored one whose record is damaged', as
   await history.backup(items);
   site.flip(`snapshots/${other.id}`);
   expect((await history.backup(items)).rivals.map(({ id }) => id)).toContain(own.id);
+});
+
+it.each([false, true])(
+  'keeps the rival that it has not replaced (last record damaged: %s)',
+  async (isDamaged) => {
+    const site = new Site();
+    const kept = await site.device().backup([...COMMON, X]);
+    const replaced = await site.device().backup([...COMMON.slice(1), X, photo(21, 100)]);
+    const history = site.device();
+    const last = await history.backup(COMMON, { replaces: [replaced.id] });
+    expect(last.rivals.map(({ id }) => id)).toEqual([kept.id]);
+    if (isDamaged) site.flip(`snapshots/${last.id}`);
+    await twoNights(history, COMMON);
+    expect(await isKept(site, X)).toBe(true);
+  },
+);
+
+it('keeps the later snapshot if a prune takes the restored ancestor before the next backup', async () => {
+  const site = new Site();
+  const history = site.device();
+  const { id } = await history.backup([day(1), ...COMMON]);
+  await history.backup([day(2), ...COMMON, X]);
+  await restored(await history.open({ id }));
+  await history.prune({ keep: 1 });
+  await twoNights(history, [day(3), ...COMMON]);
+  expect([await isKept(site, day(2)), await isKept(site, X)]).toEqual([true, true]);
+});
+
+it.each(['delete', 'wal'])(
+  'keeps the later snapshot after going back with real SQLite (%s)',
+  async (mode) => {
+    const folder = newFolder();
+    const after = (before: Given | undefined, sql: string): Given => {
+      const path = join(folder, 'db');
+      writeFileSync(path, before?.data ?? '');
+      const db = new DatabaseSync(path);
+      db.exec(`pragma journal_mode=${mode}; ${sql}`);
+      db.close();
+      return { name: 'db', inPlace: true, data: readFileSync(path) };
+    };
+    const first = after(
+      undefined,
+      `create table m(t); with recursive n(i) as (select 1 union all select i+1 from n where i<3000)
+     insert into m select printf('%0100d', i) from n`,
+    );
+    const later = after(first, "insert into m values('only in the later snapshot')");
+    const site = new Site();
+    const history = site.device();
+    const { id } = await history.backup([first]);
+    await history.backup([later]);
+    await restored(await history.open({ id }));
+    await twoNights(history, [after(first, "insert into m values('another')")]);
+    expect(await isKept(site, later)).toBe(true);
+  },
+);
+
+it('makes no rival if a new phone shows a photo after a cut backup', async () => {
+  const site = new Site();
+  await site.device().backup([day(1), ...COMMON]);
+  const { history, cutBackup } = deviceWithCuts(site);
+  const snapshot = await history.open();
+  await restored(snapshot, ({ name }) => name === 'db');
+  await cutBackup([day(2), ...COMMON]);
+  await (await history.open()).read('media/3');
+  expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+});
+
+it('makes no rival if a new phone shows a photo during its first backup', async () => {
+  const site = new Site();
+  await site.device().backup([day(1), ...COMMON]);
+  const history = site.device();
+  const snapshot = await history.open();
+  await restored(snapshot, ({ name }) => name === 'db');
+  const data = () => snapshot.read('media/3').then(() => day(2).data);
+  expect((await history.backup([{ ...day(2), data }, ...COMMON])).rivals).toEqual([]);
+  expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+});
+
+it('has a bounded state while no record arrives', async () => {
+  const state = memoryTexts();
+  const { history, cutBackup } = deviceWithCuts(new Site(), false, state);
+  for (let night = 0; night < 8; night++) await history.backup(COMMON);
+  const sizes: number[] = [];
+  for (let night = 1; night <= 40; night++) {
+    await cutBackup(COMMON);
+    if (night % 20 === 0) sizes.push((await state.getItem('holdfast.history.main.activity'))!.length);
+  }
+  expect(sizes[1]).toBe(sizes[0]);
+});
+
+it('takes the newest ancestor for a damaged record, also after a read from an older one', async () => {
+  const site = new Site();
+  const history = site.device();
+  const old = await history.backup(COMMON);
+  await history.backup([...COMMON, day(1), X]);
+  await (await history.open({ id: old.id })).read('media/3');
+  site.flip(`snapshots/${(await history.backup([...COMMON, day(2), X])).id}`);
+  expect(await twoNights(history, [...COMMON, day(3)])).toMatchObject(NO_RIVAL);
+});
+
+it('takes no stand-in for a last snapshot that the person has deleted', async () => {
+  const history = new Site().device();
+  await history.backup([...COMMON, X]);
+  await history.delete({ id: (await history.backup(COMMON)).id });
+  expect((await twoNights(history, COMMON)).kept).toContain(X.name);
+});
+
+it('knows its last snapshot after a backup whose record never arrived', async () => {
+  const { history, cutBackup } = deviceWithCuts(new Site(), false);
+  await history.backup([database(50)]);
+  await cutBackup([database(51)]);
+  await restored(await history.open());
+  expect(await twoNights(history, [database(52)])).toMatchObject(NO_RIVAL);
+});
+
+it('ends the wait although another history is being restored', async () => {
+  const [history, other] = [new Site().device(), new Site().device()];
+  await other.backup([X]);
+  await history.backup([...COMMON, X]);
+  await expect((await history.open()).restore(killed, { plan: killed })).rejects.toThrow('cut');
+  const plan = () => history.backup([...COMMON, X]).then(() => new Map());
+  await (await other.open()).restore(killed, { plan });
+  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+});
+
+it('makes no rival if the person deletes a note that a cut backup has with other content', async () => {
+  const note = (seed: string): Given => ({ name: 'note', data: noise(seed, 100) });
+  const { history, cutBackup } = deviceWithCuts(new Site(), true);
+  await history.backup([...COMMON, note('old')]);
+  await cutBackup([...COMMON, note('edited')]);
+  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+});
+
+it('continues a snapshot restored in two steps, if a photo that the device had too is deleted between', async () => {
+  const site = new Site();
+  const history = site.device();
+  const late = photo(21, 100);
+  await history.backup([...COMMON, X]);
+  const { id } = await site.device().backup([...COMMON, X, late]);
+  await restored(await history.open({ id }), ({ name }) => name === X.name);
+  await history.backup(COMMON);
+  await restored(await history.open({ id }), ({ name }) => name === late.name);
+  expect(await twoNights(history, [...COMMON, late])).toMatchObject(NO_RIVAL);
 });

@@ -10,7 +10,14 @@ import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
 import { deviceOf, findSnapshotSuccession } from '../lineage/continuation.ts';
-import { mayAwaitItems, sourceAwaiting, withRestoresSince, withSource } from '../lineage/sources.ts';
+import {
+  hasRestoredSince,
+  mayAwaitItems,
+  sourceAwaiting,
+  withFewAttempts,
+  withRestoresSince,
+  withSource,
+} from '../lineage/sources.ts';
 import { ManifestReader } from '../manifest-reader.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf, unlessDamaged } from '../session.ts';
@@ -48,9 +55,13 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   const older = now.filter(({ isNew }) => !isNew);
   const ended = draft.restored.filter((source) => !draft.beingRestored.includes(source));
   const judged = new Set([...older, ...ended].map(identityOf));
-  const isJudged = (source: Source): boolean => judged.has(identityOf(source));
   const known = [...older, ...withRestoresSince(draft.restored, now)];
-  const { items, bytes, lineage, rivals, sources, awaited } = await relate(session, catalogue, draft, known);
+  const { items, bytes, lineage, rivals, sources, standIns, awaited } = await relate(
+    session,
+    catalogue,
+    draft,
+    known,
+  );
   const id = keys.current.newId(nextSequence(catalogue));
   const digest = await writeDocument(session, MANIFEST, id, encodeRoot(root));
 
@@ -76,16 +87,15 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   });
   await refuseReplacedKey(session);
   // The record may arrive although this call never learns it.
-  const own: Source = { id, isNew: false, continues: lineage.continues };
-  await activity.update((before) => ({
-    sources: [
-      ...before.sources.filter(
-        (source) =>
-          catalogue.records.has(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
-      ),
-      { ...own, isAfterRestores: before.sources.filter(({ isNew }) => isNew).every(isJudged) },
-    ],
-  }));
+  const own: Source = { id, isNew: false, standIns };
+  await activity.update((before) => {
+    const hasRecord = (other: string): boolean => catalogue.records.has(other);
+    const kept = before.sources.filter(
+      (source) => hasRecord(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
+    );
+    const isAfterRestores = !hasRestoredSince(ended, before.sources);
+    return { sources: withFewAttempts([...kept, { ...own, isAfterRestores }], hasRecord) };
+  });
   const ownDigest = await writeDocument(session, RECORD, id, record).catch(async (error) => {
     // This record will never come, and the manifest would keep a prune from making room.
     if (error instanceof HoldfastError && error.code === 'disk-full') await session.discard('manifests', id);
@@ -94,7 +104,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   await state.update(({ seen }) => ({ own: ownDigest, seen: union(seen, [id]) }));
   if (!(await isSafe(session, id))) return undefined;
   await activity.update((before) => {
-    const meanwhile = before.sources.filter((source) => !isJudged(source));
+    const meanwhile = before.sources.filter((source) => !judged.has(identityOf(source)));
     const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
     return { sources: [...sources, ...meanwhile, own, ...waits].reduce(withSource, []), isCompacting: false };
   });

@@ -20,8 +20,8 @@ import {
   worst,
 } from './verdict.ts';
 
-/** How many heads a backup compares itself with, and how many ancestors and rivals its record names. */
-const LIMITS = { compared: 12, ancestors: 16, rivals: 32 };
+/** How many heads a backup compares itself with, how many ancestors and rivals its record names, and its stand-ins. */
+const LIMITS = { compared: 12, ancestors: 16, rivals: 32, standIns: 3 };
 
 /** A snapshot that is about to be published. */
 export interface Candidate {
@@ -37,8 +37,8 @@ export interface Candidate {
   readonly sources: readonly Source[];
 }
 
-const isAmong = (paths: ReadonlySet<string>, name: string): boolean =>
-  [name, ...foldersOf(name)].some((path) => paths.has(path));
+const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
+  [name, ...foldersOf(name)].some((path) => leftOut.has(path));
 
 export interface SnapshotSuccession {
   readonly lineage: Lineage;
@@ -46,6 +46,8 @@ export interface SnapshotSuccession {
   readonly rivals: readonly string[];
   /** What stays a source beside it. */
   readonly sources: readonly Source[];
+  /** The snapshots that are sources in its place if its record is damaged, the newest first. */
+  readonly standIns: readonly string[];
   /** Awaited items of which it has only the last copy. The device may still lack them. */
   readonly awaited: ReadonlySet<string>;
 }
@@ -68,7 +70,7 @@ export async function readSources(
   const statusOf = (id: string): Entry['status'] | undefined =>
     entries.find((entry) => entry.id === id)?.status;
   const sources = (known ?? (await setup.activity.read()).sources).flatMap((source) => {
-    const standIns = statusOf(source.id) === undefined ? [] : (source.continues ?? []);
+    const standIns = statusOf(source.id) === undefined ? [] : (source.standIns ?? []);
     const id = [source.id, ...standIns].find((one) => statusOf(one) === 'ok');
     return id === undefined ? [] : [{ ...source, id }];
   });
@@ -156,11 +158,23 @@ class Comparisons {
         source,
         difference,
         ancestors,
-        had: (name) => has(name) && !isAmong(this.#next.leftOut, name),
+        had: (name) => has(name) && !isLeftOut(this.#next, name),
         isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
-    return { origins, hadUnknownData: own !== '' && !(await this.#opensLast(own)) };
+    return {
+      origins,
+      hadUnknownData: own !== '' && !(await this.#opensLast(own)),
+      hasRestoredLostAncestor: await this.#hasRestoredLostAncestor(origins),
+    };
+  }
+
+  async #hasRestoredLostAncestor(origins: readonly Origin[]): Promise<boolean> {
+    const before = origins.filter(({ source }) => !source.isNew && !source.isAfterRestores);
+    for (const { id, wholeRestore } of this.#next.sources)
+      if (wholeRestore && before.some(({ ancestors }) => ancestors.has(id)) && !(await this.with(id)))
+        return true;
+    return false;
   }
 
   /** Whether the device's last snapshot opens. A backup that was cut may have made one after `own`. */
@@ -169,16 +183,6 @@ class Comparisons {
     for (const last of [tried, entryWith(own, this.#catalogue.entries)])
       if (last !== undefined && (await this.with(last.id))) return true;
     return false;
-  }
-
-  /** The app has not meant to give up an item that it has listed, such as one that it has merged from this snapshot. */
-  async lacksUnreadable(id: string): Promise<boolean> {
-    const { unreadable } = this.#next;
-    if (unreadable.size === 0) return false;
-    const difference = await this.with(id);
-    return (
-      difference === undefined || [...difference.changes.keys()].some((name) => isAmong(unreadable, name))
-    );
   }
 
   /** The head that is most like the new snapshot, or its ancestor: a former phone has what the head has overwritten. */
@@ -218,7 +222,6 @@ export async function findSnapshotSuccession(
   const closest = setup.hasState || hasBackedUp ? undefined : await compare.closest(heads);
 
   async function judge(id: string): Promise<Verdict> {
-    if (next.replaces.includes(id)) return (await compare.lacksUnreadable(id)) ? 'resembles' : 'continues';
     if (!compare.mayContinue(id)) return 'differs';
     const difference = await compare.withNearest(id);
     const source = sources.find((known) => known.id === id);
@@ -231,11 +234,15 @@ export async function findSnapshotSuccession(
       verdicts.push(judgeByLikeness(difference));
     // Even without a state, a process knows what it has not restored or could not read.
     const lacksKnowingly = [...difference.changes].some(
-      ([name, { after }]) => !after && (source || isAmong(next.leftOut, name)),
+      ([name, { after }]) => !after && (source || isLeftOut(next, name)),
     );
     if (id === closest && !lacksKnowingly) verdicts.push(judgeByContent(difference));
     return worst([best(verdicts), atMost]);
   }
+
+  // An unreadable item may be one that the app has merged from the replaced snapshot, under any name.
+  const judgeReplaced = async (id: string): Promise<Verdict> =>
+    next.unreadable.size === 0 ? 'continues' : best([await judge(id), 'resembles']);
 
   const verdicts = new Map<string | undefined, Verdict>();
   const compared = new Set([
@@ -244,9 +251,11 @@ export async function findSnapshotSuccession(
     ...heads,
     ...next.replaces,
   ]);
-  for (const id of compared) verdicts.set(id, await judge(id));
+  for (const id of compared)
+    verdicts.set(id, await (next.replaces.includes(id) ? judgeReplaced(id) : judge(id)));
   const parents = [...compared].filter((id) => verdicts.get(id) === 'continues');
   const continued = ancestry.withAncestors(parents);
+  const inherited = ancestry.withAncestors(parents.filter((id) => !next.replaces.includes(id)));
   const rivals = ancestry.heads.filter((id) => !continued.has(id));
 
   const isDefault =
@@ -273,6 +282,9 @@ export async function findSnapshotSuccession(
       .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, past))
       .map(({ source }) => judgedSource(source))
       .reverse(),
+    standIns: catalogue.entries
+      .flatMap(({ id }) => (inherited.has(id) ? [id] : []))
+      .slice(0, LIMITS.standIns),
     awaited: new Set(
       [...next.unreadable].filter((name) => next.manifest.items.has(name) && isAwaited(name, past)),
     ),

@@ -79,6 +79,17 @@ const runningRestores = new Set<{ readonly id: string }>();
 export const isBeingRestored = ({ id }: Source): boolean =>
   [...runningRestores].some((restore) => restore.id === id);
 
+/** Reading a photo does not count. */
+export const hasRestoredSince = (atStart: readonly Source[], now: readonly Source[]): boolean =>
+  now.some(({ id, isNew, restores }) => isNew && restores !== atStart.find((one) => one.id === id)?.restores);
+
+/** Each backup whose record does not arrive leaves a source. */
+export function withFewAttempts(sources: readonly Source[], hasRecord: (id: string) => boolean): Source[] {
+  const attempts = sources.filter(({ id, ranges }) => ranges === undefined && !hasRecord(id));
+  const forgotten = attempts.slice(0, -LIMITS.sources);
+  return sources.filter((source) => !forgotten.includes(source));
+}
+
 /** Makes the device await these items of its new snapshot. */
 export function sourceAwaiting(id: string, { items }: Manifest, names: ReadonlySet<string>): Source {
   const positions = [...items.keys()].flatMap((name, at) => (names.has(name) ? [at] : []));
@@ -132,13 +143,21 @@ export class RestoredItems {
   async add(names: readonly string[]): Promise<void> {
     if (names.length === 0 || this.#isPartial) return;
     const ranges = this.#rangesOf(names);
-    await this.#remember(({ pending = [] }) => ({ ranges, pending: without(pending, ranges) }));
+    const hasMutable = this.#hasMutable(names);
+    await this.#remember(({ pending = [], restores = 0 }) => ({
+      ranges,
+      pending: without(pending, ranges),
+      ...(hasMutable && { restores: restores + 1 }),
+    }));
   }
 
   /** An app may restore its database now, and its media later. Fetching a few photos says nothing about the others. */
   #isWhole(names: readonly string[]): boolean {
-    const { items } = this.#manifest;
-    return names.some((name) => isMutable(items.get(name) as StoredItem)) || 2 * names.length > items.size;
+    return this.#hasMutable(names) || 2 * names.length > this.#manifest.items.size;
+  }
+
+  #hasMutable(names: readonly string[]): boolean {
+    return names.some((name) => isMutable(this.#manifest.items.get(name) as StoredItem));
   }
 
   #rangesOf(names: readonly string[]): Ranges {
@@ -157,7 +176,7 @@ export class RestoredItems {
       const source: Source = { id, isNew: true, ...news, pending };
       // Otherwise a prune of the snapshot would make all items awaited.
       const isFinished = pending.length === 0 && missing.length === 0;
-      const earlier = sources.map(({ isAfterRestores: _, ...other }) => other);
+      const earlier = news.restores ? sources.map(({ isAfterRestores: _, ...other }) => other) : sources;
       return { sources: withSource(earlier, isFinished ? { ...source, wholeRestore: 'finished' } : source) };
     });
   }

@@ -24,6 +24,8 @@ export interface Past {
   readonly origins: readonly Origin[];
   /** It has backed up, but its last snapshot is pruned or damaged. So nothing tells what it had beside the origins. */
   readonly hadUnknownData: boolean;
+  /** It may have gone back to an earlier snapshot, which no longer opens. */
+  readonly hasRestoredLostAncestor: boolean;
 }
 
 const VERDICTS: readonly Verdict[] = ['continues', 'resembles', 'differs'];
@@ -63,7 +65,7 @@ function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
 }
 
 export const isAwaited = (name: string, { origins }: Past): boolean =>
-  restoresAwaiting(name, origins).length > 0;
+  restoresAwaiting(name, origins).length > 0 || origins.some(({ source }) => source.unfinishedOpens);
 
 const hasRestored = ({ source, had }: Origin, name: string): boolean =>
   source.ranges !== undefined && had(name);
@@ -115,9 +117,11 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
     const lead =
       change.sharedBytes - (other.difference.changes.get(name)?.sharedBytes ?? Number.POSITIVE_INFINITY);
     const isLater = origin.ancestors.has(other.source.id);
+    const isAncestorRestored = isLater && other.source.isNew;
+    // The person may have gone back. Shared chunks do not rule that out: two days can give SQLite the same header.
+    if (isAncestorRestored && !isNew && !isAfterRestores) return 'resembles';
     if (lead > 0 || (lead === 0 && isLater && isAfterRestores)) return 'continues';
-    // The person has gone back to an earlier snapshot.
-    if (isLater && other.source.isNew) return 'resembles';
+    if (isAncestorRestored) return 'resembles';
     return lead === 0 ? inDoubt : 'differs';
   });
   // The app may have read the item only to show it.
@@ -157,6 +161,9 @@ const hasUnusedItem = ({ changes }: Difference, past: Past): boolean =>
     .filter(({ source }) => source.isNew)
     .some((origin) => unusedItemsOf(origin, past).some((name) => changes.has(name)));
 
+const isUseInDoubt = (difference: Difference, past: Past): boolean =>
+  hasUnusedItem(difference, past) || (past.hasRestoredLostAncestor && difference.changes.size > 0);
+
 /** Each item must be unchanged, or have been on this device. */
 export function judgeBySources(earlier: Difference, past: Past): Verdict {
   if (losesMost(earlier)) return 'differs';
@@ -167,14 +174,14 @@ export function judgeBySources(earlier: Difference, past: Past): Verdict {
         .filter(({ difference }) => haveSame(name, difference.manifest, earlier.manifest))
         .map((origin) => judgeChange(name, origin, origins)),
     );
-  const isInDoubt = hasUnusedItem(earlier, past) || [...earlier.changes.values()].some(isReset);
+  const isInDoubt = isUseInDoubt(earlier, past) || [...earlier.changes.values()].some(isReset);
   const atMost = isInDoubt ? 'resembles' : 'continues';
   return worst([...[...earlier.changes.keys()].map(judgeItem), atMost]);
 }
 
 /** Whether a later backup may still continue it: once a restore has finished, or a memory card is back. */
 export const staysSource = (origin: Origin, past: Past): boolean =>
-  !hasUnusedItem(origin.difference, past) &&
+  !isUseInDoubt(origin.difference, past) &&
   [...origin.difference.changes].every(([name, change]) => {
     const isLost =
       isReset(change) || (isMutable(change.before) && 2 * keptBytesOf(change) < change.before.bytes);

@@ -1,0 +1,42 @@
+/** Parts of the stories about which snapshot a backup continues. */
+import { expect } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import { digestOf, type Given, noise, type Site } from './site.ts';
+
+export const NO_RIVAL = { isDefault: true, rivals: 0 };
+export const killed = () => Promise.reject(new Error('cut'));
+
+/** A large database that begins with these pages. */
+export function pages(...first: string[]): Given {
+  const texts = [...first, ...Array.from({ length: 40 }, (_, at) => `page ${at}`)];
+  return { name: 'db', inPlace: true, data: Buffer.concat(texts.map((text) => noise(text, 8192))) };
+}
+
+/** A database in which each day changes the same two pages. */
+export const day = (number: number): Given => pages(`header ${number}`, `leaf ${number}`);
+
+/** Whether any snapshot has this content. */
+export async function isKept(site: Site, { data }: Given): Promise<boolean> {
+  for (const { id } of await site.device().list())
+    if (Object.values(await site.restored(id)).includes(digestOf(data))) return true;
+  return false;
+}
+
+/** A device whose backup can be cut while it puts its record. */
+export function deviceWithCuts(site: Site, recordArrives = true, state = memoryTexts()) {
+  let cut: AbortController | undefined;
+  const put: typeof site.storage.put = async (name, bytes, call) => {
+    const isCut = cut !== undefined && name.startsWith('snapshots/');
+    if (recordArrives || !isCut) await site.storage.put(name, bytes, call);
+    if (!isCut) return;
+    cut?.abort();
+    await killed();
+  };
+  const history = site.device({ state, storage: { ...site.storage, put } });
+  async function cutBackup(items: readonly Given[]) {
+    cut = new AbortController();
+    await expect(history.backup(items, { signal: cut.signal })).rejects.toThrow();
+    cut = undefined;
+  }
+  return { history, cutBackup };
+}

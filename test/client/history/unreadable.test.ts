@@ -1,0 +1,57 @@
+/** A backup that skips an item gives up no copy of it (docs/spec/history.md, "Lineage"). */
+import { describe, expect, it } from 'vitest';
+import type { Item } from '../../../src/client/history/index.ts';
+import { twoNights } from './nights.ts';
+import { absent, photo, photos, Site } from './site.ts';
+import { day, isKept, killed, NO_RIVAL } from './stories.ts';
+
+const COMMON = photos(10, 100);
+const X = photo(20, 100);
+const SKIP = { skipUnreadable: true };
+
+describe('"replaces" takes effect only once all items can be read', () => {
+  const folder = { name: 'media', mayBeFolder: true, data: killed };
+
+  it.each<[string, Item[]]>([
+    ['the merged photo', [day(1), ...COMMON, absent({ ...X, version: '2' })]],
+    ['that photo under another name', [day(1), ...COMMON, absent({ ...X, name: 'media/20 (2)' })]],
+    ['its folder', [day(1), folder]],
+    ['the merged database', [absent(day(3)), ...COMMON, X]],
+  ])('%s is unreadable', async (_, items) => {
+    const site = new Site();
+    const history = site.device();
+    await history.backup([day(1), ...COMMON]);
+    const { id } = await site.device().backup([day(2), ...COMMON, X]);
+    const made = await history.backup(items, { ...SKIP, replaces: [id] });
+    expect(made).toMatchObject({ isDefault: true, rivals: [{ id }] });
+    await history.prune({ keep: 1 });
+    expect([await isKept(site, X), await isKept(site, day(2))]).toEqual([true, true]);
+    expect((await history.backup([day(3), ...COMMON, X], { ...SKIP, replaces: [id] })).rivals).toEqual([]);
+  });
+
+  it('but the backup continues what it would without "replaces"', async () => {
+    const history = new Site().device();
+    const { id } = await history.backup(COMMON);
+    expect((await history.backup([...COMMON, absent(X)], { ...SKIP, replaces: [id] })).rivals).toEqual([]);
+  });
+});
+
+it.each([0, 1])(
+  'keeps an item that is gone after a failed open, and %i nights with its last copy',
+  async (nights) => {
+    const site = new Site();
+    const history = site.device();
+    await history.backup([...COMMON, X]);
+    await expect(history.open({ signal: AbortSignal.abort() })).rejects.toThrow();
+    if (nights) await history.backup([...COMMON, absent({ ...X, version: '2' })], SKIP);
+    await twoNights(history, COMMON);
+    expect(await isKept(site, X)).toBe(true);
+  },
+);
+
+it('does not await an item just because it was unreadable', async () => {
+  const history = new Site().device();
+  await history.backup([...COMMON, X]);
+  await history.backup([...COMMON, absent({ ...X, version: '2' })], { skipUnreadable: true });
+  expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+});
