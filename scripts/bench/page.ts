@@ -32,7 +32,6 @@ const OTHERS = [
   '--only kotlin,swift',
   '--only counters --long',
   '--only slots --slots 100000,1000000',
-  '--only slots --slots 100000,1000000 --postgres',
 ];
 
 helpIfAsked(import.meta.filename);
