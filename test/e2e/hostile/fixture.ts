@@ -62,6 +62,9 @@ export function setUpFleet(): void {
     useNodeOptions('production');
     fleet = await TestFleet.up(3, configure);
     alice = await deposit('alice', [WRONG, RIGHT, WRONG]);
+    // At a first try, only the voters get the certificate. The third node would refuse the next number until it has
+    // caught up, because these tests show it no statuses. A repeat goes to all.
+    expect(verdict(await again('attempt', 2))).toBe('said by 3');
     bob = await deposit('bob', [RIGHT]);
     mallory = await Raw.of(fleet, 'mallory');
     observer = await fleet.device('alice');
@@ -131,6 +134,13 @@ export const asked = (account: Account, operation: string, index = 0): Json => {
   const found = account.exchanges.filter((one) => one.operation === operation)[index];
   return found?.asked ?? expect.fail(`no ${operation} was overheard`);
 };
+/** Sends one of Alice's requests once more. */
+export function again(operation: string, index = 0) {
+  const exchange =
+    alice.exchanges.filter((one) => one.operation === operation)[index] ??
+    expect.fail(`no ${operation} was overheard`);
+  return alice.raw.post(`/v1/${operation}`, exchange.asked, { authorization: exchange.authorization });
+}
 export const votesOf = (account: Account, attempt: number): readonly Spelled[] => {
   const found = account.exchanges.filter((one) => one.operation === 'attempt')[attempt - 1];
   return (found?.answered['votes'] as Spelled[] | undefined) ?? expect.fail('no such attempt');

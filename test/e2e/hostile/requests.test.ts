@@ -9,6 +9,7 @@ import { thumbprint } from '../../node/server/http/passes.ts';
 import { accountsFile, type Json, type Raw, verdict } from '../raw.ts';
 import {
   activeRegistration,
+  again,
   alice,
   asked,
   bob,
@@ -121,12 +122,6 @@ describe('a request', () => {
   const goodElement = () => String(asked(alice, 'attempt')['element']);
   const otherElement = () => String(asked(bob, 'attempt')['element']);
   /** Sends a request again as it was, with the pass of that time. */
-  const again = (operation: string, index = 0) => {
-    const exchange =
-      alice.exchanges.filter((one) => one.operation === operation)[index] ??
-      expect.fail(`no ${operation} was overheard`);
-    return alice.raw.post(`/v1/${operation}`, exchange.asked, { authorization: exchange.authorization });
-  };
 
   refused([
     [
