@@ -37,9 +37,11 @@ function nodeService(part: 'core' | 'server', node: ContainerNode) {
   return {
     command: ['node', part, '--config', '/etc/holdfast/node.json'],
     ...EVERY_SERVICE,
-    // Without it, Podman 4.3 kills at once, and a running guess is counted but not answered.
-    stop_grace_period: '60s',
-    ...(!hasOldImage(node) && { labels: { 'holdfast.settings': settingsDigests(node.etc)[part] } }),
+    ...(!hasOldImage(node) && {
+      labels: { 'holdfast.settings': settingsDigests(node.etc)[part] },
+      // Without it, Podman 4.3 kills at once, and running requests get no answer.
+      stop_grace_period: '60s',
+    }),
   };
 }
 

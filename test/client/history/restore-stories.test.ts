@@ -8,10 +8,10 @@ import { restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
 import { contentOf, database, type Given, MIB, noise, photo, photos, restored, Site } from './site.ts';
+import { killed } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const EXTRA = [20, 21, 22].map((seed) => photo(seed, 100));
-const killed = () => Promise.reject(new Error('cut'));
 const cutInPlan = (snapshot: Snapshot) =>
   expect(snapshot.restore(killed, { plan: killed })).rejects.toThrow('cut');
 

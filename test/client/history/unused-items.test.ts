@@ -11,6 +11,7 @@ import { restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { twoNights } from './nights.ts';
 import { newFolder } from './samples.ts';
 import { database, noise, photo, photos, restored, Site } from './site.ts';
+import { killed } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const ONLY_THEIRS = [20, 21, 22].map((seed) => photo(seed, 100));
@@ -132,11 +133,12 @@ it("keeps a file that the app moves away in the guide's order, if it is killed b
 });
 
 it.each([1, 4, 9])('keeps %i files that the app deletes after its state', async (count) => {
-  const site = new Site();
-  await site.device().backup(COMMON);
-  const withEmptyState = site.device({ state: memoryTexts() });
-  await withEmptyState.open();
-  const { kept } = await twoNights(withEmptyState, COMMON.slice(count));
+  const state = memoryTexts();
+  const history = new Site().device({ state });
+  await history.backup(COMMON);
+  for (const key of ['holdfast.history.main', 'holdfast.history.main.activity']) await state.setItem(key, '');
+  await history.open();
+  const { kept } = await twoNights(history, COMMON.slice(count));
   expect(kept).toEqual(expect.arrayContaining(namesOf(COMMON)));
 });
 
@@ -153,7 +155,6 @@ it('keeps the chosen files that the app deletes in "plan", whatever backups run 
     story,
     async ({ deleted, isWhole, backupsInPlan, nightsUnreadable, format }) => {
       const history = new Site().device({ format });
-      const killed = () => Promise.reject(new Error('cut'));
       const isDeleted = ({ name }: { name: string }) => deleted.includes(name);
       await history.backup(COMMON);
       const plan = async () => {

@@ -134,7 +134,7 @@ export const asked = (account: Account, operation: string, index = 0): Json => {
   const found = account.exchanges.filter((one) => one.operation === operation)[index];
   return found?.asked ?? expect.fail(`no ${operation} was overheard`);
 };
-/** Sends one of Alice's requests once more. */
+/** Sends one of Alice's requests again as it was, with the pass of that time. */
 export function again(operation: string, index = 0) {
   const exchange =
     alice.exchanges.filter((one) => one.operation === operation)[index] ??

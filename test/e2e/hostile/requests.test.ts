@@ -121,8 +121,6 @@ describe('a request', () => {
   };
   const goodElement = () => String(asked(alice, 'attempt')['element']);
   const otherElement = () => String(asked(bob, 'attempt')['element']);
-  /** Sends a request again as it was, with the pass of that time. */
-
   refused([
     [
       'signed with another client key than the pass names',
