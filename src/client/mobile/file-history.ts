@@ -14,6 +14,7 @@ import type {
   OpenOptions,
   SnapshotInfo,
 } from '../history/types.ts';
+import type { CallOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
 import { absolutePath, explainFileError, fileSystemOf } from './files.ts';
 import { type BackupItem, FileList } from './list-files.ts';
@@ -107,7 +108,8 @@ export function openFileHistory(
 ): FileHistory {
   if (!/^[a-z0-9]+$/i.test(name)) fail('malformed', '"name" must consist of letters and digits');
   const { primitives, fetch } = platform;
-  const files = fileSystemOf(platform.files, primitives.sha256);
+  const filesFor = ({ signal }: CallOptions): FileSystem =>
+    fileSystemOf(platform.files, primitives.sha256, signal);
   // Several people may log in on one phone.
   const stateName = vault.account.id + name;
   const history = openHistory({
@@ -123,8 +125,8 @@ export function openFileHistory(
   });
   return {
     ...history,
-    backup: (items, call = {}) => backUp(history, files, items, call).catch(explainFileError),
-    restore: (folder, call = {}) => restore(history, files, folder, call).catch(explainFileError),
+    backup: (items, call = {}) => backUp(history, filesFor(call), items, call).catch(explainFileError),
+    restore: (folder, call = {}) => restore(history, filesFor(call), folder, call).catch(explainFileError),
     prune: (call) => history.prune(call).catch(explainFileError),
     delete: (call) => history.delete(call).catch(explainFileError),
     deleteHistory: (call) => history.deleteHistory(call).catch(explainFileError),

@@ -3,7 +3,7 @@ import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
 import type { FileInfo, FileSystem } from '../history/files/file-system.ts';
 import { parentOf } from '../history/files/restore-files.ts';
 import { free } from '../history/memory.ts';
-import { sleep } from '../transport/abort.ts';
+import { abortable, sleep } from '../transport/abort.ts';
 
 /** An error has the name of the POSIX error as its `code`, and `ENOENT` only if the entry is known to be missing. */
 export interface DeviceFiles {
@@ -88,7 +88,12 @@ export function makeFolders(device: DeviceFiles, path: string): string[] {
 export const syncFolder = (device: DeviceFiles, path: string): Promise<void> =>
   device.sync(path).catch((error) => (error instanceof HoldfastError ? Promise.reject(error) : undefined));
 
-export function fileSystemOf(device: DeviceFiles, sha256: (data: Uint8Array) => Uint8Array): FileSystem {
+/** @param signal that of the call. An aborted call does not wait for its readers, so they must stop by themselves. */
+export function fileSystemOf(
+  device: DeviceFiles,
+  sha256: (data: Uint8Array) => Uint8Array,
+  signal?: AbortSignal,
+): FileSystem {
   return {
     stat: (path) => device.stat(path, true),
     find: (path) => unlessMissing(() => device.stat(path, false)),
@@ -103,17 +108,18 @@ export function fileSystemOf(device: DeviceFiles, sha256: (data: Uint8Array) => 
     yieldToEventLoop,
 
     async *read(path) {
+      await abortable(yieldToEventLoop, signal);
       const { kind, bytes } = device.stat(path, true);
       // To read a pipe would stop the engine.
       if (kind !== 'file') fail('path', `${path} is not a regular file`);
       for (let offset = 0; offset < bytes; ) {
-        await yieldToEventLoop();
         const piece = await device.read(path, offset, Math.min(PIECE_BYTES, bytes - offset));
         // It has shrunk, which its fingerprint shows.
         if (piece.length === 0) return;
         offset += piece.length;
         yield piece;
         free(piece);
+        await abortable(yieldToEventLoop, signal);
       }
     },
 

@@ -131,8 +131,45 @@ it('sees an abort while it reads what has not changed', async () => {
     return false;
   };
   await expect(person.backUp({}, controller.signal)).rejects.toMatchObject({ code: 'aborted' });
+  await person.phone.idle();
   expect(reads).toBe(1);
 });
+
+it.each(['backup', 'restore'] as const)(
+  'touches no file once an aborted %s has ended, wherever the abort comes',
+  async (operation) => {
+    const person = await backedUp();
+    const { phone, history } = person;
+    // A restore into the phone's own folder reads every file, to compare it.
+    const call = (signal: AbortSignal) =>
+      operation === 'backup'
+        ? person.backUp({}, signal)
+        : history.call('history.restore', { folder: person.data }, signal);
+    const abortedIn = new Set<string>();
+    for (let step = 0, hasAborted = true; hasAborted; step += 1) {
+      const controller = new AbortController();
+      let stepsLeft = step;
+      phone.fails = (name, path) => {
+        if (!path.startsWith(person.data) || stepsLeft-- !== 0) return false;
+        abortedIn.add(name);
+        controller.abort();
+        // The engine has had its turn, and lets the abort in at the next occasion.
+        phone.fleet.advance(1000);
+        return false;
+      };
+      await call(controller.signal).catch((error) => expect(error).toMatchObject({ code: 'aborted' }));
+      const late: string[] = [];
+      phone.fails = (name, path) => {
+        late.push(`${name} ${path}`);
+        return false;
+      };
+      await phone.idle();
+      expect(late, `abort at step ${step}`).toEqual([]);
+      hasAborted = controller.signal.aborted;
+    }
+    expect([...abortedIn]).toEqual(expect.arrayContaining(['stat', 'list', 'read']));
+  },
+);
 
 it.each([57, 59] as const)(
   "Expo's files, version %i, delete no full folder, and call no locked one empty",
@@ -164,6 +201,12 @@ it('stops reading a file that has shrunk', async () => {
     expect(piece.length).toBeGreaterThan(0);
     writeFileSync(path, '');
   }
+});
+
+it('does not look at a file for a call that was aborted while it waited for the file to settle', async () => {
+  const device: DeviceFiles = { ...nodeDevice, stat: () => expect.unreachable('the file was touched') };
+  const system = fileSystemOf(device, primitives.sha256, AbortSignal.abort());
+  await expect(system.read('/db')[Symbol.asyncIterator]().next()).rejects.toMatchObject({ code: 'aborted' });
 });
 
 it('awaits bytes that the host promises', async () => {

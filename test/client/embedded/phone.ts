@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll } from 'vitest';
 import type { HistoryHandler } from '../../../src/client/history/server/index.ts';
 import { type Fetch, generateKey } from '../../../src/client/index.ts';
@@ -58,6 +58,14 @@ export class Phone {
 
   openRequests(method = 'fetch'): number {
     return [...this.host.open.values()].filter((request) => request.method === method).length;
+  }
+
+  /** Waits until the engine awaits nothing from its host, and so can do nothing more. */
+  async idle(): Promise<void> {
+    do {
+      await Promise.all([...this.host.open.values()].map(({ ended }) => ended));
+      await setImmediate();
+    } while (this.host.open.size > 0);
   }
 
   async signUp(): Promise<Person> {
