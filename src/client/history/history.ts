@@ -10,7 +10,7 @@ import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
 import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
-import { whileOpening } from './lineage/sources.ts';
+import { whileOpening } from './lineage/restored-items.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';

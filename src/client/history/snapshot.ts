@@ -2,7 +2,7 @@
 import { fail } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';
-import { RestoredItems } from './lineage/sources.ts';
+import { RestoredItems } from './lineage/restored-items.ts';
 import { free } from './memory.ts';
 import { isContentOf, readChunks } from './read-chunks.ts';
 import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';

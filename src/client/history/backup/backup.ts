@@ -5,7 +5,7 @@ import { isCheckDue } from '../check-progress.ts';
 import { isObjectId } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { isLockedOut, requireCurrentKey } from '../key-check.ts';
-import { isBeingRestored } from '../lineage/sources.ts';
+import { isBeingRestored } from '../lineage/restored-items.ts';
 import type { Session } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
 import { Checkpoints } from './checkpoints.ts';
@@ -39,7 +39,7 @@ export async function backUp(
     const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()));
     if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder)) {
       const { size } = items;
-      items = await collect(withFilesOfFolders(items, reusable.lastCopies), session.setup.format);
+      items = await collect(withFilesOfFolders(items, reusable.lastCopies()), session.setup.format);
       session.advance('total', items.size - size);
     }
     session.droppedBytes = droppedBytes(atStart, reusable, items);

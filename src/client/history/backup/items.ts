@@ -62,8 +62,10 @@ export class Unreadable extends Error {
   }
 }
 
-/** @returns undefined if the item has none */
-export async function fingerprintOf(item: Item): Promise<string | undefined | Unreadable> {
+/** Undefined if the item has none. */
+export type Fingerprint = string | undefined | Unreadable;
+
+export async function fingerprintOf(item: Item): Promise<Fingerprint> {
   if (typeof item.fingerprint !== 'function') return undefined;
   let fingerprint: string | undefined;
   try {

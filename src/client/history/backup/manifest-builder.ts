@@ -15,7 +15,7 @@ import { free } from '../memory.ts';
 import { readChunks } from '../read-chunks.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
-import { contentOf, fingerprintOf, Unreadable } from './items.ts';
+import { contentOf, type Fingerprint, fingerprintOf, Unreadable } from './items.ts';
 import type { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
 
@@ -64,9 +64,7 @@ export class ManifestBuilder {
   async add(item: Item, skipsUnreadable: boolean): Promise<StoredItem | undefined> {
     const { name } = item;
     const fingerprint = await fingerprintOf(item);
-    const isUnchanged = ({ stored }: Copy): boolean =>
-      typeof fingerprint !== 'string' || stored.fingerprint === fingerprint;
-    if (await this.#carryOver(this.#copiesOfVersion(item).filter(isUnchanged))) {
+    if (await this.#carryOver(this.#unchangedCopies(item, fingerprint))) {
       if (fingerprint instanceof Unreadable)
         this.skipped.push({ name, why: fingerprint.message, kept: true });
       return undefined;
@@ -79,10 +77,20 @@ export class ManifestBuilder {
       if (!(error instanceof Unreadable)) throw error;
       if (!skipsUnreadable) throw error.reason;
       this.#rows.truncate(firstRow);
-      const kept = await this.#carryOver(copiesIn(this.#reusable.lastCopies, item));
+      const kept = await this.#carryOver(copiesIn(this.#reusable.lastCopies(), item));
       this.skipped.push({ name, why: error.message, kept });
       return undefined;
     }
+  }
+
+  #unchangedCopies(item: Item, fingerprint: Fingerprint): Copy[] {
+    const copies = this.#copiesOfVersion(item);
+    if (typeof fingerprint === 'string')
+      return copies.filter(({ stored }) => stored.fingerprint === fingerprint);
+    if (fingerprint === undefined || copies.length === 0) return copies;
+    // Copies of one version can differ, and only the fingerprint would tell which the device has.
+    const lastCopies = copiesIn(this.#reusable.lastCopies(), item);
+    return [...lastCopies.filter(({ stored }) => stored.version === item.version), ...copies];
   }
 
   #copiesOfVersion(item: Item): Copy[] {
@@ -125,11 +133,7 @@ export class ManifestBuilder {
   }
 
   /** Reads until the fingerprint is the same before and after. @throws `Unreadable` */
-  async #read(
-    item: Item,
-    before: Awaited<ReturnType<typeof fingerprintOf>>,
-    readings = 1,
-  ): Promise<StoredItem> {
+  async #read(item: Item, before: Fingerprint, readings = 1): Promise<StoredItem> {
     const { name, version } = item;
     const inPlace = Boolean(item.inPlace);
     const firstRow = this.#rows.length;

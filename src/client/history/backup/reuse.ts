@@ -6,11 +6,11 @@ import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { readSources } from '../lineage/continuation.ts';
-import { itemsOfSource } from '../lineage/sources.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
 import { sparsePacks } from './compaction.ts';
+import { type Base, findLastCopies } from './last-copies.ts';
 
 /** If checkpoints name this much of a pack, the rest is taken for padding. */
 const KNOWN_PART = 7 / 8;
@@ -22,8 +22,6 @@ export interface Reusable {
   readonly base: Manifest | undefined;
   /** The manifests whose versions of items are believed, the most trusted first. */
   readonly versions: readonly Manifest[];
-  /** Where an unreadable item has its last copy. Another device's item of that name is none. */
-  readonly lastCopies: readonly Manifest[];
   /** The earlier epochs in which `find` may have chunks. */
   readonly earlier: readonly Epoch[];
   /** Whether `find` leaves out chunks of these manifests. */
@@ -33,16 +31,13 @@ export interface Reusable {
   /** The recent packs that no base names. */
   readonly unfinishedPacks: readonly string[];
   find(hash: Uint8Array): Chunk | undefined;
+  /** Where an unreadable item has its last copy. Another device's item of that name is none. */
+  lastCopies(): readonly Manifest[];
 }
 
-interface Base {
-  readonly id: string;
+interface BaseWithParts extends Base {
   readonly manifest: WholeManifest;
-  /** False if a part of it is damaged. */
-  readonly isWhole: boolean;
   readonly isSource: boolean;
-  readonly isBelieved: boolean;
-  readonly sources: readonly Source[];
 }
 
 const tablesOf = ({ chunks, parts }: WholeManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
@@ -55,7 +50,8 @@ export async function findReusable(
 ): Promise<Reusable> {
   const { keys, inventory } = catalogue;
   const reader = new ManifestReader(session, catalogue, () => true);
-  const bases = await readBases(session, catalogue, reader);
+  const sources = await readSources(session.setup, catalogue);
+  const bases = await readBases(session, catalogue, reader, sources);
   const tables = bases.flatMap(({ manifest }) => tablesOf(manifest));
   const named = new Set(tables.flatMap(({ packs }) => packs));
   const others = loosePacks(catalogue, named);
@@ -90,40 +86,33 @@ export async function findReusable(
   });
   const epochs = new Set([...named].map((pack) => keys.epochOf(pack)));
   const believed = bases.filter(({ isBelieved }) => isBelieved);
+  let lastCopies: readonly Manifest[] | undefined;
   return {
     bases: new Map(bases.filter(({ isWhole }) => isWhole).map(({ id, manifest }) => [id, manifest])),
     base,
     versions: [...believed.map(({ manifest }) => manifest), unfinished],
-    lastCopies: bases.flatMap((found) => lastCopiesIn(found, session.setup.hasState)),
     earlier: keys.epochs.slice(1).filter((epoch) => epochs.has(epoch)),
     hasUnusable,
     sparse,
     unfinishedPacks,
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
+    lastCopies() {
+      // It takes memory for each restored item, and most backups can read all items.
+      lastCopies ??= findLastCopies(bases, sources, session.setup.hasState);
+      return lastCopies;
+    },
   };
 }
 
-/** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
-function lastCopiesIn(
-  { manifest, isBelieved, isSource, isWhole, sources }: Base,
-  hasState: boolean,
-): Manifest[] {
-  if (isBelieved) return isSource || !hasState ? [manifest] : [];
-  // Where a part is lost, the positions of the items are unknown.
-  if (!isWhole) return [];
-  return sources
-    .filter(({ ranges }) => ranges !== undefined)
-    .map((source) => {
-      const had = itemsOfSource(source, manifest);
-      return { chunks: manifest.chunks, items: new Map([...manifest.items].filter(([name]) => had(name))) };
-    });
-}
-
 /** Reads the device's sources, the newest trusted manifest that opens, and the default. */
-async function readBases(session: Session, catalogue: Catalogue, reader: ManifestReader): Promise<Base[]> {
+async function readBases(
+  session: Session,
+  catalogue: Catalogue,
+  reader: ManifestReader,
+  sources: readonly Source[],
+): Promise<BaseWithParts[]> {
   const { own } = await session.setup.state.read();
-  const sources = await readSources(session.setup, catalogue);
-  const bases: Base[] = [];
+  const bases: BaseWithParts[] = [];
   for (const entry of catalogue.entries) {
     const { id, status, record } = entry;
     const isOwn = record?.digest === own;
@@ -136,8 +125,8 @@ async function readBases(session: Session, catalogue: Catalogue, reader: Manifes
       id,
       manifest,
       isWhole: manifest.items.size === record?.content.items,
+      isOwn,
       isSource,
-      sources: sources.filter((source) => source.id === id),
       isBelieved: isOwn || catalogue.keys.isCurrent(id),
     });
   }

@@ -13,6 +13,7 @@ import {
   judgeByContent,
   judgeByLikeness,
   judgeBySources,
+  mayBeReplaced,
   type Origin,
   type Past,
   staysSource,
@@ -48,7 +49,7 @@ export interface SnapshotSuccession {
   readonly sources: readonly Source[];
   /** The snapshots that are sources in its place if its record is damaged, the newest first. */
   readonly standIns: readonly string[];
-  /** Awaited items of which it has only the last copy. The device may still lack them. */
+  /** Items of which it has only a last copy, and which the device may lack or have with other content. */
   readonly awaited: ReadonlySet<string>;
 }
 
@@ -286,7 +287,9 @@ export async function findSnapshotSuccession(
       .flatMap(({ id }) => (inherited.has(id) ? [id] : []))
       .slice(0, LIMITS.standIns),
     awaited: new Set(
-      [...next.unreadable].filter((name) => next.manifest.items.has(name) && isAwaited(name, past)),
+      [...next.unreadable].filter(
+        (name) => next.manifest.items.has(name) && (isAwaited(name, past) || mayBeReplaced(name, past)),
+      ),
     ),
   };
 }

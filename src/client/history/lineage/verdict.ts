@@ -67,6 +67,16 @@ function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
 export const isAwaited = (name: string, { origins }: Past): boolean =>
   restoresAwaiting(name, origins).length > 0 || origins.some(({ source }) => source.unfinishedOpens);
 
+/** Whether a restore may have replaced the item of which a backup has only kept a copy, or have taken its place. */
+export const mayBeReplaced = (name: string, { origins }: Past): boolean =>
+  origins.some(
+    ({ source, difference, had }) =>
+      source.isNew &&
+      (had(name)
+        ? difference.changes.has(name)
+        : source.wholeRestore !== undefined && !difference.manifest.items.has(name)),
+  );
+
 const hasRestored = ({ source, had }: Origin, name: string): boolean =>
   source.ranges !== undefined && had(name);
 
@@ -130,6 +140,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const isRestoreCut =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
+  if (all.some(({ source, isPending }) => source.hasKeptCopies && isPending(name)))
+    verdicts.push('resembles');
   // Not every cut leaves a mark in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);

@@ -1,0 +1,111 @@
+/** A night in which items are unreadable loses nothing that would be kept without it (docs/spec/history.md, "Lineage"). */
+import { expect, it } from 'vitest';
+import type { History, Item } from '../../../src/client/history/index.ts';
+import { Dice } from './network.ts';
+import { twoNights } from './nights.ts';
+import { digestOf, type Given, noise, photo, photos, restored, Site } from './site.ts';
+import { killed, pages } from './stories.ts';
+
+const STORIES = process.env['HOLDFAST_LONG'] === '1' ? 600 : 80;
+const COMMON = photos(10, 100);
+
+const folder = (name: string): Item => ({ name, mayBeFolder: true, data: killed });
+
+/** Each way in which an app gives an item that it cannot read. */
+const UNREADABLE: readonly ((item: Given) => Item)[] = [
+  (item) => ({ ...item, data: killed }),
+  (item) => ({ ...item, data: killed, fingerprint: killed }),
+  ({ name }) => folder(name),
+];
+
+/** The items that an app may change each day, by what the person wrote. */
+const CHANGING: readonly ((text: string) => Given)[] = [
+  (text) => pages(`header ${text}`, `leaf ${text}`),
+  (text) => ({ name: 'settings', version: '1', fingerprint: () => text, data: noise(text, 100) }),
+  (text) => ({ name: 'note', data: noise(`note ${text}`, 100) }),
+];
+
+interface Data {
+  changing: Given[];
+  media: Given[];
+}
+
+interface Phone extends Data {
+  readonly history: History;
+}
+
+const itemsOf = ({ changing, media }: Data): Given[] => [...changing, ...media];
+
+/** @returns the story, and which items of its backups any snapshot has at its end */
+async function play(seed: number, hasUnreadableNights: boolean) {
+  const dice = new Dice(seed);
+  const pick = <T>(all: readonly T[]): T => all[dice.below(all.length)]!;
+  const kinds = CHANGING.filter(() => dice.oneIn(2));
+  const changing = (text: string) => kinds.map((kind) => kind(text));
+  const site = new Site();
+  const newPhone = (): Phone => ({ history: site.device(), changing: changing('first'), media: COMMON });
+  const phones = [newPhone(), newPhone()];
+  const made: (Data & { id: string })[] = [];
+  const story = [`with ${changing('').map(({ name }) => name)}`];
+
+  async function backUp(phone: Phone): Promise<void> {
+    const day = made.length;
+    phone.changing = changing(`day ${day}`);
+    if (dice.oneIn(2)) phone.media = [...phone.media, photo(20 + day, 100)];
+    const { id } = await phone.history.backup(itemsOf(phone));
+    made.push({ id, changing: phone.changing, media: phone.media });
+    story.push(`${phones.indexOf(phone)} backs up ${day}`);
+  }
+
+  async function fetch(phone: Phone, isWhole: boolean): Promise<void> {
+    const wanted = pick(made);
+    const snapshot = await phone.history.open({ id: wanted.id });
+    await (isWhole ? restored(snapshot) : snapshot.read('media/3'));
+    if (isWhole) Object.assign(phone, { changing: wanted.changing, media: wanted.media });
+    story.push(`${phones.indexOf(phone)} ${isWhole ? 'restores' : 'reads from'} ${made.indexOf(wanted)}`);
+  }
+
+  const mine = phones[0]!;
+  await backUp(pick(phones));
+  for (let steps = 1 + dice.below(5); steps > 0; steps -= 1)
+    await (dice.oneIn(3) ? fetch(pick(phones), true) : backUp(pick(phones)));
+  for (let steps = 1 + dice.below(3); steps > 0; steps -= 1) await fetch(mine, !dice.oneIn(3));
+
+  const way = pick(UNREADABLE);
+  const lacksMedia = dice.oneIn(2);
+  const given = [
+    ...mine.changing.map((item) => (dice.oneIn(5) ? item : way(item))),
+    ...(lacksMedia ? [folder('media')] : mine.media),
+  ];
+  const nights = 1 + dice.below(2);
+  const unreadable = given.filter(({ data }) => data === killed).map(({ name }) => name);
+  story.push(`${unreadable} unreadable in way ${UNREADABLE.indexOf(way)} for ${nights} nights`);
+  for (let night = 0; hasUnreadableNights && night < nights; night += 1)
+    await mine.history.backup(given, { skipUnreadable: true });
+  const own = new Set(mine.changing.map(({ data }) => digestOf(data)));
+  mine.changing = changing('last');
+  await twoNights(mine.history, itemsOf(mine));
+
+  const digests = new Set<string>();
+  for (const { id } of await site.device().list())
+    for (const digest of Object.values(await site.restored(id))) digests.add(digest);
+  const kept = made.flatMap(({ changing, media }, day) =>
+    [...changing, ...media]
+      // What the person went on from is in the last snapshot.
+      .filter(({ data }) => digests.has(digestOf(data)) && !own.has(digestOf(data)))
+      .map(({ name }) => `${name} of ${day}`),
+  );
+  return { story: story.join(', '), kept };
+}
+
+it('keeps, after nights with unreadable items, all that it keeps without them', {
+  timeout: 900_000,
+}, async () => {
+  const losses: string[] = [];
+  for (let seed = 1; seed <= STORIES; seed += 1) {
+    const [without, { story, kept }] = [await play(seed, false), await play(seed, true)];
+    const lost = without.kept.filter((item) => !kept.includes(item));
+    if (lost.length > 0) losses.push(`seed ${seed}: ${story}: lost ${lost}`);
+  }
+  expect(losses).toEqual([]);
+});
