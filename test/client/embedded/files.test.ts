@@ -135,29 +135,35 @@ it('sees an abort while it reads what has not changed', async () => {
   expect(reads).toBe(1);
 });
 
-it.each(['backup', 'restore'] as const)(
+it.each([
+  ['backup', ['stat', 'list', 'read']],
+  ['restore that compares files', ['stat', 'list', 'read']],
+  ['restore that writes files', ['write', 'sync', 'rename']],
+])(
   'touches no file once an aborted %s has ended, wherever the abort comes',
-  async (operation) => {
+  async (operation, expectedCalls) => {
     const person = await backedUp();
     const { phone, history } = person;
-    // A restore into the phone's own folder reads every file, to compare it.
-    const call = (signal: AbortSignal) =>
+    const call = (folder: string, signal: AbortSignal) =>
       operation === 'backup'
         ? person.backUp({}, signal)
-        : history.call('history.restore', { folder: person.data }, signal);
+        : history.call('history.restore', { folder }, signal);
     const abortedIn = new Set<string>();
     for (let step = 0, hasAborted = true; hasAborted; step += 1) {
       const controller = new AbortController();
+      const folder = operation.includes('writes') ? newFolder() : person.data;
       let stepsLeft = step;
       phone.fails = (name, path) => {
-        if (!path.startsWith(person.data) || stepsLeft-- !== 0) return false;
+        if (!path.startsWith(folder) || stepsLeft-- !== 0) return false;
         abortedIn.add(name);
         controller.abort();
         // The engine has had its turn, and lets the abort in at the next occasion.
         phone.fleet.advance(1000);
         return false;
       };
-      await call(controller.signal).catch((error) => expect(error).toMatchObject({ code: 'aborted' }));
+      await call(folder, controller.signal).catch((error) =>
+        expect(error).toMatchObject({ code: 'aborted' }),
+      );
       const late: string[] = [];
       phone.fails = (name, path) => {
         late.push(`${name} ${path}`);
@@ -167,7 +173,7 @@ it.each(['backup', 'restore'] as const)(
       expect(late, `abort at step ${step}`).toEqual([]);
       hasAborted = controller.signal.aborted;
     }
-    expect([...abortedIn]).toEqual(expect.arrayContaining(['stat', 'list', 'read']));
+    expect([...abortedIn]).toEqual(expect.arrayContaining(expectedCalls));
   },
 );
 

@@ -60,9 +60,12 @@ async function play(seed: number, hasUnreadableNights: boolean) {
   async function fetch(phone: Phone, isWhole: boolean): Promise<void> {
     const wanted = pick(made);
     const snapshot = await phone.history.open({ id: wanted.id });
-    await (isWhole ? restored(snapshot) : snapshot.read('media/3'));
+    const { name } = pick([...wanted.changing, ...wanted.media.slice(-2)]);
+    await (isWhole ? restored(snapshot) : snapshot.read(name));
     if (isWhole) Object.assign(phone, { changing: wanted.changing, media: wanted.media });
-    story.push(`${phones.indexOf(phone)} ${isWhole ? 'restores' : 'reads from'} ${made.indexOf(wanted)}`);
+    story.push(
+      `${phones.indexOf(phone)} ${isWhole ? 'restores' : `reads ${name} from`} ${made.indexOf(wanted)}`,
+    );
   }
 
   const mine = phones[0]!;

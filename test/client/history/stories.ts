@@ -1,6 +1,7 @@
 /** Parts of the stories about which snapshot a backup continues. */
 import { expect } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import type { BackupOptions, Item } from '../../../src/client/history/index.ts';
 import { digestOf, type Given, noise, type Site } from './site.ts';
 
 export const NO_RIVAL = { isDefault: true, rivals: 0 };
@@ -33,9 +34,9 @@ export function deviceWithCuts(site: Site, recordArrives = true, state = memoryT
     await killed();
   };
   const history = site.device({ state, storage: { ...site.storage, put } });
-  async function cutBackup(items: readonly Given[]) {
+  async function cutBackup(items: readonly Item[], options: BackupOptions = {}) {
     cut = new AbortController();
-    await expect(history.backup(items, { signal: cut.signal })).rejects.toThrow();
+    await expect(history.backup(items, { ...options, signal: cut.signal })).rejects.toThrow();
     cut = undefined;
   }
   return { history, cutBackup };

@@ -20,17 +20,6 @@ const subsetOf = ({ chunks, items }: Manifest, has: (name: string) => boolean): 
   items: new Map([...items].filter(([name]) => has(name))),
 });
 
-/** A restore replaces what the device had at its last backup. A backup that was cut may have come after that restore. */
-function latestFirst(sources: readonly Source[]): Source[] {
-  return [
-    ...new Set([
-      ...sources.filter(({ isAfterRestores }) => isAfterRestores),
-      ...sources.filter(({ isNew }) => isNew),
-      ...sources,
-    ]),
-  ];
-}
-
 /** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
 function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {
   if (source.ranges === undefined) return isBelieved ? [manifest] : [];
@@ -45,9 +34,8 @@ function itemsAwaited(source: Source, { manifest, isWhole, isBelieved }: Base): 
 }
 
 /**
- * The next backup takes a kept copy for the device's own, and continues the snapshots that have it. So the copy that
- * the device had last comes first, although a newer snapshot may have another.
- * @param sources as `readSources` gives them
+ * What the device has had comes first, because it may have read only a photo from a newer snapshot.
+ * @param bases the newest first
  * @returns where to look for an item, in this order
  */
 export function findLastCopies(
@@ -56,16 +44,15 @@ export function findLastCopies(
   hasState: boolean,
 ): Manifest[] {
   const inSources = (itemsOf: (source: Source, base: Base) => Manifest[]): Manifest[] =>
-    latestFirst(sources).flatMap((source) =>
-      bases.filter(({ id }) => id === source.id).flatMap((base) => itemsOf(source, base)),
+    bases.flatMap((base) =>
+      sources.filter(({ id }) => id === base.id).flatMap((source) => itemsOf(source, base)),
     );
   // The device may have forgotten its sources.
   const others = bases.filter(({ isOwn, isBelieved }) => isOwn || (isBelieved && !hasState));
-  return [
-    ...new Set([
-      ...inSources(itemsOnDevice),
-      ...inSources(itemsAwaited),
-      ...others.map(({ manifest }) => manifest),
-    ]),
+  const all = [
+    ...inSources(itemsOnDevice),
+    ...inSources(itemsAwaited),
+    ...others.map(({ manifest }) => manifest),
   ];
+  return [...new Set(all)];
 }

@@ -88,13 +88,15 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   await refuseReplacedKey(session);
   // The record may arrive although this call never learns it.
   const own: Source = { id, isNew: false, standIns };
+  const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
   await activity.update((before) => {
     const hasRecord = (other: string): boolean => catalogue.records.has(other);
     const kept = before.sources.filter(
       (source) => hasRecord(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
     );
     const isAfterRestores = !hasRestoredSince(ended, before.sources);
-    return { sources: withFewAttempts([...kept, { ...own, isAfterRestores }], hasRecord) };
+    const tried = withFewAttempts([...kept, { ...own, isAfterRestores }], hasRecord);
+    return { sources: waits.reduce<readonly Source[]>(withSource, tried) };
   });
   const ownDigest = await writeDocument(session, RECORD, id, record).catch(async (error) => {
     // This record will never come, and the manifest would keep a prune from making room.
@@ -105,8 +107,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   if (!(await isSafe(session, id))) return undefined;
   await activity.update((before) => {
     const meanwhile = before.sources.filter((source) => !judged.has(identityOf(source)));
-    const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
-    return { sources: [...sources, ...meanwhile, own, ...waits].reduce(withSource, []), isCompacting: false };
+    return { sources: [...sources, ...meanwhile, own].reduce(withSource, []), isCompacting: false };
   });
   return { id, isDefault: lineage.isDefault, rivals, catalogue: { ...catalogue, inventory } };
 }

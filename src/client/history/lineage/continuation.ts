@@ -10,10 +10,10 @@ import { itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './so
 import {
   best,
   isAwaited,
+  isKnownCopy,
   judgeByContent,
   judgeByLikeness,
   judgeBySources,
-  mayBeReplaced,
   type Origin,
   type Past,
   staysSource,
@@ -288,7 +288,7 @@ export async function findSnapshotSuccession(
       .slice(0, LIMITS.standIns),
     awaited: new Set(
       [...next.unreadable].filter(
-        (name) => next.manifest.items.has(name) && (isAwaited(name, past) || mayBeReplaced(name, past)),
+        (name) => next.manifest.items.has(name) && (isAwaited(name, past) || !isKnownCopy(name, past)),
       ),
     ),
   };

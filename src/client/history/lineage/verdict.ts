@@ -67,15 +67,14 @@ function restoresAwaiting(name: string, all: readonly Origin[]): Origin[] {
 export const isAwaited = (name: string, { origins }: Past): boolean =>
   restoresAwaiting(name, origins).length > 0 || origins.some(({ source }) => source.unfinishedOpens);
 
-/** Whether a restore may have replaced the item of which a backup has only kept a copy, or have taken its place. */
-export const mayBeReplaced = (name: string, { origins }: Past): boolean =>
-  origins.some(
-    ({ source, difference, had }) =>
-      source.isNew &&
-      (had(name)
-        ? difference.changes.has(name)
-        : source.wholeRestore !== undefined && !difference.manifest.items.has(name)),
-  );
+/** Whether the device is known to have the copy that the new snapshot keeps of an unreadable item. */
+export function isKnownCopy(name: string, { origins }: Past): boolean {
+  const agrees = ({ had, difference }: Origin): boolean => had(name) && !difference.changes.has(name);
+  if (origins.some((origin) => origin.source.isAfterRestores && agrees(origin))) return true;
+  // Reading a few other items from a snapshot says nothing about this one.
+  const relevant = origins.filter(({ source, had }) => !source.isNew || source.wholeRestore || had(name));
+  return relevant.length > 0 && relevant.every(agrees);
+}
 
 const hasRestored = ({ source, had }: Origin, name: string): boolean =>
   source.ranges !== undefined && had(name);

@@ -1,0 +1,241 @@
+/** Which copy an unreadable item keeps, and when the device awaits it (docs/spec/history.md, "Unreadable items"). */
+import { describe, expect, it } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import type { History, Item } from '../../../src/client/history/index.ts';
+import { twoNights } from './nights.ts';
+import {
+  absent,
+  contentOf,
+  database,
+  type Given,
+  NEW_KEY,
+  noise,
+  photo,
+  photos,
+  restored,
+  Site,
+} from './site.ts';
+import { day, deviceWithCuts, isKept, killed, NO_RIVAL, pages } from './stories.ts';
+
+const COMMON = photos(10, 100);
+const X = photo(20, 100);
+const SKIP = { skipUnreadable: true };
+const DATABASE = absent(day(0));
+const MEDIA: Item = { name: 'media', mayBeFolder: true, data: killed };
+/** Another phone's database, which differs in more pages than a day changes. */
+const THEIRS = pages(...Array.from({ length: 12 }, (_, at) => `their page ${at}`));
+
+const settings = (number: number): Given => ({
+  name: 'settings',
+  version: '1',
+  fingerprint: () => String(number),
+  data: noise(`settings ${number}`, 100),
+});
+const SETTINGS: Item = { ...absent(settings(0)), fingerprint: killed };
+
+const KINDS: [string, (number: number) => Given, Item][] = [
+  ['a database', day, DATABASE],
+  ['a file whose fingerprint fails', settings, SETTINGS],
+];
+
+async function expectCopies(site: Site, history: History, given: Item[], expected: Given[]): Promise<void> {
+  expect(await site.restored((await history.backup(given, SKIP)).id)).toEqual(contentOf(expected));
+}
+
+describe('the last copy', () => {
+  it.each(KINDS)(
+    "of %s is the device's own, after it read a photo from a newer snapshot",
+    async (_, itemOf, unreadable) => {
+      const site = new Site();
+      const history = site.device();
+      await history.backup([itemOf(1), ...COMMON]);
+      const { id } = await site.device().backup([itemOf(2), ...COMMON]);
+      await (await history.open({ id })).read('media/3');
+      await expectCopies(site, history, [unreadable, ...COMMON], [itemOf(1), ...COMMON]);
+    },
+  );
+
+  it("is the device's own, although its restore of media has outlasted that backup", async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    const snapshot = await history.open();
+    await restored(snapshot, ({ name }) => name === 'db');
+    const data = () => restored(snapshot, ({ name }) => name !== 'db').then(() => day(2).data);
+    await history.backup([{ ...day(2), data }]);
+    await expectCopies(site, history, [DATABASE, ...COMMON], [day(2), ...COMMON]);
+  });
+
+  it('has the version that the app gives', async () => {
+    const site = new Site();
+    const history = site.device();
+    await history.backup([settings(1), ...COMMON]);
+    const next = { ...settings(2), version: '2' };
+    await site.device().backup([next, ...COMMON]);
+    await expectCopies(site, history, [{ ...next, fingerprint: killed }, ...COMMON], [next, ...COMMON]);
+  });
+
+  it('is the awaited one, on a new phone that has restored only its database', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    await restored(await history.open(), ({ name }) => name === 'db');
+    await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
+  });
+
+  it('is the awaited one, if the restore of a photo was cut', async () => {
+    const site = new Site();
+    await site.device().backup([...COMMON, X]);
+    const history = site.device();
+    const only = ({ name }: { name: string }) => name === X.name;
+    await expect((await history.open()).restore(killed, { only })).rejects.toThrow('cut');
+    await expectCopies(site, history, [MEDIA], [X]);
+  });
+
+  it('is that of the last snapshot, if the list of sources is damaged', async () => {
+    const [site, state] = [new Site(), memoryTexts()];
+    const history = site.device({ state });
+    await history.backup([day(1), ...COMMON]);
+    await state.setItem('holdfast.history.main.activity', 'damaged');
+    await expectCopies(site, history, [DATABASE, MEDIA], [day(1), ...COMMON]);
+  });
+
+  it('is not from a cut backup under an earlier key, whose record a thief may have replaced', async () => {
+    const [site, state] = [new Site(), memoryTexts()];
+    const { history, cutBackup } = deviceWithCuts(site, true, state);
+    await history.backup([day(1), ...COMMON]);
+    await cutBackup([day(2), ...COMMON]);
+    site.keys.unshift(NEW_KEY);
+    await expectCopies(site, site.device({ state }), [DATABASE, ...COMMON], [day(1), ...COMMON]);
+  });
+
+  it('does not exist if the device has neither had nor asked for the item', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    await (await history.open()).read('media/3');
+    await expectCopies(site, history, [DATABASE, ...COMMON], COMMON);
+  });
+
+  it.each([
+    ['exists for a photo that was read', false, 'media/0', true],
+    ['does not exist for its neighbour under an earlier key', true, 'media/1', false],
+  ])('%s, where a part of the manifest is damaged', async (_, rotates, name, kept) => {
+    const site = new Site();
+    await site.device({ format: 2 }).backup([database(300), ...photos(600, 10)]);
+    if (rotates) site.keys.unshift(NEW_KEY);
+    const history = site.device({ format: 2 });
+    await (await history.open()).read('media/0');
+    site.flip(site.names('packs/').at(-1)!);
+    expect((await history.backup([{ name, data: killed }], SKIP)).skipped).toMatchObject([{ kept }]);
+  });
+});
+
+describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
+  async function afterNights(history: History, unreadable: Item[], next: Given[]) {
+    for (let night = 0; night < nights; night++) await history.backup(unreadable, SKIP);
+    return twoNights(history, next);
+  }
+
+  it.each(KINDS)(
+    'the later state of %s, if the device went back to an ancestor',
+    async (_, itemOf, unreadable) => {
+      const site = new Site();
+      const history = site.device();
+      const { id } = await history.backup([itemOf(1), ...COMMON]);
+      await history.backup([itemOf(2), ...COMMON]);
+      await restored(await history.open({ id }));
+      const night = await afterNights(history, [unreadable, ...COMMON], [itemOf(3), ...COMMON]);
+      expect(night).toMatchObject({ isDefault: true, rivals: 1 });
+      expect(await isKept(site, itemOf(2))).toBe(true);
+    },
+  );
+
+  it.each([false, true])(
+    'a photo that the restored ancestor lacks (the first night is cut: %s)',
+    async (isCut) => {
+      const site = new Site();
+      const { history, cutBackup } = deviceWithCuts(site);
+      const { id } = await history.backup(COMMON);
+      await history.backup([...COMMON, X]);
+      await restored(await history.open({ id }));
+      if (isCut) await cutBackup([MEDIA], SKIP);
+      for (let night = Number(isCut); night < nights; night++) await history.backup([MEDIA], SKIP);
+      await twoNights(history, COMMON);
+      expect(await isKept(site, X)).toBe(true);
+    },
+  );
+
+  it.each([THEIRS, X])("another phone's $name that the app has only shown", async (shown) => {
+    const site = new Site();
+    const history = site.device();
+    const mine = shown === X ? COMMON : [day(1), ...COMMON];
+    await history.backup(mine);
+    const { id } = await site.device().backup([shown, ...COMMON]);
+    await (await history.open({ id })).read(shown.name);
+    await afterNights(history, [DATABASE, MEDIA].slice(Number(shown === X)), mine);
+    expect(await isKept(site, shown)).toBe(true);
+  });
+
+  it("another phone's file of the same name and version", async () => {
+    const site = new Site();
+    const history = site.device();
+    await history.backup(COMMON);
+    await site.device().backup([settings(1), ...COMMON]);
+    await afterNights(history, [SETTINGS, ...COMMON], [settings(2), ...COMMON]);
+    expect(await isKept(site, settings(1))).toBe(true);
+  });
+
+  it("another phone's database that a process without a state has kept", async () => {
+    const site = new Site();
+    await site.device().backup([THEIRS, ...COMMON]);
+    await afterNights(site.device({ state: undefined }), [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    expect(await isKept(site, THEIRS)).toBe(true);
+  });
+});
+
+describe('an unreadable night makes no rival', () => {
+  it.each([false, true])('on a new phone (after a rotation: %s)', async (rotates) => {
+    const site = new Site();
+    await site.device().backup([day(1), settings(1), ...COMMON]);
+    if (rotates) site.keys.unshift(NEW_KEY);
+    const history = site.device();
+    await restored(await history.open());
+    await expectCopies(site, history, [DATABASE, SETTINGS, MEDIA], [day(1), settings(1), ...COMMON]);
+    expect(await twoNights(history, [day(2), settings(1), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
+  });
+
+  it('on a new phone that has fetched a photo during its first backup', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    const snapshot = await history.open();
+    await restored(snapshot, ({ name }) => name !== 'media/3');
+    const data = () => snapshot.read('media/3').then(() => day(2).data);
+    await history.backup([{ ...day(2), data }, ...COMMON]);
+    await expectCopies(site, history, [DATABASE, ...COMMON], [day(2), ...COMMON]);
+    expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
+  });
+
+  it('if a restore has brought one photo from a snapshot that lacks another', async () => {
+    const history = new Site().device();
+    const { id } = await history.backup(COMMON);
+    await history.backup([...COMMON, X]);
+    await restored(await history.open({ id }), ({ name }) => name === 'media/3');
+    await history.backup([MEDIA], SKIP);
+    expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+  });
+});
+
+it('has a bounded state while it awaits kept copies, and no record arrives', async () => {
+  const [site, state] = [new Site(), memoryTexts()];
+  const { history, cutBackup } = deviceWithCuts(site, false, state);
+  await history.backup(COMMON);
+  await expect((await history.open()).restore(killed)).rejects.toThrow('cut');
+  const sizes: number[] = [];
+  for (let night = 1; night <= 30; night++) {
+    await cutBackup([MEDIA], SKIP);
+    if (night % 15 === 0) sizes.push((await state.getItem('holdfast.history.main.activity'))!.length);
+  }
+  expect(sizes[1]).toBe(sizes[0]);
+});
