@@ -27,14 +27,14 @@ export interface Source {
   readonly wholeRestore?: 'begun' | 'finished';
   /** The items that a restore has chosen and not brought. They may be missing, even if they were restored before. */
   readonly pending?: Ranges;
-  /** The pending items are copies that a backup has kept without reading. The device may have other content, or none. */
-  readonly hasKeptCopies?: boolean;
   /** Rises when a restore of it begins, or a mutable item has come. By this a running backup notices a repeat. */
   readonly restores?: number;
   /** How many calls of `open` have begun since, and not returned. */
   readonly unfinishedOpens?: number;
   /** Of a snapshot of its own: the newest that it continues without `replaces`. They are sources if its record is damaged. */
   readonly standIns?: readonly string[];
+  /** Of a snapshot of its own: the last copies of unreadable items, where the device may have other content or none. */
+  readonly awaitedCopies?: Ranges;
   /** Of a snapshot of its own: no source's `restores` has risen since its backup began. */
   readonly isAfterRestores?: boolean;
 }
@@ -66,10 +66,10 @@ const activity: v.Schema<Activity> = v.object({
       isNew: v.boolean(),
       wholeRestore: v.exactOptional(v.picklist(['begun', 'finished'])),
       pending: v.exactOptional(v.array(v.int(0))),
-      hasKeptCopies: v.exactOptional(v.boolean()),
       restores: v.exactOptional(v.int(0)),
       unfinishedOpens: v.exactOptional(v.int(0)),
       standIns: v.exactOptional(texts),
+      awaitedCopies: v.exactOptional(v.array(v.int(0))),
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),

@@ -1,13 +1,14 @@
 /** A night in which items are unreadable loses nothing that would be kept without it (docs/spec/history.md, "Lineage"). */
 import { expect, it } from 'vitest';
-import type { History, Item } from '../../../src/client/history/index.ts';
+import type { Item } from '../../../src/client/history/index.ts';
 import { Dice } from './network.ts';
 import { twoNights } from './nights.ts';
 import { digestOf, type Given, noise, photo, photos, restored, Site } from './site.ts';
-import { killed, pages } from './stories.ts';
+import { deviceWithCuts, killed, pages } from './stories.ts';
 
 const STORIES = process.env['HOLDFAST_LONG'] === '1' ? 600 : 80;
 const COMMON = photos(10, 100);
+const SKIP = { skipUnreadable: true };
 
 const folder = (name: string): Item => ({ name, mayBeFolder: true, data: killed });
 
@@ -30,9 +31,7 @@ interface Data {
   media: Given[];
 }
 
-interface Phone extends Data {
-  readonly history: History;
-}
+type Phone = Data & ReturnType<typeof deviceWithCuts>;
 
 const itemsOf = ({ changing, media }: Data): Given[] => [...changing, ...media];
 
@@ -43,7 +42,12 @@ async function play(seed: number, hasUnreadableNights: boolean) {
   const kinds = CHANGING.filter(() => dice.oneIn(2));
   const changing = (text: string) => kinds.map((kind) => kind(text));
   const site = new Site();
-  const newPhone = (): Phone => ({ history: site.device(), changing: changing('first'), media: COMMON });
+  const recordsArrive = dice.oneIn(2);
+  const newPhone = (): Phone => ({
+    ...deviceWithCuts(site, recordsArrive),
+    changing: changing('first'),
+    media: COMMON,
+  });
   const phones = [newPhone(), newPhone()];
   const made: (Data & { id: string })[] = [];
   const story = [`with ${changing('').map(({ name }) => name)}`];
@@ -74,17 +78,24 @@ async function play(seed: number, hasUnreadableNights: boolean) {
     await (dice.oneIn(3) ? fetch(pick(phones), true) : backUp(pick(phones)));
   for (let steps = 1 + dice.below(3); steps > 0; steps -= 1) await fetch(mine, !dice.oneIn(3));
 
+  if (dice.oneIn(4)) {
+    await pick(phones).history.prune({ keep: 1 });
+    story.push('prune');
+  }
+
   const way = pick(UNREADABLE);
   const lacksMedia = dice.oneIn(2);
   const given = [
     ...mine.changing.map((item) => (dice.oneIn(5) ? item : way(item))),
     ...(lacksMedia ? [folder('media')] : mine.media),
   ];
-  const nights = 1 + dice.below(2);
+  const nights = Array.from({ length: 1 + dice.below(2) }, () => (dice.oneIn(3) ? 'cut' : 'whole'));
   const unreadable = given.filter(({ data }) => data === killed).map(({ name }) => name);
-  story.push(`${unreadable} unreadable in way ${UNREADABLE.indexOf(way)} for ${nights} nights`);
-  for (let night = 0; hasUnreadableNights && night < nights; night += 1)
-    await mine.history.backup(given, { skipUnreadable: true });
+  story.push(
+    `${unreadable} unreadable in way ${UNREADABLE.indexOf(way)} in nights ${nights} (records arrive: ${recordsArrive})`,
+  );
+  for (const night of hasUnreadableNights ? nights : [])
+    await (night === 'cut' ? mine.cutBackup(given, SKIP) : mine.history.backup(given, SKIP));
   const own = new Set(mine.changing.map(({ data }) => digestOf(data)));
   mine.changing = changing('last');
   await twoNights(mine.history, itemsOf(mine));

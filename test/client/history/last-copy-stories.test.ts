@@ -33,6 +33,8 @@ const settings = (number: number): Given => ({
 });
 const SETTINGS: Item = { ...absent(settings(0)), fingerprint: killed };
 
+const named = (wanted: string) => (item: { name: string }) => item.name === wanted;
+
 const KINDS: [string, (number: number) => Given, Item][] = [
   ['a database', day, DATABASE],
   ['a file whose fingerprint fails', settings, SETTINGS],
@@ -40,6 +42,13 @@ const KINDS: [string, (number: number) => Given, Item][] = [
 
 async function expectCopies(site: Site, history: History, given: Item[], expected: Given[]): Promise<void> {
   expect(await site.restored((await history.backup(given, SKIP)).id)).toEqual(contentOf(expected));
+}
+
+async function goneBack(history: History): Promise<History> {
+  const { id } = await history.backup([day(1), ...COMMON]);
+  await history.backup([day(2), ...COMMON]);
+  await restored(await history.open({ id }));
+  return history;
 }
 
 describe('the last copy', () => {
@@ -60,7 +69,7 @@ describe('the last copy', () => {
     await site.device().backup([day(1), ...COMMON]);
     const history = site.device();
     const snapshot = await history.open();
-    await restored(snapshot, ({ name }) => name === 'db');
+    await restored(snapshot, named('db'));
     const data = () => restored(snapshot, ({ name }) => name !== 'db').then(() => day(2).data);
     await history.backup([{ ...day(2), data }]);
     await expectCopies(site, history, [DATABASE, ...COMMON], [day(2), ...COMMON]);
@@ -75,21 +84,24 @@ describe('the last copy', () => {
     await expectCopies(site, history, [{ ...next, fingerprint: killed }, ...COMMON], [next, ...COMMON]);
   });
 
-  it('is the awaited one, on a new phone that has restored only its database', async () => {
-    const site = new Site();
-    await site.device().backup([day(1), ...COMMON]);
-    const history = site.device();
-    await restored(await history.open(), ({ name }) => name === 'db');
-    await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
-  });
+  it.each(['restore', 'read'])(
+    'is that of the former phone, after a %s of only the database',
+    async (how) => {
+      const site = new Site();
+      await site.device().backup([day(1), ...COMMON]);
+      const history = site.device();
+      const snapshot = await history.open();
+      await (how === 'read' ? snapshot.read('db') : restored(snapshot, named('db')));
+      await expectCopies(site, history, [day(2), MEDIA], [day(2), ...COMMON]);
+    },
+  );
 
   it('is the awaited one, if the restore of a photo was cut', async () => {
     const site = new Site();
     await site.device().backup([...COMMON, X]);
     const history = site.device();
-    const only = ({ name }: { name: string }) => name === X.name;
-    await expect((await history.open()).restore(killed, { only })).rejects.toThrow('cut');
-    await expectCopies(site, history, [MEDIA], [X]);
+    await expect((await history.open()).restore(killed, { only: named(X.name) })).rejects.toThrow('cut');
+    await expectCopies(site, history, [MEDIA], [...COMMON, X]);
   });
 
   it('is that of the last snapshot, if the list of sources is damaged', async () => {
@@ -107,6 +119,22 @@ describe('the last copy', () => {
     await cutBackup([day(2), ...COMMON]);
     site.keys.unshift(NEW_KEY);
     await expectCopies(site, site.device({ state }), [DATABASE, ...COMMON], [day(1), ...COMMON]);
+  });
+
+  it('is not from under an earlier key, without a state', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    site.keys.unshift(NEW_KEY);
+    await expectCopies(site, site.device({ state: undefined }), [DATABASE, ...COMMON], COMMON);
+  });
+
+  it('is not taken by a version under an earlier key, if only the fingerprint fails', async () => {
+    const site = new Site();
+    await site.device().backup([settings(1), ...COMMON]);
+    site.keys.unshift(NEW_KEY);
+    const history = site.device();
+    await restored(await history.open());
+    await expectCopies(site, history, [{ ...settings(2), fingerprint: killed }], [settings(2)]);
   });
 
   it('does not exist if the device has neither had nor asked for the item', async () => {
@@ -177,6 +205,43 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
     expect(await isKept(site, shown)).toBe(true);
   });
 
+  it('the later database, if the restored ancestor was pruned', async () => {
+    const site = new Site();
+    const history = await goneBack(site.device());
+    await history.prune({ keep: 1 });
+    await afterNights(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    expect(await isKept(site, day(2))).toBe(true);
+  });
+
+  it("another phone's shown database, if the own snapshot was pruned", async () => {
+    const site = new Site();
+    const [history, other] = [site.device(), site.device()];
+    await history.backup([day(1), ...COMMON]);
+    await restored(await other.open());
+    await other.backup([day(2), ...COMMON]);
+    await other.prune({ keep: 1 });
+    await (await history.open()).read('db');
+    await afterNights(history, [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    expect(await isKept(site, day(2))).toBe(true);
+  });
+
+  it.each(['snapshots', 'manifests'])(
+    'the later database, if the last of their %s is damaged',
+    async (folder) => {
+      const site = new Site();
+      const history = await goneBack(site.device());
+      for (let night = 0; night < nights; night++) await history.backup([DATABASE, ...COMMON], SKIP);
+      const ids = site
+        .names('snapshots/')
+        .map((name) => name.slice('snapshots/'.length))
+        .sort();
+      site.flip(`${folder}/${ids.at(-1)}`, 50);
+      for (const night of [3, 4]) await history.backup([day(night), ...COMMON]);
+      await history.prune({ keep: 1 });
+      expect(await site.restored(ids.at(-2))).toEqual(contentOf([day(2), ...COMMON]));
+    },
+  );
+
   it("another phone's file of the same name and version", async () => {
     const site = new Site();
     const history = site.device();
@@ -217,25 +282,67 @@ describe('an unreadable night makes no rival', () => {
     expect(await twoNights(history, [day(3), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
+  it('on a new phone that has taken its database with "read"', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    await (await history.open()).read('db');
+    await history.backup([DATABASE, ...COMMON], SKIP);
+    expect(await twoNights(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
+  });
+
+  it.each([false, true])(
+    'on a new phone without media, whose backups are cut (the record arrives: %s)',
+    async (arrives) => {
+      const site = new Site();
+      await site.device().backup([day(1), ...COMMON]);
+      const { history, cutBackup } = deviceWithCuts(site, arrives);
+      await restored(await history.open(), named('db'));
+      for (const night of [2, 3]) {
+        for (let cut = 0; cut < 9; cut++) await cutBackup([day(night), MEDIA], SKIP);
+        await expectCopies(site, history, [day(night), MEDIA], [day(night), ...COMMON]);
+      }
+      expect(await twoNights(history, [day(4), ...COMMON])).toMatchObject(NO_RIVAL);
+    },
+  );
+
+  it('if the person deletes an awaited photo after it has come', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    await restored(await history.open(), named('db'));
+    await history.backup([day(2), MEDIA], SKIP);
+    await (await history.open()).read('media/0');
+    expect(await twoNights(history, [day(2), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
+  });
+
+  it("because the app once read a photo from a tablet's snapshot", async () => {
+    const site = new Site();
+    const history = site.device();
+    await history.backup([day(1), ...COMMON]);
+    const tablet = await site.device().backup([database(5, 'tablet'), ...COMMON]);
+    await (await history.open({ id: tablet.id })).read('media/3');
+    const { id } = await history.backup([day(2), ...COMMON]);
+    await restored(await history.open({ id }), named('media/4'));
+    await history.backup([DATABASE, ...COMMON], SKIP);
+    expect((await history.backup([day(3), ...COMMON])).rivals).toMatchObject([{ id: tablet.id }]);
+  });
+
   it('if a restore has brought one photo from a snapshot that lacks another', async () => {
     const history = new Site().device();
     const { id } = await history.backup(COMMON);
     await history.backup([...COMMON, X]);
-    await restored(await history.open({ id }), ({ name }) => name === 'media/3');
+    await restored(await history.open({ id }), named('media/3'));
     await history.backup([MEDIA], SKIP);
     expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
   });
 });
 
-it('has a bounded state while it awaits kept copies, and no record arrives', async () => {
-  const [site, state] = [new Site(), memoryTexts()];
-  const { history, cutBackup } = deviceWithCuts(site, false, state);
-  await history.backup(COMMON);
-  await expect((await history.open()).restore(killed)).rejects.toThrow('cut');
-  const sizes: number[] = [];
-  for (let night = 1; night <= 30; night++) {
-    await cutBackup([MEDIA], SKIP);
-    if (night % 15 === 0) sizes.push((await state.getItem('holdfast.history.main.activity'))!.length);
-  }
-  expect(sizes[1]).toBe(sizes[0]);
+it('keeps the later database after going back, through many cut backups in which it is unreadable', async () => {
+  const site = new Site();
+  const { history, cutBackup } = deviceWithCuts(site, false);
+  await goneBack(history);
+  for (let cut = 0; cut < 9; cut++) await cutBackup([DATABASE, ...COMMON], SKIP);
+  await twoNights(history, [day(3), ...COMMON]);
+  expect(await isKept(site, day(2))).toBe(true);
 });

@@ -175,6 +175,18 @@ it('keeps the later snapshot if a prune takes the restored ancestor before the n
   expect([await isKept(site, day(2)), await isKept(site, X)]).toEqual([true, true]);
 });
 
+it('keeps the later snapshot if a new phone restores it, and then an ancestor that a prune takes', async () => {
+  const site = new Site();
+  const [former, history] = [site.device(), site.device()];
+  const { id } = await former.backup(COMMON);
+  await former.backup([...COMMON, X]);
+  await restored(await history.open());
+  await restored(await history.open({ id }));
+  await former.prune({ keep: 1 });
+  await twoNights(history, COMMON);
+  expect(await isKept(site, X)).toBe(true);
+});
+
 it.each(['delete', 'wal'])(
   'keeps the later snapshot after going back with real SQLite (%s)',
   async (mode) => {

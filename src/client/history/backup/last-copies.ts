@@ -1,7 +1,7 @@
 /** Chooses the copy that an unreadable item keeps (docs/spec/history.md, "Unreadable items"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { itemsOfSource, pendingItemsOf } from '../lineage/sources.ts';
+import { itemsOfSource } from '../lineage/sources.ts';
 
 /** A snapshot whose manifest a backup has read. */
 export interface Base {
@@ -15,22 +15,12 @@ export interface Base {
   readonly isBelieved: boolean;
 }
 
-const subsetOf = ({ chunks, items }: Manifest, has: (name: string) => boolean): Manifest => ({
-  chunks,
-  items: new Map([...items].filter(([name]) => has(name))),
-});
-
 /** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
 function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {
   if (source.ranges === undefined) return isBelieved ? [manifest] : [];
-  return isWhole ? [subsetOf(manifest, itemsOfSource(source, manifest))] : [];
-}
-
-/** A new phone may not have fetched its media yet. */
-function itemsAwaited(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {
-  if (!isBelieved) return [];
-  const mayAwaitAll = source.wholeRestore === 'begun' || !isWhole;
-  return [mayAwaitAll ? manifest : subsetOf(manifest, pendingItemsOf(source, manifest))];
+  if (!isWhole) return [];
+  const had = itemsOfSource(source, manifest);
+  return [{ chunks: manifest.chunks, items: new Map([...manifest.items].filter(([name]) => had(name))) }];
 }
 
 /**
@@ -43,16 +33,11 @@ export function findLastCopies(
   sources: readonly Source[],
   hasState: boolean,
 ): Manifest[] {
-  const inSources = (itemsOf: (source: Source, base: Base) => Manifest[]): Manifest[] =>
-    bases.flatMap((base) =>
-      sources.filter(({ id }) => id === base.id).flatMap((source) => itemsOf(source, base)),
-    );
-  // The device may have forgotten its sources.
-  const others = bases.filter(({ isOwn, isBelieved }) => isOwn || (isBelieved && !hasState));
-  const all = [
-    ...inSources(itemsOnDevice),
-    ...inSources(itemsAwaited),
-    ...others.map(({ manifest }) => manifest),
-  ];
-  return [...new Set(all)];
+  const sourcesOf = ({ id }: Base): Source[] => sources.filter((source) => source.id === id);
+  const onDevice = bases.flatMap((base) => sourcesOf(base).flatMap((source) => itemsOnDevice(source, base)));
+  // A new phone may not have fetched its media yet. Reading a photo does not count, unless it cannot be told from the others.
+  const isRestoredFrom = (base: Base): boolean =>
+    sourcesOf(base).some(({ restores }) => restores !== undefined || !base.isWhole);
+  const others = bases.filter((base) => base.isBelieved && (base.isOwn || !hasState || isRestoredFrom(base)));
+  return [...new Set([...onDevice, ...others.map(({ manifest }) => manifest)])];
 }

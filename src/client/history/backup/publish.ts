@@ -13,7 +13,7 @@ import { deviceOf, findSnapshotSuccession } from '../lineage/continuation.ts';
 import {
   hasRestoredSince,
   mayAwaitItems,
-  sourceAwaiting,
+  positionsIn,
   withFewAttempts,
   withRestoresSince,
   withSource,
@@ -87,16 +87,19 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   });
   await refuseReplacedKey(session);
   // The record may arrive although this call never learns it.
-  const own: Source = { id, isNew: false, standIns };
-  const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
+  const own: Source = {
+    id,
+    isNew: false,
+    standIns,
+    ...(awaited.size > 0 && { awaitedCopies: positionsIn(manifest, awaited) }),
+  };
   await activity.update((before) => {
     const hasRecord = (other: string): boolean => catalogue.records.has(other);
     const kept = before.sources.filter(
       (source) => hasRecord(source.id) || isRecent(catalogue, source.id) || mayAwaitItems(source),
     );
     const isAfterRestores = !hasRestoredSince(ended, before.sources);
-    const tried = withFewAttempts([...kept, { ...own, isAfterRestores }], hasRecord);
-    return { sources: waits.reduce<readonly Source[]>(withSource, tried) };
+    return { sources: withFewAttempts([...kept, { ...own, isAfterRestores }], hasRecord) };
   });
   const ownDigest = await writeDocument(session, RECORD, id, record).catch(async (error) => {
     // This record will never come, and the manifest would keep a prune from making room.

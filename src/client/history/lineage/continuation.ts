@@ -133,9 +133,12 @@ class Comparisons {
     return undefined;
   }
 
-  /** Whether a restore may await items whose names are unknown, because its snapshot is pruned or damaged. */
+  /** Whether the device may await items whose names are unknown, because their snapshot is pruned or damaged. */
   async #awaitsUnknownItems(): Promise<boolean> {
-    for (const { id } of this.#next.sources.filter(mayAwaitItems)) if (!(await this.with(id))) return true;
+    // A backup whose record has not arrived leaves the wait to the sources before it.
+    const awaits = (source: Source): boolean =>
+      mayAwaitItems(source) || (source.awaitedCopies !== undefined && this.#catalogue.records.has(source.id));
+    for (const { id } of this.#next.sources.filter(awaits)) if (!(await this.with(id))) return true;
     return false;
   }
 
@@ -160,7 +163,7 @@ class Comparisons {
         difference,
         ancestors,
         had: (name) => has(name) && !isLeftOut(this.#next, name),
-        isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
+        isPending: isAnyPending ? () => true : pendingItemsOf(source, sources, difference.manifest),
       });
     }
     return {
@@ -171,10 +174,15 @@ class Comparisons {
   }
 
   async #hasRestoredLostAncestor(origins: readonly Origin[]): Promise<boolean> {
-    const before = origins.filter(({ source }) => !source.isNew && !source.isAfterRestores);
-    for (const { id, wholeRestore } of this.#next.sources)
-      if (wholeRestore && before.some(({ ancestors }) => ancestors.has(id)) && !(await this.with(id)))
-        return true;
+    const { sources } = this.#next;
+    for (const [at, { id, wholeRestore }] of sources.entries()) {
+      const cameBefore = ({ source }: Origin): boolean =>
+        source.isNew
+          ? sources.slice(0, at).some((other) => other.isNew && other.id === source.id)
+          : !source.isAfterRestores;
+      const hasGoneBack = origins.some((origin) => origin.ancestors.has(id) && cameBefore(origin));
+      if (wholeRestore && hasGoneBack && !(await this.with(id))) return true;
+    }
     return false;
   }
 

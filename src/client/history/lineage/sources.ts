@@ -1,7 +1,7 @@
 /** A device's list of sources: the snapshots whose items it has had or awaits (docs/spec/history.md, "Lineage"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf } from './ranges.ts';
+import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
 
 /** What is forgotten beyond these makes a rival, and loses nothing. */
 export const LIMITS = { ranges: 2000, sources: 8 };
@@ -36,13 +36,19 @@ function itemsIn(ranges: Ranges, { items }: Manifest): (name: string) => boolean
 export const itemsOfSource = ({ ranges }: Source, manifest: Manifest): ((name: string) => boolean) =>
   ranges ? itemsIn(ranges, manifest) : (name) => manifest.items.has(name);
 
-/** @returns whether a restore has chosen the item of a name, and not brought it */
-export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((name: string) => boolean) =>
-  itemsIn(pending, manifest);
+/** @returns whether a restore has chosen the item of a name, or a backup awaits its copy, and it has not come since */
+export function pendingItemsOf(
+  { id, pending = [], awaitedCopies = [] }: Source,
+  all: readonly Source[],
+  manifest: Manifest,
+): (name: string) => boolean {
+  const brought = all.find((source) => source.id === id && source.isNew)?.ranges ?? [];
+  return itemsIn(unionOf(pending, without(awaitedCopies, brought)), manifest);
+}
 
 /** What stays of a source once a backup has judged it. It awaits nothing. */
 export function judgedSource(source: Source): Source {
-  const { wholeRestore, pending, hasKeptCopies, restores, ...lasting } = source;
+  const { wholeRestore, pending, awaitedCopies, restores, ...lasting } = source;
   return { ...lasting, isNew: false };
 }
 
@@ -68,9 +74,8 @@ export function withFewAttempts(sources: readonly Source[], hasRecord: (id: stri
   return sources.filter((source) => !forgotten.includes(source));
 }
 
-/** Makes the device await these items of its new snapshot. */
-export function sourceAwaiting(id: string, { items }: Manifest, names: ReadonlySet<string>): Source {
+/** @returns for `awaitedCopies`, the positions of these items */
+export function positionsIn({ items }: Manifest, names: ReadonlySet<string>): Ranges {
   const positions = [...items.keys()].flatMap((name, at) => (names.has(name) ? [at] : []));
-  const pending = supersetOf(rangesOf(positions), LIMITS.ranges);
-  return { id, isNew: true, ranges: [], pending, hasKeptCopies: true };
+  return supersetOf(rangesOf(positions), LIMITS.ranges);
 }

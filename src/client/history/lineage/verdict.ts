@@ -68,11 +68,15 @@ export const isAwaited = (name: string, { origins }: Past): boolean =>
   restoresAwaiting(name, origins).length > 0 || origins.some(({ source }) => source.unfinishedOpens);
 
 /** Whether the device is known to have the copy that the new snapshot keeps of an unreadable item. */
-export function isKnownCopy(name: string, { origins }: Past): boolean {
+export function isKnownCopy(
+  name: string,
+  { origins, hadUnknownData, hasRestoredLostAncestor }: Past,
+): boolean {
+  if (hadUnknownData || hasRestoredLostAncestor) return false;
   const agrees = ({ had, difference }: Origin): boolean => had(name) && !difference.changes.has(name);
   if (origins.some((origin) => origin.source.isAfterRestores && agrees(origin))) return true;
   // Reading a few other items from a snapshot says nothing about this one.
-  const relevant = origins.filter(({ source, had }) => !source.isNew || source.wholeRestore || had(name));
+  const relevant = origins.filter(({ source, had }) => !source.ranges || source.wholeRestore || had(name));
   return relevant.length > 0 && relevant.every(agrees);
 }
 
@@ -139,7 +143,8 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const isRestoreCut =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
-  if (all.some(({ source, isPending }) => source.hasKeptCopies && isPending(name)))
+  // A kept copy may be a later state of the device's database, so shared chunks prove nothing.
+  if (all.some(({ source, isPending }) => source.awaitedCopies && isPending(name)))
     verdicts.push('resembles');
   // Not every cut leaves a mark in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
