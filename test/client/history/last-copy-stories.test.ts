@@ -230,7 +230,9 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
     async (folder) => {
       const site = new Site();
       const history = await goneBack(site.device());
-      for (let night = 0; night < nights; night++) await history.backup([DATABASE, ...COMMON], SKIP);
+      // The database then has another position than in the snapshots before.
+      await history.backup([...COMMON, DATABASE], SKIP);
+      for (let night = 1; night < nights; night++) await history.backup([DATABASE, ...COMMON], SKIP);
       const ids = site
         .names('snapshots/')
         .map((name) => name.slice('snapshots/'.length))
@@ -314,6 +316,16 @@ describe('an unreadable night makes no rival', () => {
     await history.backup([day(2), MEDIA], SKIP);
     await (await history.open()).read('media/0');
     expect(await twoNights(history, [day(2), ...COMMON.slice(1)])).toMatchObject(NO_RIVAL);
+  });
+
+  it('if the person deletes an awaited photo after a backup has read it, while a memory card was out', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON, X]);
+    const history = site.device();
+    await restored(await history.open(), ({ name }) => name !== X.name);
+    await history.backup([day(1), MEDIA], SKIP);
+    expect((await history.backup([day(1), X])).isDefault).toBe(false);
+    expect(await twoNights(history, [day(1), ...COMMON])).toMatchObject(NO_RIVAL);
   });
 
   it("because the app once read a photo from a tablet's snapshot", async () => {
