@@ -1,7 +1,7 @@
 /** Which copy an unreadable item keeps, and when the device awaits it (docs/spec/history.md, "Unreadable items"). */
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import type { History, Item } from '../../../src/client/history/index.ts';
+import { type History, type Item, openHistory } from '../../../src/client/history/index.ts';
 import { twoNights } from './nights.ts';
 import {
   absent,
@@ -34,6 +34,8 @@ const settings = (number: number): Given => ({
 const SETTINGS: Item = { ...absent(settings(0)), fingerprint: killed };
 
 const named = (wanted: string) => (item: { name: string }) => item.name === wanted;
+
+const withoutState = ({ storage, keys, vault }: Site) => openHistory({ storage, key: keys[0]!, vault });
 
 const KINDS: [string, (number: number) => Given, Item][] = [
   ['a database', day, DATABASE],
@@ -125,7 +127,7 @@ describe('the last copy', () => {
     const site = new Site();
     await site.device().backup([day(1), ...COMMON]);
     site.keys.unshift(NEW_KEY);
-    await expectCopies(site, site.device({ state: undefined }), [DATABASE, ...COMMON], COMMON);
+    await expectCopies(site, withoutState(site), [DATABASE, ...COMMON], COMMON);
   });
 
   it('is not taken by a version under an earlier key, if only the fingerprint fails', async () => {
@@ -256,7 +258,7 @@ describe.each([1, 2])('after %i unreadable nights, a prune keeps', (nights) => {
   it("another phone's database that a process without a state has kept", async () => {
     const site = new Site();
     await site.device().backup([THEIRS, ...COMMON]);
-    await afterNights(site.device({ state: undefined }), [DATABASE, ...COMMON], [day(3), ...COMMON]);
+    await afterNights(withoutState(site), [DATABASE, ...COMMON], [day(3), ...COMMON]);
     expect(await isKept(site, THEIRS)).toBe(true);
   });
 });
