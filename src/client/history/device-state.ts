@@ -34,7 +34,7 @@ export interface Source {
   /** Of a snapshot of its own: the newest that it continues without `replaces`. They are sources if its record is damaged. */
   readonly standIns?: readonly string[];
   /** Of a snapshot of its own: the last copies of unreadable items, where the device may have other content or none. */
-  readonly awaitedCopies?: Ranges;
+  readonly doubtfulCopies?: Ranges;
   /** Of a snapshot of its own: no source's `restores` has risen since its backup began. */
   readonly isAfterRestores?: boolean;
 }
@@ -69,7 +69,7 @@ const activity: v.Schema<Activity> = v.object({
       restores: v.exactOptional(v.int(0)),
       unfinishedOpens: v.exactOptional(v.int(0)),
       standIns: v.exactOptional(texts),
-      awaitedCopies: v.exactOptional(v.array(v.int(0))),
+      doubtfulCopies: v.exactOptional(v.array(v.int(0))),
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),

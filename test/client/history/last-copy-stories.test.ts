@@ -1,4 +1,4 @@
-/** Which copy an unreadable item keeps, and when the device awaits it (docs/spec/history.md, "Unreadable items"). */
+/** Which copy an unreadable item keeps, and when that copy is in doubt (docs/spec/history.md, "Unreadable items"). */
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { type History, type Item, openHistory } from '../../../src/client/history/index.ts';
@@ -340,6 +340,37 @@ describe('an unreadable night makes no rival', () => {
     await restored(await history.open({ id }), named('media/4'));
     await history.backup([DATABASE, ...COMMON], SKIP);
     expect((await history.backup([day(3), ...COMMON])).rivals).toMatchObject([{ id: tablet.id }]);
+  });
+
+  it('after a failed open', async () => {
+    const history = new Site().device();
+    await history.backup([day(1), ...COMMON]);
+    await expect(history.open({ signal: AbortSignal.abort() })).rejects.toThrow();
+    await history.backup([DATABASE, ...COMMON], SKIP);
+    expect(await twoNights(history, [day(2), ...COMMON])).toMatchObject(NO_RIVAL);
+  });
+
+  it('on a new phone without media, if it fails to fetch a photo from a pruned snapshot', async () => {
+    const site = new Site();
+    await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    const snapshot = await history.open();
+    await restored(snapshot, named('db'));
+    await history.backup([day(2), MEDIA], SKIP);
+    await history.prune({ keep: 1 });
+    await expect(snapshot.restore(killed, { only: named('media/3') })).rejects.toThrow();
+    expect((await history.backup([day(3), MEDIA], SKIP)).rivals).toEqual([]);
+  });
+
+  it("beside the former phone's, on a new phone that lists only the photos that it has fetched", async () => {
+    const site = new Site();
+    const { id } = await site.device().backup([day(1), ...COMMON]);
+    const history = site.device();
+    await restored(await history.open(), named('db'));
+    await history.backup([day(2)]);
+    await restored(await history.open({ id }), named('media/0'));
+    await history.backup([DATABASE, COMMON[0]!], SKIP);
+    expect((await history.backup([day(3), COMMON[0]!])).rivals).toMatchObject([{ id }]);
   });
 
   it('if a restore has brought one photo from a snapshot that lacks another', async () => {

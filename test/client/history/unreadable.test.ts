@@ -1,9 +1,9 @@
 /** A backup that skips an item gives up no copy of it (docs/spec/history.md, "Lineage"). */
 import { describe, expect, it } from 'vitest';
-import type { Item } from '../../../src/client/history/index.ts';
+import type { History, Item } from '../../../src/client/history/index.ts';
 import { twoNights } from './nights.ts';
-import { absent, photo, photos, Site } from './site.ts';
-import { day, isKept, killed, NO_RIVAL } from './stories.ts';
+import { absent, photo, photos, restored, Site } from './site.ts';
+import { day, deviceWithCuts, isKept, killed, NO_RIVAL } from './stories.ts';
 
 const COMMON = photos(10, 100);
 const X = photo(20, 100);
@@ -54,4 +54,32 @@ it('does not await an item just because it was unreadable', async () => {
   await history.backup([...COMMON, X]);
   await history.backup([...COMMON, absent({ ...X, version: '2' })], { skipUnreadable: true });
   expect(await twoNights(history, COMMON)).toMatchObject(NO_RIVAL);
+});
+
+describe('a photo that a new phone has never had stays awaited', () => {
+  async function awaitPhoto(site: Site, history: History): Promise<void> {
+    await site.device().backup([day(1), ...COMMON, X]);
+    await restored(await history.open(), ({ name }) => name !== X.name);
+    await history.backup([day(1), ...COMMON, { name: X.name, data: killed }], SKIP);
+  }
+
+  it('if a cut backup takes it by its version, and a prune follows', async () => {
+    const site = new Site();
+    const { history, cutBackup } = deviceWithCuts(site);
+    await awaitPhoto(site, history);
+    await cutBackup([day(2), ...COMMON, absent(X)]);
+    await history.prune({ keep: 1 });
+    await twoNights(history, [day(3), ...COMMON]);
+    expect(await isKept(site, X)).toBe(true);
+  });
+
+  it('for a slow backup, if another one overtakes it and takes the photo by its version', async () => {
+    const site = new Site();
+    const history = site.device();
+    await awaitPhoto(site, history);
+    const data = () => history.backup([day(2), ...COMMON, absent(X)]).then(() => day(2).data);
+    await history.backup([{ ...day(2), data }, ...COMMON]);
+    await history.prune({ keep: 1 });
+    expect(await isKept(site, X)).toBe(true);
+  });
 });

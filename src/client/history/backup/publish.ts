@@ -14,6 +14,7 @@ import {
   hasRestoredSince,
   mayAwaitItems,
   positionsIn,
+  sourceAwaiting,
   withFewAttempts,
   withRestoresSince,
   withSource,
@@ -56,7 +57,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   const ended = draft.restored.filter((source) => !draft.beingRestored.includes(source));
   const judged = new Set([...older, ...ended].map(identityOf));
   const known = [...older, ...withRestoresSince(draft.restored, now)];
-  const { items, bytes, lineage, rivals, sources, standIns, awaited } = await relate(
+  const { items, bytes, lineage, rivals, sources, standIns, awaited, doubtful } = await relate(
     session,
     catalogue,
     draft,
@@ -91,7 +92,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
     id,
     isNew: false,
     standIns,
-    ...(awaited.size > 0 && { awaitedCopies: positionsIn(manifest, awaited) }),
+    ...(doubtful.size > 0 && { doubtfulCopies: positionsIn(manifest, doubtful) }),
   };
   await activity.update((before) => {
     const hasRecord = (other: string): boolean => catalogue.records.has(other);
@@ -110,7 +111,8 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   if (!(await isSafe(session, id))) return undefined;
   await activity.update((before) => {
     const meanwhile = before.sources.filter((source) => !judged.has(identityOf(source)));
-    return { sources: [...sources, ...meanwhile, own].reduce(withSource, []), isCompacting: false };
+    const waits = awaited.size > 0 ? [sourceAwaiting(id, manifest, awaited)] : [];
+    return { sources: [...sources, ...meanwhile, own, ...waits].reduce(withSource, []), isCompacting: false };
   });
   return { id, isDefault: lineage.isDefault, rivals, catalogue: { ...catalogue, inventory } };
 }

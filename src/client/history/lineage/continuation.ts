@@ -6,7 +6,7 @@ import type { Lineage } from '../format/record.ts';
 import type { Setup } from '../session.ts';
 import { hasHalfOf } from './ancestry.ts';
 import { type Difference, differenceOf } from './difference.ts';
-import { itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
+import { doubtfulCopiesOf, itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
 import {
   best,
   isAwaited,
@@ -49,8 +49,10 @@ export interface SnapshotSuccession {
   readonly sources: readonly Source[];
   /** The snapshots that are sources in its place if its record is damaged, the newest first. */
   readonly standIns: readonly string[];
-  /** Items of which it has only a last copy, and which the device may lack or have with other content. */
+  /** Awaited items of which it has only the last copy. The device may still lack them. */
   readonly awaited: ReadonlySet<string>;
+  /** Items of which it has only a last copy, and which the device may have with other content or not at all. */
+  readonly doubtful: ReadonlySet<string>;
 }
 
 /** Gives undefined for a damaged one. */
@@ -133,13 +135,22 @@ class Comparisons {
     return undefined;
   }
 
-  /** Whether the device may await items whose names are unknown, because their snapshot is pruned or damaged. */
+  /** Whether a restore may await items whose names are unknown, because its snapshot is pruned or damaged. */
   async #awaitsUnknownItems(): Promise<boolean> {
-    // A backup whose record has not arrived leaves the wait to the sources before it.
-    const awaits = (source: Source): boolean =>
-      mayAwaitItems(source) || (source.awaitedCopies !== undefined && this.#catalogue.records.has(source.id));
-    for (const { id } of this.#next.sources.filter(awaits)) if (!(await this.with(id))) return true;
+    for (const { id } of this.#next.sources.filter(mayAwaitItems)) if (!(await this.with(id))) return true;
     return false;
+  }
+
+  /** If their snapshot is damaged, the names are unknown. If its record has not arrived, no snapshot has those copies. */
+  async #doubtfulCopies(): Promise<Past['hasDoubtfulCopy']> {
+    const { sources } = this.#next;
+    const found: Past['hasDoubtfulCopy'][] = [];
+    for (const source of sources) {
+      if (source.doubtfulCopies === undefined || !this.#catalogue.records.has(source.id)) continue;
+      const difference = await this.with(source.id);
+      found.push(difference ? doubtfulCopiesOf(source, sources, difference.manifest) : () => true);
+    }
+    return (name) => found.some((has) => has(name));
   }
 
   /** Whether the new snapshot may lack items of this one against the person's will. Needs no manifest. */
@@ -163,13 +174,14 @@ class Comparisons {
         difference,
         ancestors,
         had: (name) => has(name) && !isLeftOut(this.#next, name),
-        isPending: isAnyPending ? () => true : pendingItemsOf(source, sources, difference.manifest),
+        isPending: isAnyPending ? () => true : pendingItemsOf(source, difference.manifest),
       });
     }
     return {
       origins,
       hadUnknownData: own !== '' && !(await this.#opensLast(own)),
       hasRestoredLostAncestor: await this.#hasRestoredLostAncestor(origins),
+      hasDoubtfulCopy: await this.#doubtfulCopies(),
     };
   }
 
@@ -277,6 +289,7 @@ export async function findSnapshotSuccession(
   const expected = [...rivals, ...damaged.map(({ id }) => id)].filter(
     (id) => !continued.has(id) && (!catalogue.isBelowFloor(id) || expectedRivals.includes(id)),
   );
+  const kept = [...next.unreadable].filter((name) => next.manifest.items.has(name));
   return {
     lineage: {
       device: next.device,
@@ -294,10 +307,7 @@ export async function findSnapshotSuccession(
     standIns: catalogue.entries
       .flatMap(({ id }) => (inherited.has(id) ? [id] : []))
       .slice(0, LIMITS.standIns),
-    awaited: new Set(
-      [...next.unreadable].filter(
-        (name) => next.manifest.items.has(name) && (isAwaited(name, past) || !isKnownCopy(name, past)),
-      ),
-    ),
+    awaited: new Set(kept.filter((name) => isAwaited(name, past))),
+    doubtful: new Set(kept.filter((name) => !isKnownCopy(name, past))),
   };
 }

@@ -36,19 +36,23 @@ function itemsIn(ranges: Ranges, { items }: Manifest): (name: string) => boolean
 export const itemsOfSource = ({ ranges }: Source, manifest: Manifest): ((name: string) => boolean) =>
   ranges ? itemsIn(ranges, manifest) : (name) => manifest.items.has(name);
 
-/** @returns whether a restore has chosen the item of a name, or a backup awaits its copy, and it has not come since */
-export function pendingItemsOf(
-  { id, pending = [], awaitedCopies = [] }: Source,
+/** @returns whether a restore has chosen the item of a name, and not brought it */
+export const pendingItemsOf = ({ pending = [] }: Source, manifest: Manifest): ((name: string) => boolean) =>
+  itemsIn(pending, manifest);
+
+/** @returns whether the copy of a name is in doubt. That ends when the device restores it from this snapshot. */
+export function doubtfulCopiesOf(
+  { id, doubtfulCopies = [] }: Source,
   all: readonly Source[],
   manifest: Manifest,
 ): (name: string) => boolean {
   const brought = all.find((source) => source.id === id && source.isNew)?.ranges ?? [];
-  return itemsIn(unionOf(pending, without(awaitedCopies, brought)), manifest);
+  return itemsIn(without(doubtfulCopies, brought), manifest);
 }
 
 /** What stays of a source once a backup has judged it. It awaits nothing. */
 export function judgedSource(source: Source): Source {
-  const { wholeRestore, pending, awaitedCopies, restores, ...lasting } = source;
+  const { wholeRestore, pending, doubtfulCopies, restores, ...lasting } = source;
   return { ...lasting, isNew: false };
 }
 
@@ -74,8 +78,13 @@ export function withFewAttempts(sources: readonly Source[], hasRecord: (id: stri
   return sources.filter((source) => !forgotten.includes(source));
 }
 
-/** @returns for `awaitedCopies`, the positions of these items */
+/** @returns at least the positions of these items */
 export function positionsIn({ items }: Manifest, names: ReadonlySet<string>): Ranges {
   const positions = [...items.keys()].flatMap((name, at) => (names.has(name) ? [at] : []));
   return supersetOf(rangesOf(positions), LIMITS.ranges);
+}
+
+/** Makes the device await these items of its new snapshot. */
+export function sourceAwaiting(id: string, manifest: Manifest, names: ReadonlySet<string>): Source {
+  return { id, isNew: true, ranges: [], pending: positionsIn(manifest, names) };
 }

@@ -26,6 +26,8 @@ export interface Past {
   readonly hadUnknownData: boolean;
   /** It may have gone back to an earlier snapshot, which no longer opens. */
   readonly hasRestoredLostAncestor: boolean;
+  /** An earlier backup has kept a copy of this item that the device may never have used. */
+  hasDoubtfulCopy(name: string): boolean;
 }
 
 const VERDICTS: readonly Verdict[] = ['continues', 'resembles', 'differs'];
@@ -68,15 +70,14 @@ export const isAwaited = (name: string, { origins }: Past): boolean =>
   restoresAwaiting(name, origins).length > 0 || origins.some(({ source }) => source.unfinishedOpens);
 
 /** Whether the device is known to have the copy that the new snapshot keeps of an unreadable item. */
-export function isKnownCopy(
-  name: string,
-  { origins, hadUnknownData, hasRestoredLostAncestor }: Past,
-): boolean {
-  if (hadUnknownData || hasRestoredLostAncestor) return false;
+export function isKnownCopy(name: string, past: Past): boolean {
+  if (past.hadUnknownData || past.hasRestoredLostAncestor || past.hasDoubtfulCopy(name)) return false;
   const agrees = ({ had, difference }: Origin): boolean => had(name) && !difference.changes.has(name);
-  if (origins.some((origin) => origin.source.isAfterRestores && agrees(origin))) return true;
+  if (past.origins.some((origin) => origin.source.isAfterRestores && agrees(origin))) return true;
   // Reading a few other items from a snapshot says nothing about this one.
-  const relevant = origins.filter(({ source, had }) => !source.ranges || source.wholeRestore || had(name));
+  const relevant = past.origins.filter(
+    ({ source, had }) => !source.ranges || (source.isNew && (source.wholeRestore || had(name))),
+  );
   return relevant.length > 0 && relevant.every(agrees);
 }
 
@@ -143,9 +144,6 @@ function judgeChange(name: string, origin: Origin, all: readonly Origin[]): Verd
   const isRestoreCut =
     restoresAwaiting(name, all).length > 0 || (unfinishedOpens > 0 && change.before.inPlace);
   if (isRestoreCut && mayBeNew(change)) verdicts.push('resembles');
-  // A kept copy may be a later state of the device's database, so shared chunks prove nothing.
-  if (all.some(({ source, isPending }) => source.awaitedCopies && isPending(name)))
-    verdicts.push('resembles');
   // Not every cut leaves a mark in the state.
   if (isSmallDatabase(change) && hasShrunk(change)) verdicts.push('resembles');
   return worst(verdicts);
@@ -178,7 +176,9 @@ const hasUnusedItem = ({ changes }: Difference, past: Past): boolean =>
     .some((origin) => unusedItemsOf(origin, past).some((name) => changes.has(name)));
 
 const isUseInDoubt = (difference: Difference, past: Past): boolean =>
-  hasUnusedItem(difference, past) || (past.hasRestoredLostAncestor && difference.changes.size > 0);
+  hasUnusedItem(difference, past) ||
+  (past.hasRestoredLostAncestor && difference.changes.size > 0) ||
+  [...difference.changes.keys()].some(past.hasDoubtfulCopy);
 
 /** Each item must be unchanged, or have been on this device. */
 export function judgeBySources(earlier: Difference, past: Past): Verdict {
