@@ -31,7 +31,7 @@ export interface Reusable {
   /** The recent packs that no base names. */
   readonly unfinishedPacks: readonly string[];
   find(hash: Uint8Array): Chunk | undefined;
-  /** Where an unreadable item has its last copy. Another device's item of that name is none. */
+  /** Where to look for the last copy of an unreadable item, in this order. */
   lastCopies(): readonly Manifest[];
 }
 
