@@ -1,6 +1,7 @@
 /** What a device keeps between runs: it reads back whole, and shares do not outlive their registration there. */
 import { expect, test } from 'vitest';
 import {
+  forgetUnacknowledged,
   keepDeposited,
   keepSeen,
   loadKept,
@@ -70,15 +71,34 @@ test.each<[string, Seen, number | undefined]>([
   expect(await loadKept(pendingStore, slot)).toEqual(expected && depositOf(expected));
 });
 
-test('a deposit is kept only with its votes, and apart from the memo of its slot', async () => {
+test('a deposit is kept without its note, and apart from the memo of its slot', async () => {
   const pendingStore = memoryPendingStore();
-  const { votes: _, ...unvoted } = depositOf(1);
-  for (const deposit of [undefined, unvoted, { ...depositOf(1), told: true as const }])
-    await keepDeposited(pendingStore, slot, deposit);
-  expect(await loadKept(pendingStore, slot)).toBeUndefined();
   await keepDeposited(pendingStore, slot, { ...depositOf(1), note: 'private' });
   expect(await loadKept(pendingStore, slot)).toEqual(depositOf(1));
   expect([await pendingStore.load(slot), await loadKept(pendingStore, other)]).toEqual([{}, undefined]);
+});
+
+test.each([
+  ['none', undefined, true],
+  ['the same one', depositOf(2), false],
+  ['the same one, for a node that was down', { ...depositOf(2), told: true as const }, true],
+  ['a later one', depositOf(3), true],
+])('release 0.6 has kept a deposit, and %s is pending', async (_, deposit, counts) => {
+  const pendingStore = memoryPendingStore();
+  await pendingStore.save(hash(utf8(`registration ${slot}`)), { deposit: depositOf(2) });
+  await pendingStore.save(slot, deposit ? { deposit } : {});
+  const expected = counts ? depositOf(2) : undefined;
+  expect(await loadKept(pendingStore, slot)).toEqual(expected);
+  await forgetUnacknowledged(pendingStore, slot);
+  await pendingStore.save(slot, {});
+  expect(await loadKept(pendingStore, slot)).toEqual(expected);
+});
+
+test('an unfinished deposit is kept once a status shows it in force', async () => {
+  const pendingStore = memoryPendingStore();
+  await pendingStore.save(slot, { deposit: depositOf(2) });
+  await see(pendingStore, { generation: 2 });
+  expect(await loadKept(pendingStore, slot)).toEqual(depositOf(2));
 });
 
 test('a store that fails does not fail the copy of a registration', async () => {

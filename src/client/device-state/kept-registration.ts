@@ -1,9 +1,9 @@
 /**
- * Keeps the latest proven registration that a device has made or seen, to bring it back if all nodes lose
+ * Keeps the latest registration that a device knows to have been in force, to bring it back if all nodes lose
  * it (docs/spec/protocol.md, "Lost records") or are restored from before it (docs/spec/restore.md).
  * It has a record of its own, which earlier releases never read.
  */
-import { type Id, utf8 } from '#protocol/base';
+import { equalBytes, type Id, utf8 } from '#protocol/base';
 import type { PendingDeposit, SlotStatus } from '#protocol/client';
 import type { Fleet } from '#protocol/fleet';
 import { decodeMessage, hash } from '#protocol/statements';
@@ -16,26 +16,54 @@ export const generationOf = (kept: PendingDeposit | undefined): number =>
 
 /** The copy is a precaution, so a store that fails here must not fail the operation. */
 export async function loadKept(pendingStore: PendingStore, slot: Id): Promise<PendingDeposit | undefined> {
-  return (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
+  const kept = (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
+  if (kept === undefined || (await isUnacknowledged(pendingStore, slot, kept).catch(() => true)))
+    return undefined;
+  const { told: _, ...record } = kept;
+  return record;
 }
 
+/** @param deposit one that has been in force, because any read may send it to the nodes */
 export async function saveKept(
   pendingStore: PendingStore,
   slot: Id,
   deposit?: PendingDeposit,
 ): Promise<void> {
-  await pendingStore.save(storeKeyOf(slot), deposit ? { deposit } : {}).catch(() => undefined);
+  await pendingStore
+    .save(storeKeyOf(slot), deposit ? { deposit: { ...deposit, told: true } } : {})
+    .catch(() => undefined);
 }
 
-/** Keeps a deposit of this device once a quorum has voted for it. */
-export async function keepDeposited(
+/**
+ * Releases up to 0.6 kept a deposit before they sent its activation, and never set `told` here. If the same deposit
+ * is still unfinished, it may have reached no node.
+ */
+async function isUnacknowledged(
   pendingStore: PendingStore,
   slot: Id,
-  deposit?: PendingDeposit,
+  kept: PendingDeposit,
+): Promise<boolean> {
+  if (kept.told) return false;
+  const { deposit } = await pendingStore.load(slot);
+  return (
+    deposit !== undefined && !deposit.told && equalBytes(deposit.activation.bytes, kept.activation.bytes)
+  );
+}
+
+/** Call it before an unfinished deposit is dropped. Afterwards nothing would show that its copy was never in force. */
+export async function forgetUnacknowledged(pendingStore: PendingStore, slot: Id): Promise<void> {
+  const kept = (await pendingStore.load(storeKeyOf(slot)).catch(() => undefined))?.deposit;
+  if (kept !== undefined && (await isUnacknowledged(pendingStore, slot, kept)))
+    await pendingStore.save(storeKeyOf(slot), {});
+}
+
+/** Keeps a deposit of this device that a quorum has acknowledged. */
+export function keepDeposited(
+  pendingStore: PendingStore,
+  slot: Id,
+  { registration, votes = [], activation, copies }: PendingDeposit,
 ): Promise<void> {
-  if (deposit?.votes === undefined || deposit.told) return;
-  const { registration, votes, activation, copies } = deposit;
-  await saveKept(pendingStore, slot, { registration, votes, activation, ...(copies && { copies }) });
+  return saveKept(pendingStore, slot, { registration, votes, activation, ...(copies && { copies }) });
 }
 
 /** Keeps the registration of a status, if it is newer. */

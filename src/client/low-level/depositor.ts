@@ -23,7 +23,7 @@ import {
   type Registration,
   type SlotAddress,
 } from '#protocol/registration';
-import { loadKept, saveKept } from '../device-state/kept-registration.ts';
+import { forgetUnacknowledged, loadKept, saveKept } from '../device-state/kept-registration.ts';
 import { memoryPendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { withResetOrder } from '../old-names.ts';
@@ -122,6 +122,8 @@ export class Depositor {
   }
 
   async #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+    const slot = this.#account.slot(this.#place.method);
+    await forgetUnacknowledged(this.#session.pendingStore, slot);
     // Whoever finished it later would not know what it was based on.
     const forgetful = permission.basedOn !== undefined && { pendingStore: memoryPendingStore() };
     const outcome = await this.#run((client) => deposit(client, withResetOrder(permission), mayDeal), {
@@ -129,7 +131,6 @@ export class Depositor {
       ...forgetful,
     });
     if (outcome.kind !== 'deposited') return outcome;
-    const slot = this.#account.slot(this.#place.method);
     // The fleet may be lost before this device reads the slot again.
     const kept = forgetful && (await loadKept(forgetful.pendingStore, slot));
     if (kept) await saveKept(this.#session.pendingStore, slot, kept);

@@ -13,8 +13,14 @@ export async function statusWithRepair(
 ): Promise<SlotStatus> {
   const { method } = client.place;
   const status = await takeStatus(pendingStore, client, run, await run(method, fetchStatus));
-  const kept = status.lost && (await loadKept(pendingStore, slotId(client.place)));
-  if (!kept || !status.reports.some(({ generation }) => generation === generationOf(kept))) return status;
+  if (!status.lost) return status;
+  const slot = slotId(client.place);
+  // If the tokens count an unfinished deposit, it was in force, and only its acknowledgements were lost.
+  const unfinished = (await pendingStore.load(slot).catch(() => undefined))?.deposit;
+  const kept = [unfinished, await loadKept(pendingStore, slot)].find(
+    (record) => record?.votes && status.reports.some(({ generation }) => generation === generationOf(record)),
+  );
+  if (kept === undefined) return status;
   await run(method, () => sendActivation(kept));
   return takeStatus(pendingStore, client, run, await run(method, fetchStatus));
 }

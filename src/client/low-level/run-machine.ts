@@ -77,8 +77,8 @@ async function performEffect(
     case 'recall':
       return pendingStore.load(slot);
     case 'keep':
-      await pendingStore.save(slot, effect.pending);
-      return keepDeposited(pendingStore, slot, effect.pending.deposit);
+      if (effect.acknowledged) await keepDeposited(pendingStore, slot, effect.acknowledged);
+      return pendingStore.save(slot, effect.pending);
     case 'request':
       return signRequest(session, effect);
     case 'owners':

@@ -17,7 +17,7 @@ import { generateClientScalar } from '../login/client-key.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account/account.ts';
 import { isMadeWith } from './account/slots.ts';
 import { type Held, read, rewrite } from './data-slots.ts';
-import { loadNote, saveNote } from './interrupted.ts';
+import { dropFailedActivation, loadNote, saveNote } from './interrupted.ts';
 
 /** The recovery contacts of an account. */
 export interface Contacts {
@@ -143,6 +143,7 @@ export async function recoverWithContacts(
   if (registration === undefined) return { kind: 'nothing' };
   const { input, ...counts } = combineContacts(codes, registration);
   if (input === undefined) return { kind: 'too-few', ...counts };
+  await dropFailedActivation(account, CONTACTS);
   const got = await account.client.recover(CONTACTS, input, { blind: await blindFor(account, registration) });
   if (got.kind === 'opened' || got.kind === 'nothing') return got;
   if (got.kind !== 'unfinished')

@@ -12,7 +12,7 @@ import {
 } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
 import { hash } from '#protocol/statements';
-import { generationOf, saveKept } from '../device-state/kept-registration.ts';
+import { forgetUnacknowledged, generationOf } from '../device-state/kept-registration.ts';
 import { type Account, requireDeposited } from './account/account.ts';
 
 /** What became of a change whose call threw or never returned. `waiting`: it is announced. */
@@ -40,7 +40,7 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   const { deposit: saved, ...rest } = await pendingStore.load(slot);
   const open = saved?.told ? undefined : saved;
   const deposit = open ?? setAside;
-  const { registration, proof, reports } = await client.status(method);
+  const { registration, reports } = await client.status(method);
   const hasChanged = (registration?.generation ?? 0) > begun.before;
   // The low-level client has finished it.
   if (deposit === undefined) return hasChanged ? 'took-effect' : 'no-effect';
@@ -55,19 +55,29 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   if (open !== undefined) {
     // A node that is down may have it, so it is kept: only this device is sure to have all its shares.
     await saveNote(account, method, { begun, deposit });
-    await saveKept(pendingStore, slot);
-    await saveKept(pendingStore, slot, proof);
-    await pendingStore.save(slot, rest);
+    await dropDeposit(account, method);
   }
   if ((registration?.generation ?? 0) >= generationOf(deposit)) await saveNote(account, method, {});
   return 'no-effect';
 }
 
+async function dropDeposit({ client, pendingStore }: Account, method: RecoveryMethodId): Promise<void> {
+  const slot = client.slot(method);
+  const { deposit, ...rest } = await pendingStore.load(slot);
+  if (deposit === undefined) return;
+  await forgetUnacknowledged(pendingStore, slot);
+  await pendingStore.save(slot, rest);
+}
+
+/** For a slot without notes: drops the activation of a failed call, which the low-level client sends before a guess. */
+export async function dropFailedActivation(account: Account, method: RecoveryMethodId): Promise<void> {
+  const { deposit } = await account.pendingStore.load(account.client.slot(method));
+  if (deposit?.votes !== undefined && !deposit.told) await dropDeposit(account, method);
+}
+
 /** Drops what this device began in a slot and did not finish. */
 export async function forgetChange(account: Account, method: RecoveryMethodId): Promise<void> {
-  const slot = account.client.slot(method);
-  const { deposit, ...rest } = await account.pendingStore.load(slot);
-  if (deposit !== undefined) await account.pendingStore.save(slot, rest);
+  await dropDeposit(account, method);
   if ((await loadNote(account, method)).begun !== undefined) await saveNote(account, method, {});
 }
 

@@ -287,7 +287,8 @@ function* activate(
   // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were
   // down. (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they
   // would be lost.)
-  yield* savePending(opened === client.fleet.nodes.length ? undefined : { ...pending, told: true });
+  const isEverywhere = opened === client.fleet.nodes.length;
+  yield* updatePending({ deposit: isEverywhere ? undefined : { ...pending, told: true } }, pending);
   const foreignGuesses = guessesByOthers(acks, before);
   return {
     kind: 'deposited',

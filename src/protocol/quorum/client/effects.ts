@@ -223,8 +223,8 @@ export interface OpenResult {
 interface Effects {
   /** Loads the pending operations. */
   recall: { result: PendingOperations };
-  /** Saves the pending operations. Resumes once it is durable. */
-  keep: { pending: PendingOperations; result: undefined };
+  /** Saves the pending operations. Resumes once it is durable. `acknowledged`: a deposit that is in force now. */
+  keep: { pending: PendingOperations; acknowledged?: PendingDeposit; result: undefined };
   /** Signs a client/request with the client key. The driver chooses the nonce (32 bytes) and the expiry. */
   request: {
     operation: Operation;
@@ -269,9 +269,11 @@ export const loadPending = (): ClientMachine<PendingOperations> => perform('reca
 /** Replaces parts of the record durably. A part that is given as undefined is removed. */
 export function* updatePending(
   changes: { readonly [Part in keyof PendingOperations]?: PendingOperations[Part] | undefined },
+  acknowledged?: PendingDeposit,
 ): ClientMachine<void> {
   const parts = Object.entries({ ...(yield* loadPending()), ...changes });
-  yield* perform('keep', { pending: Object.fromEntries(parts.filter(([, part]) => part !== undefined)) });
+  const pending = Object.fromEntries(parts.filter(([, part]) => part !== undefined));
+  yield* perform('keep', { pending, ...(acknowledged && { acknowledged }) });
 }
 
 export const switchCoordinator = (): ClientMachine<void> => perform('turn', {});

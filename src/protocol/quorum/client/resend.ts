@@ -72,7 +72,7 @@ export function* pushActivation(client: Client): ClientMachine<boolean> {
   const { digest } = decodeMessage('unlock/activate', deposit.activation.bytes);
   const acks = verifiedStatements(client, 'node/activation-ack', said, { digest, opened: true });
   if (acks.length < client.fleet.nodes.length) return false;
-  yield* updatePending({ deposit: undefined });
+  yield* updatePending({ deposit: undefined }, deposit.told ? undefined : deposit);
   return true;
 }
 
