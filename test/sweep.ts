@@ -2,13 +2,13 @@
  * For tests that repeat one rule over many crash points or nodes. By default they try a sample. They try all
  * with --long, as in .ci/nightly.
  */
-const triesAll = process.env['HOLDFAST_LONG'] === '1';
+export const isLong = process.env['HOLDFAST_LONG'] === '1';
 
 /** How many steps a sweep advances at a time. */
-export const stride = (byDefault: number): number => (triesAll ? 1 : byDefault);
+export const stride = (byDefault: number): number => (isLong ? 1 : byDefault);
 
 /** @param others the cases that a sample leaves out */
 export const sample = <T>(byDefault: readonly T[], others: readonly T[]): T[] => [
   ...byDefault,
-  ...(triesAll ? others : []),
+  ...(isLong ? others : []),
 ];

@@ -1,5 +1,11 @@
-/** With real agents, TPMs and nodes, but without virtual machines. */
+/** With real agents, TPMs and nodes. Hosts that are not in QEMU are processes. */
+import { describe } from 'vitest';
+import { isLong } from '../sweep.ts';
 import { typeTpmCustody } from './tpm-custody.ts';
-import { PROCESSES } from './tpm-hosts.ts';
+import { VIRTUAL_MACHINES, withOneVirtualMachine } from './tpm-hosts.ts';
 
-await typeTpmCustody(PROCESSES, 300_000);
+/** This host makes its token, takes over, certifies the next spare and is upgraded. */
+const FIRST_SPARE = 3;
+
+describe('with one host in QEMU', () => typeTpmCustody(withOneVirtualMachine(FIRST_SPARE)));
+if (isLong) describe('with all five hosts in QEMU', () => typeTpmCustody(VIRTUAL_MACHINES));

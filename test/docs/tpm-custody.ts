@@ -8,8 +8,8 @@ import { typeFaults } from './tpm-faults.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { copyDisk, type Hosts, VIRTUAL_MACHINES } from './tpm-hosts.ts';
 
-export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void> {
-  const fleet = await tpmFleet(kind, timeout);
+export async function typeTpmCustody(kind: Hosts): Promise<void> {
+  const fleet = await tpmFleet(kind, 1_200_000);
   const { PATIENT, LONG, folder, vault, operator, room, hosts, serving, file, witnessPort, agent } = fleet;
   const { typed, save, until, powerOn, allVote, unverifiedStarts, eventually } = fleet;
   const { prepare, signRoot, install, publish, verified, backUp, restore } = fleet;
@@ -180,11 +180,9 @@ export async function typeTpmCustody(kind: Hosts, timeout: number): Promise<void
     await operator.type(upgrade('node-1-spare-2'));
     for (const [site, host] of serving.entries()) {
       await operator.type(upgrade(`node-${site + 1}`));
-      // The guide says one site at a time. Simulated hosts bear all at once, but emulated ones boot so slowly that the
-      // first one's trial would end while it waits for the last.
-      if (kind === VIRTUAL_MACHINES) await until(host, upgraded);
+      await until(host, upgraded);
     }
-    for (const host of [...serving, 4]) await until(host, upgraded);
+    await until(4, upgraded);
     await allVote();
     expect(await unverifiedStarts()).toEqual(before);
     expect(await verified()).not.toContain(' is bad');

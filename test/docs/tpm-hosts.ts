@@ -12,6 +12,7 @@ import { buffer } from 'node:stream/consumers';
 import { setTimeout as pause } from 'node:timers/promises';
 import { IMAGE, readImage } from '../../src/appliance/image-builder/build.ts';
 import { serialOf } from '../../src/appliance/image-builder/rebuild.ts';
+import type { Settings } from '../../src/appliance/settings/settings.ts';
 import { OUTSIDE } from '../../src/operator/dev/fleet/vm.ts';
 import { NodeProcess } from '../../src/operator/dev/simulation/node-process.ts';
 import { manufactureTpm } from '../../src/operator/dev/simulation/software-tpm.ts';
@@ -130,6 +131,28 @@ export const processes = (first = TODAY): Hosts => ({
 
 export const PROCESSES = processes();
 
+/** One virtual machine beside processes that measure the same real image. @param index counts the hosts as they are made */
+export function withOneVirtualMachine(index: number): Hosts {
+  let made = 0;
+  return {
+    network: OUTSIDE,
+    async build(operator, vault, serial, key) {
+      await VIRTUAL_MACHINES.build(operator, vault, serial, key);
+      useImage(join(vault, `image-${serial}`));
+    },
+    make: (...args) => (made++ === index ? VIRTUAL_MACHINES : PROCESSES).make(...args),
+  };
+}
+
+/** What a virtual machine calls `OUTSIDE` is loopback to a process. */
+function withPeersOnLoopback(settings: Settings): Settings {
+  const peers = Object.entries(settings.config.peers).map(([name, address]) => [
+    name,
+    address.replace(OUTSIDE, '127.0.0.1'),
+  ]);
+  return { ...settings, config: { ...settings.config, peers: Object.fromEntries(peers) } };
+}
+
 class ProcessHost implements Host {
   /** For the first image, and for all later ones. */
   readonly #versions: { software: SoftwareHost; main: string }[];
@@ -149,7 +172,8 @@ class ProcessHost implements Host {
       apply: (settings, storage) => {
         // A host that was replaced has lost its addresses.
         const ports = this.#site ?? { clients: 0, peer: 0, metrics: 0 };
-        this.#node.apply(settings, this.software.moduleOf(storage), storage !== undefined, ports);
+        const module = this.software.moduleOf(storage);
+        this.#node.apply(withPeersOnLoopback(settings), module, storage !== undefined, ports);
       },
       startNode: (pin, report) => {
         const { measurement } = images[this.#serial.running]!;
