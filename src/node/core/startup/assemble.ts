@@ -102,12 +102,14 @@ export async function takeToken(setup: Setup, heal: boolean) {
   // The configured entry comes from this node's ceremony, where people may have recorded more than a token
   // can show.
   const recorded = successor?.token ?? ownPartIn(entry, self)?.node.token ?? token.description;
-  const description = { ...token.description, ...claimsWithin(token.description, recorded) };
+  const claims = claimsWithin(token.description, recorded);
+  // Keys identify a token. Its model can change with an update: a Luna's has the version of its software.
+  const description = { ...token.description, ...claims, model: recorded.model };
   const own = { self, name: config.self, sealingKey: token.sealingKey, description, successor };
   const entryFleet = findOwnFleet(entry, own);
   if (successor !== undefined) await enterEpoch(token.counters, successor);
   // Earlier releases wrote class `device` for HA groups into entries that are still in force.
-  const tokenClass = isHaGroup(description) ? 'host' : description.class;
+  const tokenClass = isHaGroup(token.description) ? 'host' : description.class;
   mayReconnect ||= tokenClass === 'device';
   const guarded = await agent?.guardCounters(token.counters, tokenClass);
   const anchored = guarded?.anchored && closers.add(guarded.anchored, (opened) => opened.stop());

@@ -1,0 +1,67 @@
+/**
+ * Keys identify a token, and its model only describes it. A network Luna states the version of its software as its
+ * model. The tests build on each other.
+ */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
+import { systemRandom } from '../../src/protocol/base/ports.ts';
+import { holdfast } from '../cli/holdfast.ts';
+import { makeHsm } from '../hsm/pkcs11/faults/hsm.ts';
+import { QUICK, TestFleet } from './fleet.ts';
+
+const PIN = normalisePasscode('493817');
+const key = systemRandom(32);
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-hsm-update-'));
+let fleet: TestFleet;
+
+const tryDev = (...args: string[]) => holdfast('dev', ...args, '--dir', join(folder, 'fleet'));
+
+async function dev(...args: string[]): Promise<void> {
+  const { code, err } = await tryDev(...args);
+  expect(code, err).toBe(0);
+}
+
+/** Running nodes keep the module that they have loaded. @returns its path */
+function installModule(manufacturer: string, model: string): string {
+  rmSync(join(folder, 'luna.so'), { force: true });
+  return makeHsm(folder, 'luna', { MANUFACTURER: `"${manufacturer}"`, MODEL: `"${model}"` });
+}
+
+beforeAll(async () => {
+  await dev('up', '--nodes', '3', '--module', installModule('SafeNet', 'LunaSA 7.7.0'));
+  await dev('spare', 'node-2');
+  fleet = TestFleet.at(join(folder, 'fleet'));
+  await (await fleet.device('ada')).deposit(PASSCODE, new Secret(key), PIN, QUICK);
+});
+afterAll(async () => {
+  await tryDev('down');
+  rmSync(folder, { recursive: true, force: true });
+});
+
+test('after an update a node and a spare start, sign the next entry, and open the key', async () => {
+  expect(fleet.entry.fleets[0]!.nodes[0]!.token.model).toBe('LunaSA 7.7.0');
+  await fleet.stop(1);
+  installModule('SafeNet', 'LunaSA 7.8.4');
+  await dev('start', 'node-1');
+  await dev('replace', 'node-2');
+  await fleet.stop(3);
+  expect(await (await fleet.device('ada')).recover(PASSCODE, PIN)).toMatchObject({ opened: { secret: key } });
+});
+
+test('the same keys in software do not pass for the hardware that the entry names', async () => {
+  // A development fleet calls all its tokens simulated.
+  const entry = join(fleet.folder, 'fleet-entry.json');
+  writeFileSync(entry, readFileSync(entry, 'utf8').replaceAll('"simulated":true', '"simulated":false'));
+  for (const [manufacturer, model] of [
+    ['SoftHSM project', 'LunaSA 7.7.0'],
+    ['SafeNet', 'SoftHSM v2'],
+  ] as const) {
+    installModule(manufacturer, model);
+    await expect(fleet.start(3)).rejects.toThrow('whether the token of this node is simulated');
+  }
+  installModule('SafeNet', 'LunaSA 7.9.0');
+  await fleet.start(3);
+});
