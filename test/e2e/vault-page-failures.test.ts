@@ -230,49 +230,6 @@ it(
 );
 
 it(
-  'a reload in the middle of a guess does not count it twice, and the browser’s database has nothing to test passcodes with',
-  async () => {
-    await protectedKey('dora');
-    const page = await devices.new();
-    await signIn(page, url, 'dora');
-    await heading(page, texts.overview.title);
-    await restore(page);
-    const counted = new Promise<void>((done) => {
-      void page.route('**/v1/attempt', async (route) => {
-        await route.fetch();
-        done();
-      });
-    });
-    await type(page, '000001');
-    await counted;
-    const kept = await page.evaluate(async () => {
-      const texts: string[] = [];
-      for (const { name = '' } of await indexedDB.databases()) {
-        const database = await new Promise<IDBDatabase>((done) => {
-          const opening = indexedDB.open(name);
-          opening.onsuccess = () => done(opening.result);
-        });
-        const all = database.transaction('holdfast').objectStore('holdfast').getAll();
-        await new Promise((done) => {
-          all.onsuccess = done;
-        });
-        texts.push(...all.result.map((one: unknown) => JSON.stringify(one)));
-        database.close();
-      }
-      return texts;
-    });
-    expect(kept.length).toBeGreaterThan(0);
-    expect(kept.join()).not.toContain('blind');
-    await page.unroute('**/v1/attempt');
-    await page.reload();
-    await restore(page);
-    await type(page, '000001');
-    await page.getByText(texts.open.wrong(9)).waitFor();
-  },
-  BUSY_MS,
-);
-
-it(
   'the vault opens if a node dies during a guess; if two die, the page says so and continues when one is back',
   async () => {
     await protectedKey('erin');

@@ -38,7 +38,7 @@ const opens = async (user: string, code: string) =>
   (await (await fleet.device(user)).recover(RECOVERY_CODE, readRecoveryCode(code))).kind === 'opened';
 
 it(
-  'works if the clock is ten minutes fast, adds a passkey with two prompts, and no name reverses a line',
+  'works if the clock is ten minutes fast, and adds a passkey with two prompts',
   async () => {
     const page = await devices.new();
     await page.clock.setSystemTime(Date.now() + 600_000);
@@ -52,11 +52,6 @@ it(
     expect(await prompts()).toBe(2);
     await press(page, texts.home);
     await page.getByText('With your passcode, recovery code, or passkey').waitFor();
-    await page.goto(`${url}/#restore`);
-    await page
-      .getByLabel(texts.restore.choose)
-      .setInputFiles({ name: 'a\u202eb', mimeType: '', buffer: Buffer.of(1) });
-    await page.getByText(texts.restore.noBackup('a\ufffdb')).waitFor();
   },
   BUSY_MS,
 );

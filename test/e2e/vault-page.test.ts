@@ -73,6 +73,11 @@ async function protectedKey(user: string): Promise<Secret<Uint8Array>> {
   return key;
 }
 
+async function chooseBackup(page: Page, file: { name: string; mimeType: string; buffer: Buffer }) {
+  await page.goto(`${url}/#restore`);
+  await page.getByLabel(texts.restore.choose).setInputFiles(file);
+}
+
 /** Presses a button that ends in a download. @returns the file */
 async function download(page: Page, action: string): Promise<string> {
   const [file] = await Promise.all([page.waitForEvent('download'), press(page, action)]);
@@ -385,6 +390,60 @@ it(
   },
   BUSY_MS,
 );
+
+it(
+  'a reload in the middle of a guess does not count it twice, and the browser’s database has nothing to test passcodes with',
+  async () => {
+    const archive = await strangersArchive(await protectedKey('rosa'));
+    const page = await devices.new();
+    await signIn(page, url, 'rosa');
+    await heading(page, texts.overview.title);
+    await chooseBackup(page, archive);
+    await heading(page, texts.restore.unlock);
+    const counted = new Promise<void>((done) => {
+      void page.route('**/v1/attempt', async (route) => {
+        await route.fetch();
+        done();
+      });
+    });
+    await open(page, '000001');
+    await counted;
+    const kept = await page.evaluate(async () => {
+      const texts: string[] = [];
+      for (const { name = '' } of await indexedDB.databases()) {
+        const database = await new Promise<IDBDatabase>((done) => {
+          const opening = indexedDB.open(name);
+          opening.onsuccess = () => done(opening.result);
+        });
+        const all = database.transaction('holdfast').objectStore('holdfast').getAll();
+        await new Promise((done) => {
+          all.onsuccess = done;
+        });
+        texts.push(...all.result.map((one: unknown) => JSON.stringify(one)));
+        database.close();
+      }
+      return texts;
+    });
+    expect(kept.length).toBeGreaterThan(0);
+    expect(kept.join()).not.toContain('blind');
+    await page.unroute('**/v1/attempt');
+    await page.reload();
+    await chooseBackup(page, archive);
+    await heading(page, texts.restore.unlock);
+    await open(page, '000001');
+    await page.getByText(texts.open.wrong(9)).waitFor();
+  },
+  BUSY_MS,
+);
+
+it('no name reverses a line', async () => {
+  await protectedKey('ruth');
+  const page = await devices.new();
+  await signIn(page, url, 'ruth');
+  await heading(page, texts.overview.title);
+  await chooseBackup(page, { name: 'a\u202eb', mimeType: '', buffer: Buffer.of(1) });
+  await page.getByText(texts.restore.noBackup('a\ufffdb')).waitFor();
+});
 
 it('another site cannot show the page inside its own, whatever the web server sends', async () => {
   const page = await newDevice();
