@@ -1,6 +1,7 @@
 /** The schemas of the smaller parts of a fleet entry (entry.ts). */
 import { p256 } from '@noble/curves/nist.js';
 import { fromBase64url, type Id, isId } from '../base/bytes.ts';
+import { LruCache } from '../base/lru-cache.ts';
 import * as v from '../base/schema.ts';
 import { INCARNATION_MAX, WITHDRAWALS_MAX } from '../statements/chain.ts';
 
@@ -14,6 +15,9 @@ export const id = v.custom<Id>(
   'expected 64 lower-case hex digits',
 );
 
+/** Checking a point takes a square root, and the entries of a log repeat the same keys. */
+const validPoints = new LruCache<string, unknown>(256);
+
 /** 33 bytes in compressed SEC 1 are 44 characters of unpadded base64url, without stray bits. */
 export const point = v.pipe(
   v.string(),
@@ -21,7 +25,7 @@ export const point = v.pipe(
   v.rawTransform(({ dataset, addIssue, NEVER }) => {
     try {
       const bytes = fromBase64url(dataset.value);
-      p256.Point.fromBytes(bytes);
+      validPoints.get(dataset.value, () => p256.Point.fromBytes(bytes));
       return bytes;
     } catch {
       addIssue({ message: 'expected a point of P-256, 33 bytes compressed' });

@@ -1,9 +1,9 @@
 /**
  * Ed25519 keys in software, in place of the tokens of logs and cosigners. The same seed gives the same key.
  */
-import { ed25519 } from '@noble/curves/ed25519.js';
+import { createPrivateKey, sign } from 'node:crypto';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { utf8 } from '../../../src/protocol/base/bytes.ts';
+import { fromBase64url, utf8 } from '../../../src/protocol/base/bytes.ts';
 import {
   COSIGNATURE_KEY,
   makeVkey,
@@ -18,12 +18,22 @@ export interface LogKey {
   readonly sign: SignBytes;
 }
 
-function softwareKey(name: string, type: VkeyType, seed: string): LogKey {
-  const secret = sha256(utf8(seed));
+/** What precedes the private key in PKCS#8 (RFC 8410, section 7). */
+const PKCS8_PREFIX = Buffer.from('302e020100300506032b657004220420', 'hex');
+
+/** In OpenSSL, because generated tests sign thousands of checkpoints. */
+export function ed25519Key(seed: string) {
+  const der = Buffer.concat([PKCS8_PREFIX, sha256(utf8(seed))]);
+  const key = createPrivateKey({ key: der, format: 'der', type: 'pkcs8' });
   return {
-    vkey: makeVkey(name, type, ed25519.getPublicKey(secret)),
-    sign: async (bytes) => ed25519.sign(bytes, secret),
+    publicKey: fromBase64url(key.export({ format: 'jwk' }).x!),
+    sign: (bytes: Uint8Array) => Uint8Array.from(sign(null, bytes, key)),
   };
+}
+
+function softwareKey(name: string, type: VkeyType, seed: string): LogKey {
+  const key = ed25519Key(seed);
+  return { vkey: makeVkey(name, type, key.publicKey), sign: async (bytes) => key.sign(bytes) };
 }
 
 export const noteKey = (name: string, seed = name): LogKey => softwareKey(name, NOTE_KEY, `note ${seed}`);

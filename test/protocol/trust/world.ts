@@ -10,11 +10,9 @@
  *   verifyBundle(bundle.line, world.options())               // trusted
  *   verifyBundle((await world.bundle({ cosigners: [world.witness] })).line, world.options())   // not countersigned
  */
-import { ed25519 } from '@noble/curves/ed25519.js';
-import { sha256 } from '@noble/hashes/sha2.js';
 import { assembleRoot, makeRoot, type RootPlan } from '../../../src/operator/ceremony/plans/make-root.ts';
 import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
-import { type Id, NO_ID, toHex, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { type Id, NO_ID, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import {
   type EntryFleet,
@@ -42,7 +40,7 @@ import {
 } from '../../../src/protocol/trust/signed-entry.ts';
 import type { VerifyBundleOptions } from '../../../src/protocol/trust/verdict.ts';
 import { entryFleet, publicKey } from '../fleet/entries.ts';
-import { cosignatureKey, type LogKey, noteKey } from '../tlog/keys.ts';
+import { cosignatureKey, ed25519Key, type LogKey, noteKey } from '../tlog/keys.ts';
 
 // As the command does.
 verifyEd25519WithOpenSsl();
@@ -56,10 +54,7 @@ export interface RootKey {
   readonly sign: (bytes: Uint8Array) => Uint8Array;
 }
 
-export function rootKey(seed: string): RootKey {
-  const secret = sha256(utf8(`root ${seed}`));
-  return { publicKey: ed25519.getPublicKey(secret), sign: (bytes) => ed25519.sign(bytes, secret) };
-}
+export const rootKey = (seed: string): RootKey => ed25519Key(`root ${seed}`);
 
 type FleetValue = Parameters<typeof makeEntry>[0]['fleets'][number];
 type EntryValue = Parameters<typeof makeEntry>[0];
