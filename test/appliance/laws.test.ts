@@ -8,7 +8,7 @@ import { Operator } from './model/operator.ts';
 import type { Partner } from './model/partners.ts';
 import { WITH_STANDBY } from './model/standby.ts';
 
-const SEQUENCES = process.env['HOLDFAST_LONG'] === '1' ? 150 : 6;
+const SEQUENCES = process.env['HOLDFAST_LONG'] === '1' ? 150 : 3;
 const STEPS = 50;
 const EVENTS = ['image', 'policy', 'spare', 'destroyed', 'firmware', 'extra start', 'drill', 'withdrawal'];
 const eventsWith = (partner: Partner): string[] =>
@@ -42,7 +42,7 @@ test.for<Partner>(['nobody', 'a cosigner', 'the standby', 'the witness'])(
   },
 );
 
-test.for(FAULTS)('the operator finds code that %s', async (fault) => {
+test.for(FAULTS)('the operator finds code that %s', { tags: 'long' }, async (fault) => {
   plant(fault);
   await expect(play(fault.includes('cosigners') ? 'the witness' : 'nobody', 60)).rejects.toHaveProperty(
     'law',

@@ -9,6 +9,7 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { isLong } from '../sweep.ts';
 import { type Machine, user } from './machines.ts';
 import { codeBlocks, commandsUnder, ROOT } from './pages.ts';
 import { BASE, overrideFor, PodmanHost, whyNoPodman } from './podman.ts';
@@ -39,7 +40,7 @@ function copySources(to: string): void {
 /** @returns the build arguments for the release that was built already, if this run may use one */
 function builtRelease(): object {
   const built = process.env['HOLDFAST_BUILT_RELEASE'];
-  if (built === undefined || process.env['HOLDFAST_LONG']) return {};
+  if (built === undefined || isLong) return {};
   const [RELEASE, KEYS] = ['dist/holdfast.tar', 'dist/release-keys'];
   cpSync(built, join(clone, RELEASE));
   const sign = [join(ROOT, 'scripts/release/sign-trial.ts'), join(clone, RELEASE)];
@@ -141,12 +142,16 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
 });
 
 describe('less usual steps', { tags: 'long', timeout: LIMIT_MS }, () => {
-  test('plain docker build gives an image that says that it is a trial', async () => {
-    await shell.type(`docker build --format docker --build-arg BASE=${BASE} --tag plain .`);
-    expect(await shell.type('docker image inspect plain')).toContain('a trial image');
-    const limits = '--ulimit nofile=4096 --ulimit nproc=4096';
-    expect(await shell.type(`docker run --rm ${limits} plain --version`)).toContain('This is a trial image');
-  });
+  // Only --long builds the release, and below starts the fleet, once more.
+  if (isLong)
+    test('plain docker build gives an image that says that it is a trial', async () => {
+      await shell.type(`docker build --format docker --build-arg BASE=${BASE} --tag plain .`);
+      expect(await shell.type('docker image inspect plain')).toContain('a trial image');
+      const limits = '--ulimit nofile=4096 --ulimit nproc=4096';
+      expect(await shell.type(`docker run --rm ${limits} plain --version`)).toContain(
+        'This is a trial image',
+      );
+    });
 
   test('KEYS without RELEASE gives an error, not a trial image', async () => {
     const { code, screen } = await shell.try(`docker build --build-arg BASE=${BASE} --build-arg KEYS=keys .`);
@@ -165,20 +170,21 @@ describe('less usual steps', { tags: 'long', timeout: LIMIT_MS }, () => {
     expect(await shell.type('docker volume ls --quiet && docker ps --all --quiet')).toBe('');
   });
 
-  test('a first start that is killed twice finishes at the next, even at two at once', async () => {
-    const transcript = '/var/lib/containers/storage/volumes/holdfast_fleet/_data/transcript.jsonl';
-    for (const steps of [1, 15]) {
-      await shell.type('docker compose up --detach ceremony');
-      await shell.type(`until sed -n ${steps}p ${transcript} | grep -q .; do sleep 0.1; done`);
-      await shell.type('docker kill holdfast-ceremony-1');
-    }
-    const ceremony = () => host.terminal(clone).type('docker compose run --rm ceremony');
-    const screens = await Promise.all([ceremony(), ceremony()]);
-    expect(screens.filter((screen) => screen.includes('Holding the key ceremony'))).toHaveLength(1);
-    await shell.type('docker compose up --detach');
-    await follow('Use the command');
-    await restore();
-    // The SDK's state on the host is still that of the deleted fleet.
-    await runSdkProgram();
-  });
+  if (isLong)
+    test('a first start that is killed twice finishes at the next, even at two at once', async () => {
+      const transcript = '/var/lib/containers/storage/volumes/holdfast_fleet/_data/transcript.jsonl';
+      for (const steps of [1, 15]) {
+        await shell.type('docker compose up --detach ceremony');
+        await shell.type(`until sed -n ${steps}p ${transcript} | grep -q .; do sleep 0.1; done`);
+        await shell.type('docker kill holdfast-ceremony-1');
+      }
+      const ceremony = () => host.terminal(clone).type('docker compose run --rm ceremony');
+      const screens = await Promise.all([ceremony(), ceremony()]);
+      expect(screens.filter((screen) => screen.includes('Holding the key ceremony'))).toHaveLength(1);
+      await shell.type('docker compose up --detach');
+      await follow('Use the command');
+      await restore();
+      // The SDK's state on the host is still that of the deleted fleet.
+      await runSdkProgram();
+    });
 });

@@ -1,4 +1,4 @@
-/** Types docs/operate/new-fleet.md and address.md, for pinned and logged fleets whose nodes are processes. */
+/** Types docs/operate/new-fleet.md and address.md, for fleets whose nodes are processes. --long repeats it with a log. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +7,7 @@ import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { sample } from '../sweep.ts';
 import { Machine, pathWithCommand, user } from './machines.ts';
 import { codeBlocks } from './pages.ts';
 import { Partner } from './partner.ts';
@@ -16,11 +17,11 @@ const PAGE = 'docs/operate/new-fleet.md';
 const provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
 afterAll(() => provider.close());
 
-function sample(index: number) {
+function block(index: number) {
   const [command = '', ...lines] = codeBlocks(PAGE, 'console')[index]!.slice(2).split('\n');
   return { command, lines: lines.filter((line) => line !== '...') };
 }
-const [BEGIN, SUCCEED, REMAINING, REFUSED, RETIRE] = [sample(0), sample(1), sample(2), sample(3), sample(4)];
+const [BEGIN, SUCCEED, REMAINING, REFUSED, RETIRE] = [block(0), block(1), block(2), block(3), block(4)];
 const withoutIds = (text: string): string => text.replace(/\b[0-9a-f]{8}\b/g, 'ID').replace(/\s+/g, ' ');
 
 function expectShown(screen: string, lines: readonly string[]): void {
@@ -33,7 +34,7 @@ async function expectRefusal(machine: Machine, line: string, cause: string): Pro
   expect(code).not.toBe(0);
 }
 
-describe.each(['pinned', 'logged'])('%s', { timeout: 600_000 }, (level) => {
+describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level) => {
   const isPinned = level === 'pinned';
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-new-'));
   const first = new ProcessFleet(join(folder, 'vault'), [1, 2, 3]);

@@ -6,6 +6,7 @@ import { beforeEach, expect } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { isLong } from '../sweep.ts';
 import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, indentedCommand, inlineCommand, ROOT } from './pages.ts';
@@ -117,6 +118,8 @@ export class ProductionFleet {
       if (built !== undefined && line.startsWith('npm')) cpSync(built, this.vault(basename(built)));
       else await this.operator.type(line);
     }
+    // The bundle starts in half the time. With --long the operator keeps the checkout's command.
+    if (!isLong) await this.operator.type(`export PATH='${pathWithCommand(this.operator.home)}'`);
     const printed: string[] = [];
     for (const line of commandsOf('2.')) printed.push((await this.operator.type(line)).trim());
     const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);

@@ -8,6 +8,7 @@ import { basename } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { builtRelease } from '../built-release.ts';
+import { isLong } from '../sweep.ts';
 import { type Machine, pathWithCommand, user } from './machines.ts';
 import { codeBlocks, commandsUnder, indentedCommand } from './pages.ts';
 import { commandsOf, GUIDE, NODES, PATIENT, ProductionFleet, SITES } from './production-fleet.ts';
@@ -18,7 +19,6 @@ import { moveToLoopback } from './trial-deployment.ts';
 const PAGE = 'docs/operate/restore.md';
 const [begin = '', ...atHost] = ['1.', '2.'].flatMap((step) => commandsUnder(PAGE, step));
 const [finish = '', ...further] = commandsUnder(PAGE, '3.');
-const LONG = { tags: 'long' };
 
 test('the restore of three hosts takes 8 commands, and those for a host are the usual ones', () => {
   expect([atHost, further]).toEqual([commandsOf('5.'), []]);
@@ -133,17 +133,16 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test.for(['0.3', '0.4', '0.5'])(
-    'release %s opens the key while no site has a spare',
-    LONG,
-    async (version) => {
-      const onDevice = onRelease(operator, version);
-      await onDevice('setup --profile clients/profile.json');
-      expect(await onDevice(`restore ~/backups --to ~/restored-${version}`)).toContain('Passcode');
-    },
-  );
+  // The rest restores the fleet twice more, in less usual ways.
+  if (!isLong) return;
 
-  test('at its next start a node rejoins as usual, although its file still readmits it', LONG, async () => {
+  test.for(['0.3', '0.4', '0.5'])('release %s opens the key while no site has a spare', async (version) => {
+    const onDevice = onRelease(operator, version);
+    await onDevice('setup --profile clients/profile.json');
+    expect(await onDevice(`restore ~/backups --to ~/restored-${version}`)).toContain('Passcode');
+  });
+
+  test('at its next start a node rejoins as usual, although its file still readmits it', async () => {
     expect(await doctorAt(0)).toMatch(/spare of node-1: none.*deploy spare node-1/);
     await fleet.host(0).type('systemctl restart holdfast-core holdfast-server');
     await fleet.unlock(0);
@@ -152,7 +151,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     expect(events?.at(-1)).toBe('"rejoined"');
   });
 
-  test('the sites get their next spares', LONG, async () => {
+  test('the sites get their next spares', async () => {
     saveFile({ module: 'softhsm' });
     const [spare = ''] = commandsUnder(PAGE, 'After a restore');
     for (const site of SITES) await fleet.typeAt(site, [`${spare} ${fleet.softHsmOption(site)}`]);
@@ -161,33 +160,29 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await takeSnapshot();
   });
 
-  test(
-    'the commands of release 0.5 restore it again, and their repetition discards no spare',
-    LONG,
-    async () => {
-      const replace = 'holdfast deploy replace node-1 --dead';
-      const restore = 'holdfast deploy restore monday.snapshot';
-      await loseTokens(SITES);
-      for (const site of SITES) {
-        await fleet.typeAt(site, [replace]);
-        await fleet.install(site);
-      }
-      for (const site of SITES) await fleet.until(site, 'is no full voter');
-      expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
-      expect(await doctor()).toMatch(/this successor.*deploy restore/);
-      expect(await doctorAt(0)).toContain('do not readmit it');
-      expect(await operator.try(restore)).toEqual(waiting('Install the folders'));
-      for (const site of SITES) await fleet.install(site);
-      for (const site of SITES) await fleet.until(site, 'resync-waits');
-      await operator.type(restore);
-      await fleet.allVote();
-      expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
-      await fleet.expectBackupOpens();
-      await takeSnapshot();
-    },
-  );
+  test('the commands of release 0.5 restore it again, and their repetition discards no spare', async () => {
+    const replace = 'holdfast deploy replace node-1 --dead';
+    const restore = 'holdfast deploy restore monday.snapshot';
+    await loseTokens(SITES);
+    for (const site of SITES) {
+      await fleet.typeAt(site, [replace]);
+      await fleet.install(site);
+    }
+    for (const site of SITES) await fleet.until(site, 'is no full voter');
+    expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
+    expect(await doctor()).toMatch(/this successor.*deploy restore/);
+    expect(await doctorAt(0)).toContain('do not readmit it');
+    expect(await operator.try(restore)).toEqual(waiting('Install the folders'));
+    for (const site of SITES) await fleet.install(site);
+    for (const site of SITES) await fleet.until(site, 'resync-waits');
+    await operator.type(restore);
+    await fleet.allVote();
+    expect((await operator.try(replace)).screen).toContain('opens no earlier snapshot');
+    await fleet.expectBackupOpens();
+    await takeSnapshot();
+  });
 
-  test('a survivor and one spare go on when the other spare does not start', LONG, async () => {
+  test('a survivor and one spare go on when the other spare does not start', async () => {
     await loseTokens([0, 1]);
     const first = begin.replace(' node-3', '');
     expect(await operator.try(first, fleet.room.person)).toEqual(waiting('node-3 lacks the approval'));
@@ -200,7 +195,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test('the absent site joins later', LONG, async () => {
+  test('the absent site joins later', async () => {
     await fleet.install(1);
     await fleet.allVote();
     expect(await doctor()).toContain('all sites are back');

@@ -3,6 +3,7 @@
  * few seeds, by the law that the fault breaks.
  */
 import { expect, test } from 'vitest';
+import { stride } from '../sweep.ts';
 import { LawBroken } from './checks.ts';
 import { planOf } from './plan.ts';
 import { PLANTED, type Planted } from './planted.ts';
@@ -34,7 +35,9 @@ async function find({
   return undefined;
 }
 
-test.each(Object.entries(PLANTED))('the simulation finds a member or client that %s', async (_, planted) => {
+const FAULTS = Object.entries(PLANTED).filter((_, i) => i % stride(4) === 0);
+
+test.each(FAULTS)('the simulation finds a member or client that %s', async (_, planted) => {
   const found = await find(planted);
   expect(planted.breaks).toContain(found?.law);
 });

@@ -7,7 +7,7 @@ import { sample } from '../../sweep.ts';
 import { DESTRUCTIVE_ACTIONS, QUIET_ACTIONS } from './thief.ts';
 import { OWNER_CALLS, type Rotate, type Step, World } from './world.ts';
 
-const RUNS = sample([16], [300]).at(-1)!;
+const RUNS = sample([8], [300]).at(-1)!;
 
 const sometimes = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined, freq: 2 });
 const rarely = fc.constantFrom(false, false, true);

@@ -51,7 +51,7 @@ const obstacles = fc
   .subarray(FATAL, { minLength: 2 })
   .chain((groups) => fc.tuple(...groups.map((group) => fc.constantFrom(...group))));
 const sample = <T>(cases: fc.Arbitrary<T>, runs: number) =>
-  fc.sample(cases, { seed: 75, unbiased: true, numRuns: process.env['HOLDFAST_LONG'] ? 8 * runs : runs });
+  fc.sample(cases, { seed: 75, unbiased: true, numRuns: process.env['HOLDFAST_LONG'] ? 16 * runs : runs });
 type Device = typeof devices extends fc.Arbitrary<infer T> ? T : never;
 
 async function checked({ kind, accounts, limits }: Device, more: Rules[] = []) {
@@ -66,7 +66,7 @@ async function checked({ kind, accounts, limits }: Device, more: Rules[] = []) {
   return { world, ...found };
 }
 
-test.for(sample(devices, 6))('the ceremony finishes as the check announced: %j', async (device) => {
+test.for(sample(devices, 2))('the ceremony finishes as the check announced: %j', async (device) => {
   const { world, verdict, text } = await checked(device);
   expect(verdict, text).toBe('passed');
   const { exceptions } = await world.hold();
@@ -82,7 +82,7 @@ test.for(sample(devices, 6))('the ceremony finishes as the check announced: %j',
 });
 
 test.for([
-  ...sample(fc.tuple(devices, obstacles), 5),
+  ...sample(fc.tuple(devices, obstacles), 2),
   ...sample(devices, LATE.length).map((device, i) => [device, [LATE[i % LATE.length]!]] as const),
 ])('the check fails, and names every obstacle: %j %j', async ([device, fatal]) => {
   const { verdict, errors } = await checked(
