@@ -1,15 +1,18 @@
 /** The names of earlier releases do what they did then, on a real fleet of today. */
 
+import '../client/fast-signatures.ts';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
+import { useCheapKdf } from '../cheap-kdf.ts';
 import { holdfast, holdfastJson } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { bindConsumer, runConsumer, STEPS, TODAY } from './consumers.ts';
 import { RELEASES } from './releases.ts';
 
+useCheapKdf();
 let fleet: TestFleet;
 const at = (name: string): string => join(fleet.folder, name);
 
@@ -29,9 +32,8 @@ beforeAll(async () => {
 afterAll(() => fleet?.down());
 
 test.each(RELEASES)("the program for $version runs with today's SDK", async ({ version }) => {
-  expect(await runConsumer(bindConsumer(version, TODAY, at('programs')), fleet.folder, version)).toEqual(
-    STEPS,
-  );
+  const consumer = await import(bindConsumer(version, TODAY, at('programs')));
+  expect(await runConsumer(consumer, fleet.folder, version)).toEqual(STEPS);
 });
 
 test('`holdfast fleet` runs the commands of `dev` and of `operator`, and the help does not list it', async () => {

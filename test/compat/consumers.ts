@@ -1,6 +1,5 @@
 /** The program that was written for each release (consumers/), bound to the SDK of a checkout. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { ran } from '../cli/holdfast.ts';
 import type { Profile } from '../e2e/fleet.ts';
@@ -28,7 +27,7 @@ export function bindConsumer(version: string, checkout: string, folder: string):
   mkdirSync(folder, { recursive: true });
   writeFileSync(
     file,
-    source.replace(/'@?holdfast\/([\w/]+)'/g, (_, entry) =>
+    source.replace(/'@?holdfast\/([\w/-]+)'/g, (_, entry) =>
       JSON.stringify(
         // `verify` is in the package `transparency` since 0.4.
         [entry, 'transparency'].map((name) => join(checkout, 'src', name, 'index.ts')).find(existsSync),
@@ -54,8 +53,12 @@ export async function compile(files: readonly string[], folder: string): Promise
   return code === 0 ? '' : `${out}${err}exit code ${code}`;
 }
 
+interface Consumer {
+  run(service: object, user: string): Promise<string[]>;
+}
+
 /** Runs a bound program against the development fleet in `fleet`, as this user. @returns its steps */
-export function runConsumer(file: string, fleet: string, user: string): Promise<string[]> {
+export function runConsumer(consumer: Consumer, fleet: string, user: string): Promise<string[]> {
   const read = (path: string) => readFileSync(path, 'utf8');
   const { caFile, accounts, tenant } = JSON.parse(read(join(fleet, 'profile.json'))) as Profile;
   const service = {
@@ -63,7 +66,7 @@ export function runConsumer(file: string, fleet: string, user: string): Promise<
     authority: read(caFile),
     accounts,
     tenant,
-    folder: `${file}.memos`,
+    folder: join(fleet, `devices-of-${user}`),
   };
-  return createRequire(import.meta.url)(file).run(service, user);
+  return consumer.run(service, user);
 }

@@ -4,8 +4,10 @@
  * and stores, which today's code takes over unchanged.
  * @needs releases
  */
+import '../client/fast-signatures.ts';
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -24,13 +26,16 @@ import { connect, fetchWith, fileStorage, nativeArgon2id, type Web } from '../..
 import { stop as stopMember } from '../../src/operator/dev/fleet/processes.ts';
 import { startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { memberOf, requireLayout } from '../../src/operator/local/layout.ts';
+import { useCheapKdf } from '../cheap-kdf.ts';
 import { ran } from '../cli/holdfast.ts';
 import { Device, type Secrets } from '../cli/person.ts';
 import { bindConsumer, runConsumer, STEPS } from '../compat/consumers.ts';
 import { commitOf, isSince, newestUnlessLong } from '../compat/releases.ts';
+import { QUICK_START } from '../quick-start.ts';
 import { checkOut, INTEROPERABLE } from './earlier-releases.ts';
 import { type Profile, QUICK } from './fleet.ts';
 
+useCheapKdf();
 const passcode = '271828';
 const mainOf = (commit: string): string => join(checkOut(commit), 'src/cli/main.ts');
 
@@ -42,7 +47,14 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   const member = (node: number) => memberOf(requireLayout(at('fleet')), `node-${node}`);
 
   async function dev(...args: readonly string[]): Promise<void> {
-    const { code, err } = await ran(process.execPath, [mainOf(commit), 'dev', ...args, '--dir', at('fleet')]);
+    const { code, err } = await ran(process.execPath, [
+      ...QUICK_START,
+      mainOf(commit),
+      'dev',
+      ...args,
+      '--dir',
+      at('fleet'),
+    ]);
     if (code !== 0) throw new Error(err);
   }
   const stop = (node: number) => stopMember(member(node));
@@ -146,8 +158,9 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     await deposit('before', 1);
 
     await stop(1);
+    await deposit('without-1', 2);
     await startNew(1);
-    for (const first of [1, 2, 3]) await recover('before', first);
+    for (const first of [1, 2]) await recover('before', first);
     await deposit('by-new', 1);
     await deposit('by-old', 2);
     for (const user of ['by-new', 'by-old']) for (const first of [1, 3]) await recover(user, first);
@@ -157,24 +170,12 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
     const early = vault.setSecret(key, 'early', key);
     await (isSince(version, '0.4') ? early : expect(early).rejects.toThrow('earlier release'));
 
-    // An old node learns what it missed from a new one, and is then needed.
-    await stop(3);
-    await deposit('without-3', 1);
-    await startOld(3);
-    await stop(2);
-    await recover('without-3', 3);
-    await startOld(2);
-
-    // Now the other way round.
-    await stop(1);
-    await deposit('without-1', 2);
-    await startNew(1);
+    // A new node has learnt what it missed from the old ones, and is now needed.
     await stop(3);
     await recover('without-1', 1);
-
     await startNew(3);
 
-    // An old node catches up although the others' feeds have those slots.
+    // An old node catches up from new ones, although their feeds have those slots, and is then needed.
     await stop(2);
     await vault.setSecret(key, 'seed', key);
     await vault.addContact(key, 'Bob', { show: () => undefined });
@@ -185,6 +186,9 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
       (await watcher.status(PASSCODE)).reports.find(({ signer }) => signer === vault.fleet.nodes[1]?.id)
         ?.generation;
     await expect.poll(generationAtOld, { timeout: 240_000, interval: 1000 }).toBe(1);
+    await stop(3);
+    await recover('after-secrets', 2);
+    await startNew(3);
 
     await stop(2);
     await startNew(2);
@@ -192,9 +196,8 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   }, 600_000);
 
   test("its SDK works with today's nodes", async () => {
-    expect(
-      await runConsumer(bindConsumer(version, checkOut(commit), at('program')), at('fleet'), 'sdk'),
-    ).toEqual(STEPS);
+    const consumer = createRequire(import.meta.url)(bindConsumer(version, checkOut(commit), at('program')));
+    expect(await runConsumer(consumer, at('fleet'), 'sdk')).toEqual(STEPS);
   });
 
   test("its command backs up and restores with today's nodes", async () => {
@@ -221,12 +224,16 @@ describe.each(newestUnlessLong(INTEROPERABLE))('a fleet of $version', ({ version
   test.each([
     ['has no key yet', 'newcomer'],
     ['has a key', 'before'],
-  ])("the command of 0.1 tells somebody who %s to update, at today's nodes", async (_, user) => {
-    // That release refuses a profile with later keys.
-    writeFileSync(at('old-profile.json'), JSON.stringify({ ...profile, webClient: undefined }));
-    const old = await oldDevice(commitOf('0.1'), `old-${user}`, user, at('old-profile.json'));
-    const { code, err } = await old(['backup', at('files'), '--to', at(`backup-${user}`)], { passcode });
-    expect(err).toContain('this client is too old for this fleet: update Holdfast on this device');
-    expect(code).not.toBe(0);
-  });
+  ])(
+    "the command of 0.1 tells somebody who %s to update, at today's nodes",
+    { tags: 'long' },
+    async (_, user) => {
+      // That release refuses a profile with later keys.
+      writeFileSync(at('old-profile.json'), JSON.stringify({ ...profile, webClient: undefined }));
+      const old = await oldDevice(commitOf('0.1'), `old-${user}`, user, at('old-profile.json'));
+      const { code, err } = await old(['backup', at('files'), '--to', at(`backup-${user}`)], { passcode });
+      expect(err).toContain('this client is too old for this fleet: update Holdfast on this device');
+      expect(code).not.toBe(0);
+    },
+  );
 });

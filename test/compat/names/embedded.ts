@@ -1,6 +1,8 @@
 /** The methods that a checkout's embedded script answers, and the callbacks that it asks of its host. */
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Fields, Type } from '../../../src/client/embedded/api/describe.ts';
+import type * as Api from '../../../src/client/embedded/api/index.ts';
 import { EmbeddedHost, scriptOf } from '../embedded/host.ts';
 
 function methodsOf(prototype: object): string[] {
@@ -8,7 +10,7 @@ function methodsOf(prototype: object): string[] {
   return [...Object.getOwnPropertyNames(prototype), ...methodsOf(Object.getPrototypeOf(prototype))];
 }
 
-/** The script has no list of its methods, so this calls each name of the SDK. */
+/** The script has no list of its methods without a handle, so this calls each name of the SDK. */
 async function methods(root: string): Promise<string[]> {
   const sdk = await import(join(root, 'src/client/index.ts'));
   const host = new EmbeddedHost(await scriptOf(root), {});
@@ -20,6 +22,36 @@ async function methods(root: string): Promise<string[]> {
   return known;
 }
 
+function namesOfType(type: Type, path: string): string[] {
+  if (type.kind === 'optional' || type.kind === 'nullable') return namesOfType(type.of, path);
+  if ('of' in type) return namesOfType(type.of, `${path}[${type.kind}]`);
+  if (type.kind === 'enum') return type.values.map((value) => `${path}: '${value}'`);
+  if (type.kind === 'record') return namesOfFields(type.fields, path);
+  if (type.kind === 'union')
+    return Object.entries(type.cases).flatMap(([kind, { fields }]) =>
+      namesOfFields(fields, `${path}<${kind}>`),
+    );
+  if (type.kind === 'callback')
+    return [...namesOfType(type.takes, `${path}(0)`), ...namesOfType(type.gives, `${path}()`)];
+  return type.kind === 'void' ? [] : [`${path}: ${type.kind}`];
+}
+
+const namesOfFields = (fields: Fields, path: string): string[] => [
+  `${path}: object`,
+  ...Object.entries(fields).flatMap(([name, { type }]) => namesOfType(type, `${path}.${name}`)),
+];
+
+/** With the JSON of their parameters and results. */
+async function methodsOfHandles(root: string): Promise<string[]> {
+  const { API }: typeof Api = await import(join(root, 'src/client/embedded/api/index.ts'));
+  return Object.entries(API).flatMap(([owner, all]) =>
+    Object.entries(all).flatMap(([name, { params, result }]) => [
+      ...namesOfFields(params, `method ${owner}.${name}(0)`),
+      ...namesOfType(result, `method ${owner}.${name}()`),
+    ]),
+  );
+}
+
 function callbacks(root: string): string[] {
   return globSync(join(root, 'src/client/embedded/**/*.ts'))
     .flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/\b(?:ask|request)(?:<.+>)?\('(\w+)'/g)])
@@ -28,5 +60,6 @@ function callbacks(root: string): string[] {
 
 export const embeddedNames = async (root: string): Promise<string[]> => [
   ...(await methods(root)),
+  ...(await methodsOfHandles(root)),
   ...callbacks(root),
 ];

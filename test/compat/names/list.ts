@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jsonShapes, routeNames, sdkNames, withProject } from './compiled.ts';
+import { type Language, nativeNames } from './native-declarations.ts';
 import type { Expand } from './types.ts';
 
 export type Section =
@@ -15,7 +16,8 @@ export type Section =
   | 'json'
   | 'sdk'
   | 'entry'
-  | 'embedded';
+  | 'embedded'
+  | Language;
 export type Names = Readonly<Record<Section, readonly string[]>>;
 
 /** @param expand which of the SDK's types to describe */
@@ -31,6 +33,8 @@ export function namesIn(root: string, expand: Expand): Names {
       [...lines].map((line) => `${place} ${line}`),
     ),
     sdk: [...sdkNames(project, root, expand)],
+    kotlin: nativeNames(root, 'kotlin'),
+    swift: nativeNames(root, 'swift'),
   }));
 }
 
