@@ -4,13 +4,13 @@ import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** The parts that have a development fleet. */
-export type FleetPart = 'fleet' | 'apps' | 'snapshot' | 'restored-pinned' | 'restored-logged';
+/** The parts that have a fleet. */
+export type FleetPart = 'fleet' | 'apps' | 'snapshot' | 'restored-pinned' | 'restored-logged' | 'deployment';
 
 /** @returns a temporary folder, which the caller removes */
 export function unpack(
   version: string,
-  part: FleetPart | 'ceremonies' | 'adopted' | 'browser' | 'appliance' | 'histories',
+  part: FleetPart | 'ceremonies' | 'adopted' | 'browser' | 'appliance' | 'histories' | 'histories-2',
 ): string {
   const folder = mkdtempSync(join(tmpdir(), `holdfast-${part}-`));
   execFileSync('tar', [

@@ -1,5 +1,5 @@
 /** Today's SDK reads and continues the histories that each release wrote (writers/histories-program.ts). */
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { type HistoryOptions, type Item, openHistory } from '../../src/client/history/index.ts';
@@ -12,17 +12,22 @@ import {
 import { fileStorage } from '../../src/client/node/index.ts';
 import { Device } from '../cli/person.ts';
 import { contentsOf, type SnapshotContents } from './history-contents.ts';
-import { releasesSince } from './releases.ts';
+import { isSince, releasesSince } from './releases.ts';
 import { unpack } from './stored-fixtures.ts';
 import { keyOf, sha256 } from './stored-secrets.ts';
 
 const KINDS = ['pruned', 'rotated', 'interrupted', 'damaged'] as const;
-type Kind = (typeof KINDS)[number];
+type Kind = (typeof KINDS)[number] | 'rivals' | 'restoring';
 
-describe.each(releasesSince('0.5'))('the histories of $version', ({ version }) => {
+const FIXTURES = [
+  ...releasesSince('0.5').map(({ version }) => ({ version, format: 1, part: 'histories' }) as const),
+  ...releasesSince('0.6').map(({ version }) => ({ version, format: 2, part: 'histories-2' }) as const),
+];
+
+describe.each(FIXTURES)('the histories of $version in format $format', ({ version, format, part }) => {
   let folder: string;
   beforeEach(() => {
-    folder = unpack(version, 'histories');
+    folder = unpack(version, part);
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
@@ -32,9 +37,18 @@ describe.each(releasesSince('0.5'))('the histories of $version', ({ version }) =
   const idsOf = (kind: Kind): string[] => recorded(kind).map(({ info }) => info.id);
   const storageOf = (kind: Kind) => folderStorage(at(kind, 'storage'));
   const onNewDevice = (kind: Kind, options: Partial<HistoryOptions> = {}) =>
-    openHistory({ key: keyOf('history', kind === 'rotated' ? 1 : 0), storage: storageOf(kind), ...options });
-  const onPhone = (kind: Kind) =>
-    onNewDevice(kind, { state: fileStorage(at(kind, 'phone')), primitives: nodePrimitives });
+    openHistory({
+      key: keyOf('history', kind === 'rotated' ? 1 : 0),
+      storage: storageOf(kind),
+      primitives: nodePrimitives,
+      ...options,
+    });
+  const onDevice = (kind: Kind, device: string) =>
+    onNewDevice(kind, {
+      state: fileStorage(at(kind, device)),
+      ...(format === 2 && { format, cache: folderStorage(at(kind, `${device}-cache`)) }),
+    });
+  const onPhone = (kind: Kind) => onDevice(kind, 'phone');
   const itemsOf = (kind: Kind): Item[] =>
     readJson(kind, 'items.json').map((item: Item) => ({
       ...item,
@@ -50,7 +64,7 @@ describe.each(releasesSince('0.5'))('the histories of $version', ({ version }) =
   test.each(KINDS)(
     '%s: every item of every snapshot reads as it did, with and without state',
     async (kind) => {
-      for (const history of [onNewDevice(kind), onPhone(kind)])
+      for (const history of [onNewDevice(kind, { primitives: {} }), onPhone(kind)])
         expect(await contentsOf(history)).toMatchObject(recorded(kind));
     },
   );
@@ -124,5 +138,88 @@ describe.each(releasesSince('0.5'))('the histories of $version', ({ version }) =
     const restore = ['restore', at('rotated/storage'), '--to', at('restored')];
     await new Device(at('home')).json(restore, { key64: keyOf('history', 1) });
     expectFiles('rotated', at('restored'));
+  });
+
+  if (!isSince(version, '0.6')) return;
+
+  describe('with rivals', () => {
+    const rivals = () => recorded('rivals').filter(({ info }) => info.isRival);
+
+    test('a new device restores the default, although a rival is newer', async () => {
+      const history = onNewDevice('rivals');
+      expect(await contentsOf(history)).toMatchObject(recorded('rivals'));
+      const restored = await restoreToFolder(await history.open(), at('restored'));
+      expect(restored.rivals?.map(({ device }) => device).sort()).toEqual(['laptop', 'tablet']);
+      expectFiles('rivals', at('restored'));
+    });
+
+    test("they outlast the phone's backups and prunes, until it replaces them", async () => {
+      const phone = onPhone('rivals');
+      const items = itemsOf('rivals').slice(0, -1);
+      const { id } = await phone.backup(items);
+      await phone.prune({ keep: 1 });
+      expect(await contentsOf(onNewDevice('rivals'))).toMatchObject([
+        { info: { id, isDefault: true } },
+        ...rivals(),
+      ]);
+
+      const last = await phone.backup(items, { replaces: rivals().map(({ info }) => info.id) });
+      await phone.prune({ keep: 1 });
+      expect(await onNewDevice('rivals').check()).toMatchObject({ intact: [last.id], damage: [] });
+    });
+
+    test('the tablet continues its own snapshot, and does not take the default', async () => {
+      const tablet = onDevice('rivals', 'tablet');
+      const { id } = await tablet.backup([{ name: 'tablet.txt', data: Buffer.from('another text') }]);
+      const parent = rivals().find(({ info }) => info.device === 'tablet')!.info.id;
+      expect((await tablet.list())[0]).toMatchObject({ id, parent, isRival: true });
+    });
+
+    test('the phone reads only the photo whose fingerprint has changed', async () => {
+      const read = new Set<string>();
+      const watched = (item: Item): Item => ({
+        ...item,
+        fingerprint: () => item.name.replace('media/2.jpg', 'changed'),
+        data: () => {
+          read.add(item.name);
+          return item.data as Uint8Array;
+        },
+      });
+      await onPhone('rivals').backup(itemsOf('rivals').map((item) => (item.version ? watched(item) : item)));
+      expect([...read]).toEqual(['media/2.jpg']);
+    });
+
+    test('a check with a budget ends the round that the release began', async () => {
+      expect(await onPhone('rivals').check({ budgetBytes: 1e9 })).toMatchObject({
+        roundEnded: true,
+        damage: [],
+      });
+    });
+  });
+
+  describe('on a new phone in the middle of its restore', () => {
+    const target = () => at('restoring/half-restored');
+
+    test('the restore resumes, and the next backup continues its snapshot', async () => {
+      const history = onDevice('restoring', 'new-phone');
+      // Only the stored state says that the device has the database.
+      const only = ({ name }: { name: string }) => name !== 'messages.db';
+      expect((await restoreToFolder(await history.open(), target(), { only })).failed).toEqual([]);
+      expectFiles('restoring', target());
+
+      const items = itemsOf('restoring').slice(0, -1);
+      (items[0]!.data as Buffer).write('a new message');
+      expect(await history.backup(items)).toMatchObject({ isDefault: true, rivals: [] });
+      expect((await history.prune({ keep: 1 })).removed.toSorted()).toEqual(idsOf('restoring').sort());
+    });
+
+    test('a backup and a prune before that lose nothing', async () => {
+      const history = onDevice('restoring', 'new-phone');
+      const arrived = itemsOf('restoring').filter(({ name }) => existsSync(join(target(), name)));
+      expect(await history.backup(arrived)).toMatchObject({ isDefault: false });
+      await history.prune({ keep: 1 });
+      await restoreToFolder(await onNewDevice('restoring').open(), at('restored'));
+      expectFiles('restoring', at('restored'));
+    });
   });
 });

@@ -1,10 +1,12 @@
 /**
  * Writes a folder for each kind of history. It has the `storage`, the state of the `phone`, the `files` that the phone
  * has now, and in `contents.json` what the release itself read back.
+ *
+ *   node histories-program.ts RELEASE FORMAT
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { History, HistoryOptions, HistoryStorage, Item } from '../../../src/client/history/index.ts';
 import type * as Testing from '../../../src/client/testing/index.ts';
@@ -12,6 +14,7 @@ import { contentsOf } from '../history-contents.ts';
 import { keyOf, PASSCODES } from '../stored-secrets.ts';
 import { folderStorage, importClient, openHistory, restoreToFolder, sdk, writeJson } from './release-sdk.ts';
 
+const FORMAT = Number(process.argv[3]) as 1 | 2;
 const PAGE_BYTES = 8192;
 type File = Item & { readonly data: Uint8Array };
 
@@ -31,11 +34,12 @@ class Phone {
     this.#folder = folder;
   }
 
-  open(options: Partial<HistoryOptions> = {}): History {
+  open(options: Partial<HistoryOptions> = {}, device = 'phone'): History {
     return openHistory({
       key: keyOf('history'),
       storage: folderStorage(join(this.#folder, 'storage')),
-      state: sdk.fileStorage(join(this.#folder, 'phone')),
+      state: sdk.fileStorage(join(this.#folder, device)),
+      ...(FORMAT === 2 && { format: FORMAT, cache: folderStorage(join(this.#folder, `${device}-cache`)) }),
       ...options,
     });
   }
@@ -47,7 +51,7 @@ class Phone {
       name.startsWith(prefix)
         ? Promise.reject(new Error('offline'))
         : Reflect.apply(storage[call], storage, [name, ...rest]);
-    return this.open({ storage: { ...storage, [call]: failing } });
+    return this.open({ storage: { ...storage, [call]: failing }, retryDelaysMs: [] });
   }
 
   /** Changes a page of the database, and adds a photo. */
@@ -79,6 +83,16 @@ class Phone {
 /** Once it is deleted, its pack is mostly unused. */
 const video = (): File => ({ name: 'media/video', data: randomBytes(150_000) });
 
+/** Ends within the large item. */
+async function cutRestore(history: History, target: string): Promise<void> {
+  const abort = new AbortController();
+  const restoring = restoreToFolder(await history.open(), target, {
+    signal: abort.signal,
+    onProgress: ({ bytes }) => bytes > 2_000_000 && abort.abort(),
+  });
+  await assert.rejects(restoring, { code: 'aborted' });
+}
+
 async function pruned(): Promise<void> {
   const phone = new Phone('pruned');
   await phone.open().backup([...phone.nextDay(), video()]);
@@ -90,13 +104,7 @@ async function pruned(): Promise<void> {
     "no backup has compacted the video's pack",
   );
   await phone.save();
-
-  const abort = new AbortController();
-  const restoring = restoreToFolder(await phone.open().open(), 'pruned/half-restored', {
-    signal: abort.signal,
-    onProgress: ({ bytes }) => bytes > 2_000_000 && abort.abort(),
-  });
-  await assert.rejects(restoring, { code: 'aborted' });
+  await cutRestore(phone.open(), 'pruned/half-restored');
 }
 
 /** After the rotation a thief adds a snapshot under the old key, and a `tablet` learns that this key was replaced. */
@@ -113,7 +121,7 @@ async function rotated(): Promise<void> {
   const history = phone.open({ vault, key });
   await history.backup(phone.nextDay());
 
-  const tablet = phone.open({ vault, state: sdk.fileStorage('rotated/tablet'), stateName: 'chats' });
+  const tablet = phone.open({ vault, stateName: 'chats' }, 'tablet');
   await assert.rejects(tablet.backup([]), { code: 'superseded' });
 
   // The SDK would refuse to write if it saw objects under the new key.
@@ -128,12 +136,12 @@ async function rotated(): Promise<void> {
 /** A prune has left its intent to delete a pack, and a backup has left a pack and a manifest without a record. */
 async function interrupted(): Promise<void> {
   const phone = new Phone('interrupted');
-  await phone.open().backup([{ name: 'draft', data: randomBytes(100) }]);
-  await phone.open().backup(phone.nextDay());
+  const { id } = await phone.open().backup([{ name: 'draft', data: randomBytes(100) }]);
+  await phone.open().backup(phone.nextDay(), { replaces: [id] });
   await assert.rejects(phone.openUntil('delete', 'packs/').prune({ keep: 1 }));
-  assert.equal(phone.stored('intents').length, 1);
+  assert.notEqual(phone.stored('intents').length, 0);
   await assert.rejects(phone.openUntil('put', 'snapshots/').backup(phone.nextDay()));
-  assert.equal(phone.stored('manifests').length, 2);
+  assert(phone.stored('manifests').length > phone.stored('snapshots').length);
   await phone.save();
 }
 
@@ -141,11 +149,43 @@ async function interrupted(): Promise<void> {
 async function damaged(): Promise<void> {
   const phone = new Phone('damaged');
   await phone.open().backup(phone.nextDay());
-  const pack = join('damaged/storage/packs', phone.stored('packs')[0]!);
+  // In format 2, a later pack has the list of items.
+  const [pack = ''] = phone
+    .stored('packs')
+    .map((name) => join('damaged/storage/packs', name))
+    .sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs);
   writeFileSync(pack, readFileSync(pack).fill(0, 500, 4000));
   await phone.open().check();
   assert.equal(phone.stored('damaged').length, 1);
   await phone.save();
 }
 
-for (const write of [pruned, rotated, interrupted, damaged]) await write();
+/**
+ * Two devices have backed up without a restore: the `tablet` before the phone's last backup, and the `laptop` after it.
+ * The phone's items have their names as fingerprints, and a check with a budget is in the middle of its round.
+ */
+async function rivals(): Promise<void> {
+  const phone = new Phone('rivals');
+  for (const device of ['tablet', 'laptop']) {
+    await phone.open().backup(phone.nextDay().map((file) => ({ ...file, fingerprint: () => file.name })));
+    await phone.open({ device }, device).backup([{ name: `${device}.txt`, data: Buffer.from(device) }]);
+  }
+  // The phone would take the rivals for its own data if it read them.
+  const reader = phone.open({ stateName: 'export' });
+  assert.equal((await reader.open()).rivals.length, 2);
+  assert.equal((await phone.open().check({ budgetBytes: 1 })).roundEnded, false);
+  await phone.save(reader);
+}
+
+/** A `new-phone` has restored the database into `half-restored`, and its restore of the rest was cut. */
+async function restoring(): Promise<void> {
+  const phone = new Phone('restoring');
+  for (let day = 0; day < 3; day += 1) await phone.open().backup(phone.nextDay());
+  await phone.save();
+  const history = phone.open({}, 'new-phone');
+  const target = 'restoring/half-restored';
+  await restoreToFolder(await history.open(), target, { only: ({ name }) => name === 'messages.db' });
+  await cutRestore(history, target);
+}
+
+for (const write of [pruned, rotated, interrupted, damaged, rivals, restoring]) await write();
