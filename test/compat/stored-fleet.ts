@@ -1,6 +1,6 @@
 /**
- * Runs the fleet of a fixture (scripts/make-fixtures). Only its paths, its ports and one polling interval are
- * changed. The signed entry keeps the old addresses, so the connections of commands are forwarded. All
+ * Runs the fleet of a fixture (scripts/make-fixtures). Only its paths, its ports and settings that cost
+ * CPU time are changed. The signed entry keeps the old addresses, so the connections of commands are forwarded. All
  * programs run at the time when the fixture was made, so nothing in it expires.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -13,8 +13,10 @@ import { freePorts } from '../../src/operator/local/ports.ts';
 import type { Ran } from '../cli/holdfast.ts';
 import { canReuseProcess, runInReusedProcess } from '../cli/runner.ts';
 import { ownClock } from '../e2e/clock.ts';
+import { economical } from '../e2e/fleet.ts';
 import { end } from '../end.ts';
 import { QUICK_START } from '../quick-start.ts';
+import type { Program } from './deployed-hosts.ts';
 import { type FleetPart, unpack } from './stored-fixtures.ts';
 
 export const NODES = ['node-1', 'node-2', 'node-3'];
@@ -43,11 +45,10 @@ export class StoredFleet {
     this.folder = unpack(version, part);
     const made = this.readJson('made.json');
     this.madeMs = made.madeMs;
-    this.edit(['*/{device,backups}.json', 'fleet/profile.json', 'fleet/*/softhsm2.conf'], (text) =>
-      text.replaceAll(made.folder, this.folder),
+    this.edit(
+      ['*/{device,backups}.json', 'fleet/profile.json', 'fleet/*/{softhsm2.conf,node.json}'],
+      (text) => text.replaceAll(made.folder, this.folder),
     );
-    // Asking for bundles twice a second would take much of the test's CPU time.
-    this.edit(['fleet/*/node.json'], (text) => text.replace(/"intervalMs": 500\b/, '"intervalMs": 5000'));
   }
 
   static async of(version: string, { part = 'fleet', other }: StoredFleetOptions = {}): Promise<StoredFleet> {
@@ -64,6 +65,11 @@ export class StoredFleet {
 
   /** The time of the fleet's programs, for an SDK in this process. */
   readonly now = (): number => Date.now() + this.#aheadMs;
+
+  /** The environment that gives a program this time. */
+  get clock(): Readonly<Record<string, string>> {
+    return this.#clock;
+  }
 
   /** Where an address of the fixture is now. */
   moved(address: string): URL {
@@ -96,17 +102,24 @@ export class StoredFleet {
    * today's
    */
   start(names: readonly string[], main = MAIN): Promise<void> {
-    return this.#start(names, main, (status) => status === 200);
+    return this.startPrograms(this.#members(names), main);
   }
 
   /** Starts nodes that cannot become ready before a restore, and waits until they answer. */
   startUnready(names: readonly string[]): Promise<void> {
-    return this.#start(names, MAIN, () => true);
+    return this.startPrograms(this.#members(names), MAIN, () => true);
   }
 
-  async #start(names: readonly string[], main: string, isUp: (status: number) => boolean): Promise<void> {
-    const members = names.map((name) => memberOf(requireLayout(this.path('fleet')), name));
-    const started = members.map(({ name, command, environment }) => {
+  #members(names: readonly string[]): Program[] {
+    return names.map((name) => memberOf(requireLayout(this.path('fleet')), name));
+  }
+
+  async startPrograms(
+    programs: readonly Program[],
+    main = MAIN,
+    isUp = (status: number): boolean => status === 200,
+  ): Promise<void> {
+    const started = programs.map(({ name, command, environment }) => {
       const child = spawn(process.execPath, [...QUICK_START, main, ...command], {
         env: { ...inheritedEnvironment(), ...this.#clock, ...environment },
       });
@@ -115,7 +128,7 @@ export class StoredFleet {
     });
     for (const [i, { child, output }] of started.entries()) {
       const isSettled = async () =>
-        child.exitCode !== null || (await this.#statusAt(`${members[i]?.ready}`).then(isUp, () => false));
+        child.exitCode !== null || (await this.#statusAt(`${programs[i]?.ready}`).then(isUp, () => false));
       await vi.waitUntil(isSettled, { timeout: 280_000, interval: 300 });
       expect(child.exitCode, output.err).toBeNull();
     }
@@ -202,6 +215,16 @@ export class StoredFleet {
       expect(this.read(`back/${name}`)).toBe(this.read(`files/${name}`));
   }
 
+  /** Gives these configurations the test's ports, and makes their nodes poll less often. */
+  adapt(patterns: readonly string[]): void {
+    this.edit(patterns, (text) => {
+      const moved = text.replace(PORT, this.#movedPort).replace(/"intervalMs": 500\b/, '"intervalMs": 5000');
+      return JSON.stringify(economical(JSON.parse(moved)), null, 2);
+    });
+  }
+
+  readonly #movedPort = (port: string): string => `${this.#ports.get(port)}`;
+
   async #movePorts(): Promise<void> {
     const configurations = ['fleet/*/{node,accounts,witness}.json'];
     const named = new Set(
@@ -209,10 +232,9 @@ export class StoredFleet {
     );
     const free = await freePorts(named.size);
     for (const [i, port] of [...named].entries()) this.#ports.set(port, free[i] as number);
-    const move = (port: string) => `${this.#ports.get(port)}`;
-    this.edit(configurations, (text) => text.replace(PORT, move));
+    this.adapt(configurations);
     this.edit(['*/device.json', 'fleet/profile.json'], (text) =>
-      text.replace(/(?<="accounts": "http:\/\/127\.0\.0\.1:)\d+/, move),
+      text.replace(/(?<="accounts": "http:\/\/127\.0\.0\.1:)\d+/, this.#movedPort),
     );
   }
 

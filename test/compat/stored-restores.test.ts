@@ -4,15 +4,17 @@
  *
  * @needs clock
  */
+import '../client/fast-signatures.ts';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import type { Vault } from '../../src/client/index.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
-import { releasesSince } from './releases.ts';
+import { isSince, isTestedInDepth, releasesSince } from './releases.ts';
 import { newDevice, recoveredKey, storedDevice } from './stored-devices.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
-import { keyOf, PASSCODES, SEED } from './stored-secrets.ts';
+import { keyOf, PASSCODES, SEED, WRONG_PASSCODE } from './stored-secrets.ts';
 
 const SPARES_PROGRAM = fileURLToPath(new URL('./stored-spares-program.ts', import.meta.url));
 const NEXT_PASSCODE = '47205918';
@@ -58,7 +60,9 @@ function testAccounts(): void {
       expect(await recoveredKey(stored, user, PASSCODES.second)).toBe(keyOf(user));
     },
   );
+}
 
+function testCommandAndNewUser(): void {
   test("the command's home brings back its later passcode, and the recovery code opens its next backup", async () => {
     await stored.succeeds('setup --profile fleet/profile.json --user alice --home new');
     await stored.restores('alice.backup --home new --passcode-fd 3', PASSCODE);
@@ -74,13 +78,38 @@ function testAccounts(): void {
   });
 }
 
-async function expectRotated(): Promise<void> {
-  const key = keyOf('rotated', 1);
-  const tablet = await storedDevice(stored, 'rotated', 'devices/rotated-tablet');
-  expect(await tablet.checkKey(keyOf('rotated'))).toBe('replaced');
-  expect(await tablet.recover(PASSCODES.second)).toMatchObject({ key });
-  expect(await tablet.earlierKeys(key)).toEqual([keyOf('rotated')]);
-  expect(await tablet.secrets(key)).toEqual(new Map([['seed', SEED]]));
+function testEras(): void {
+  test('a passcode from after the restore keeps its era and its count', async () => {
+    const vault = await newDevice(stored, 'mistyped-after');
+    expect(await vault.recover(WRONG_PASSCODE)).toMatchObject({ kind: 'wrong', guessesLeft: 5 });
+    expect(await vault.recover(PASSCODES.first)).toMatchObject({
+      key: keyOf('mistyped-after'),
+      registration: { generation: expect.toSatisfy((generation) => generation > 2 ** 20) },
+    });
+  });
+
+  test('a phone reports the conflict that it has saved, until it is dismissed', async () => {
+    const { account } = await storedDevice(stored, 'conflicted');
+    expect(await account.conflicts()).toMatchObject([{ kind: 'passcode', state: 'replaced' }]);
+    await account.dismissConflicts();
+    expect(await account.conflicts()).toEqual([]);
+    expect(await recoveredKey(stored, 'conflicted', PASSCODES.third)).toBe(keyOf('conflicted', 1));
+  });
+
+  test('a phone that was cut while it brought a rotation back finishes that', async () => {
+    await (await storedDevice(stored, 'half-back')).status();
+    await expectRotated('half-back', await newDevice(stored, 'half-back'));
+  });
+}
+
+const rotatedTablet = (): Promise<Vault> => storedDevice(stored, 'rotated', 'devices/rotated-tablet');
+
+async function expectRotated(user: string, device: Vault): Promise<void> {
+  const key = keyOf(user, 1);
+  expect(await device.checkKey(keyOf(user))).toBe('replaced');
+  expect(await device.recover(PASSCODES.second)).toMatchObject({ key });
+  expect(await device.earlierKeys(key)).toEqual([keyOf(user)]);
+  expect(await device.secrets(key)).toEqual(new Map([['seed', SEED]]));
 }
 
 describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
@@ -94,28 +123,32 @@ describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
       drill('fleet.snapshot', `${node}-spare-1`),
     );
 
-    describe('restored from two of the three spares', () => {
-      beforeAll(async () => {
-        const nodes = NODES.slice(0, 2);
-        const replaced = await stored.holdfast(`fleet ${nodes.join(' ')}`, [], {}, SPARES_PROGRAM);
-        expect(replaced.code, replaced.err).toBe(0);
-        await stored.start(['accounts']);
-        await stored.startUnready(nodes);
-        const entries = '--pinned fleet/fleet-entry.json --out fleet/restored-entry.json';
-        await stored.succeeds(`operator propose-restore fleet.snapshot ${entries} ${accessTo(nodes)}`);
-        await stored.stop(nodes);
-        stored.edit(['fleet/*/node.json'], (text) => text.replace('fleet-entry.json', 'restored-entry.json'));
-        await stored.startUnready(nodes);
-        await stored.succeeds(`operator restore fleet.snapshot ${accessTo(nodes)}`);
-      });
+    if (isTestedInDepth(version))
+      describe('restored from two of the three spares', () => {
+        beforeAll(async () => {
+          const nodes = NODES.slice(0, 2);
+          const replaced = await stored.holdfast(`fleet ${nodes.join(' ')}`, [], {}, SPARES_PROGRAM);
+          expect(replaced.code, replaced.err).toBe(0);
+          await stored.start(['accounts']);
+          await stored.startUnready(nodes);
+          const entries = '--pinned fleet/fleet-entry.json --out fleet/restored-entry.json';
+          await stored.succeeds(`operator propose-restore fleet.snapshot ${entries} ${accessTo(nodes)}`);
+          await stored.stop(nodes);
+          stored.edit(['fleet/*/node.json'], (text) =>
+            text.replace('fleet-entry.json', 'restored-entry.json'),
+          );
+          await stored.startUnready(nodes);
+          await stored.succeeds(`operator restore fleet.snapshot ${accessTo(nodes)}`);
+        });
 
-      testAccounts();
+        testAccounts();
+        testCommandAndNewUser();
 
-      test('a phone brings back the rotation that it made after the snapshot', async () => {
-        await (await storedDevice(stored, 'rotated')).status();
-        await expectRotated();
+        test('a phone brings back the rotation that it made after the snapshot', async () => {
+          await (await storedDevice(stored, 'rotated')).status();
+          await expectRotated('rotated', await rotatedTablet());
+        });
       });
-    });
   });
 
   describe.each(['pinned', 'logged'] as const)('a %s fleet that it restored', (mode) => {
@@ -126,9 +159,13 @@ describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
     afterAll(() => stored?.remove());
 
     testAccounts();
+    if (isSince(version, '0.6')) testEras();
+    if (mode === 'logged' && isTestedInDepth(version)) testCommandAndNewUser();
+    // The logged fleet has the same devices.
+    if (mode === 'pinned' && !isTestedInDepth(version)) return;
 
     test('a rotation that came back stays, for a phone with its state from before or after the restore', async () => {
-      await expectRotated();
+      await expectRotated('rotated', await rotatedTablet());
       for (const state of ['devices/rotated-phone-before', 'devices/rotated-phone']) {
         const phone = await storedDevice(stored, 'rotated', state);
         expect(await phone.checkKey(keyOf('rotated', 1))).toBe('current');

@@ -62,7 +62,7 @@ export function waitingForAll(config: Config): Config {
 }
 
 /** Saves CPU time. A node asks the others for changes every two seconds, and each session has a thread. */
-function economical(config: Config): Config {
+export function economical(config: Config): Config {
   if (!('token' in config && process.env['VITEST']) || process.env['HOLDFAST_LONG'] === '1') return config;
   return {
     ...config,

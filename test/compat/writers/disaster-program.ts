@@ -4,11 +4,11 @@
  *   node disaster-program.ts RELEASE before-snapshot|after-snapshot|after-restore
  */
 import assert from 'node:assert/strict';
-import { cpSync } from 'node:fs';
+import { cpSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Vault } from '../../../src/client/index.ts';
+import type { Fetch, Vault } from '../../../src/client/index.ts';
 import { keyOf, PASSCODES, SEED, WRONG_PASSCODE } from '../stored-secrets.ts';
-import { connect } from './release-sdk.ts';
+import { connect, readProfile, sdk } from './release-sdk.ts';
 
 /** Without it, an account cannot change for a week after the restore. */
 const NO_WAIT = { policy: { coolingOffSeconds: 0 } };
@@ -28,7 +28,7 @@ async function mistype(user: string, times: number): Promise<Vault> {
 async function beforeSnapshot(): Promise<void> {
   const locked = await mistype('locked', 10);
   await mistype('mistyped', 8);
-  for (const user of ['unchanged', 'rotated'])
+  for (const user of ['unchanged', 'rotated', 'half-back'])
     await (await store(user, PASSCODES.first)).setSecret(keyOf(user), 'seed', SEED);
   await (await connect('rotated', 'tablet')).recover(PASSCODES.first);
   await store('changed', PASSCODES.first);
@@ -37,11 +37,26 @@ async function beforeSnapshot(): Promise<void> {
 }
 
 async function afterSnapshot(): Promise<void> {
-  const vault = await connect('rotated', 'phone');
-  await vault.rotate(keyOf('rotated'), PASSCODES.second, { newKey: keyOf('rotated', 1) });
+  for (const user of ['rotated', 'half-back'])
+    await (await connect(user, 'phone')).rotate(keyOf(user), PASSCODES.second, { newKey: keyOf(user, 1) });
   await store('changed', PASSCODES.second);
   await store('changed-again', PASSCODES.second, NO_WAIT);
-  await store('joined', PASSCODES.second);
+  for (const user of ['joined', 'conflicted']) await store(user, PASSCODES.second);
+}
+
+/** The phone is switched off when it has sent the first record of its rotation again. */
+async function bringHalfBack(): Promise<void> {
+  const web = sdk.fetchWith(readFileSync(readProfile().caFile, 'utf8'));
+  const ended = Promise.withResolvers<void>();
+  const fetch: Fetch = async (url, init) => {
+    const response = await web.fetch(url, init);
+    if (!url.endsWith('/activate')) return response;
+    ended.resolve();
+    return new Promise(() => undefined);
+  };
+  const reading = (await connect('half-back', 'phone', { fetch })).status();
+  await Promise.race([ended.promise, reading.then(() => assert.fail('the phone has sent no record'))]);
+  process.exit(0);
 }
 
 /** The phones of `changed`, `changed-again` and `joined` stay offline, with records that the fleet lacks. */
@@ -54,6 +69,16 @@ async function afterRestore(): Promise<void> {
   const tablet = await connect('changed-again', 'tablet');
   await tablet.store(PASSCODES.third, keyOf('changed-again'), NO_WAIT);
   await store('joined-after', PASSCODES.third);
+
+  // Only a passcode of the new era has more than three guesses.
+  const mistyped = await mistype('mistyped-after', 4);
+  assert.partialDeepStrictEqual(await mistyped.status(), { guessesLeft: 6 });
+
+  await (await connect('conflicted', 'tablet')).store(PASSCODES.third, keyOf('conflicted', 1));
+  const { conflicts } = await (await connect('conflicted', 'phone')).status();
+  assert.partialDeepStrictEqual(conflicts, [{ kind: 'passcode', state: 'replaced' }]);
+
+  await bringHalfBack();
 }
 
 const STAGES = {
