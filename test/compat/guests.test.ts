@@ -1,4 +1,5 @@
 /** Guests who made accounts under release 0.3 keep them when `allowAnonymous` is unset, and no new ones get in. */
+import '../client/fast-signatures.ts';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -11,6 +12,7 @@ import { accessTokenFor } from '../../src/client/login/id-token.ts';
 import { connect, fileStorage } from '../../src/client/node/index.ts';
 import type * as Login from '../../src/node/core/login/access-token.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
+import { useCheapKdf } from '../cheap-kdf.ts';
 import { MAIN } from '../cli/holdfast.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import { TestFleet, withTenant } from '../e2e/fleet.ts';
@@ -19,6 +21,7 @@ import { PLAYED, startProviders } from '../node/exchange/providers.ts';
 import { refused } from '../refusal.ts';
 import { commitOf } from './releases.ts';
 
+useCheapKdf();
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-guests-'));
 const [played, supabase] = [await startProviders(), PLAYED['Supabase']!];
 const [port] = await freePorts(1);

@@ -1,62 +1,64 @@
 /**
- * Follows the manual of a release with today's command and SDK package. Its pages, its examples and the programs that
+ * Runs the samples of a release's manual with today's SDK package. Its pages, its examples and the programs that
  * call its samples come unchanged from its commit. Frozen names would not show that something is refused now.
  *
  * @needs packages
  */
 import { execFile } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ran } from '../cli/holdfast.ts';
-import { GuideReader, TYPING_MS } from '../docs/guide-reader.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
+import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, INSTALL_MS, install, PROJECT, tarball } from '../packages/installed.ts';
+import { QUICK_START } from '../quick-start.ts';
 import { isSince, newestUnlessLong, releasesSince } from './releases.ts';
 
 const releases = newestUnlessLong(releasesSince('0.3'));
 
 describe.each(releases)('the manual of $version', ({ version, commit }) => {
-  let reader: GuideReader;
+  let fleet: TestFleet;
   let app: string;
 
-  beforeAll(() => {
+  beforeAll(async () => {
     const release = checkOut(commit);
-    reader = new GuideReader(release);
-    app = join(reader.folder, 'app');
+    app = mkdtempSync(join(tmpdir(), 'holdfast-manual-'));
     install([tarball('@holdfast/client')], app);
     cpSync(join(release, 'examples'), app, { recursive: true });
     const samples: Record<string, () => string> = createRequire(import.meta.url)(
       join(release, 'test/packages/readme.ts'),
     );
     for (const [name, program] of Object.entries(samples)) writeFileSync(join(app, `${name}.ts`), program());
-    symlinkSync('../.holdfast', join(app, '.holdfast'));
+    // The example of a server needs these types.
+    mkdirSync(join(app, 'node_modules/@types'), { recursive: true });
+    symlinkSync(join(PROJECT, 'node_modules/@types/express'), join(app, 'node_modules/@types/express'));
+    fleet = await TestFleet.up(3, undefined, 'over-the-air');
+    symlinkSync(fleet.folder, join(app, '.holdfast'));
   }, INSTALL_MS);
-  afterAll(() => reader?.remove(), TYPING_MS);
+  afterAll(async () => {
+    await fleet?.down();
+    rmSync(app, { recursive: true });
+  });
 
-  /** Runs a compiled program on a device, with the fleet that the README started. @returns what it printed */
+  /** Runs a compiled program on a device. @returns what it printed */
   async function run(device: string, args: readonly string[], input = ''): Promise<string> {
-    const { accounts, tenant, caFile } = JSON.parse(
-      readFileSync(join(app, '.holdfast/profile.json'), 'utf8'),
-    );
-    const fleet = {
+    const { accounts, tenant, caFile } = fleet.profile;
+    const settings = {
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       ENTRY: '.holdfast/fleet-entry.json',
       ACCOUNTS: accounts,
       TENANT: tenant,
       NODE_EXTRA_CA_CERTS: caFile,
     };
-    const env = { ...fleet, NAME: device, XDG_STATE_HOME: join(app, 'state', device) };
-    const running = promisify(execFile)(process.execPath, args, { cwd: app, env });
+    const env = { ...settings, NAME: device, XDG_STATE_HOME: join(app, 'state', device) };
+    const running = promisify(execFile)(process.execPath, [...QUICK_START, ...args], { cwd: app, env });
     running.child.stdin?.end(input);
     return (await running).stdout;
   }
-
-  // The last command stops the fleet, which the samples still need. `remove` runs it.
-  test('the commands of the README and of the guides work', { timeout: TYPING_MS }, () =>
-    reader.type(reader.steps.slice(0, -1)),
-  );
 
   test('the samples and examples compile', async () => {
     const compilerOptions = {

@@ -1,5 +1,6 @@
 /**
- * Types the production guide of each release with today's code, on hosts that boot systemd.
+ * Types the production guide of the newest release with today's code, on hosts that boot systemd.
+ * With HOLDFAST_LONG it types those of the earlier releases too.
  * @needs build
  */
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -15,12 +16,13 @@ import { whyNoSandbox } from '../docs/sandbox.ts';
 import { moveToLoopback, untilAllVote, untilSpareIsCurrent } from '../docs/trial-deployment.ts';
 import { checkOut } from '../e2e/earlier-releases.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
-import { releasesSince } from './releases.ts';
+import { newestUnlessLong, releasesSince } from './releases.ts';
 
 const CUSTODIANS = ['Carl', 'Eve'];
+const releases = newestUnlessLong(releasesSince('0.3'));
 const runs = (await whyNoSandbox()) === undefined;
 
-describe.runIf(runs).each(releasesSince('0.3'))('the production guide of $version', ({ version, commit }) => {
+describe.runIf(runs).each(releases)('the production guide of $version', ({ version, commit }) => {
   // Later guides leave the keys, the certificates and the call for custodians to `init`, `deploy` and install.sh.
   const isByHand = version === '0.3';
   const room = new Room();

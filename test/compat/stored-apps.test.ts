@@ -4,6 +4,7 @@
  *
  * @needs clock
  */
+import '../client/fast-signatures.ts';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bundleEmbedded } from '../../scripts/packages/embedded.ts';
 import { openHistory } from '../../src/client/history/index.ts';
@@ -15,7 +16,7 @@ import { type Conversation, converse, shapeOf } from './embedded/conversation.ts
 import { expectedAnswer } from './embedded/expected-answer.ts';
 import { deviceCallbacks, EmbeddedHost } from './embedded/host.ts';
 import { contentsOf } from './history-contents.ts';
-import { releasesSince } from './releases.ts';
+import { isTestedInDepth, releasesSince } from './releases.ts';
 import { fetchFrom, loginOf, newDevice, recoveredKey, storedDevice } from './stored-devices.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES, SEED } from './stored-secrets.ts';
@@ -94,36 +95,41 @@ describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
       ...deviceCallbacks(fetchFrom(stored), storage),
       login: loginOf(stored, user),
     });
-    let recorded: Conversation;
-    let replayed: Conversation;
 
-    beforeAll(async () => {
-      recorded = stored.readJson('embedded-calls.json');
-      const calls = recorded.exchanges.map(({ call }) => call);
-      replayed = await converse(script, calls, callbacksOf('replayed'), stored.now);
-    });
+    // Each release has recorded the same calls.
+    if (isTestedInDepth(version))
+      describe('repeating its recorded calls', () => {
+        let recorded: Conversation;
+        let replayed: Conversation;
 
-    test('gets the same answer to every call', () => {
-      for (const [i, { call, answer }] of recorded.exchanges.entries())
-        expect
-          .soft(replayed.exchanges[i]?.answer, `call ${i}, ${call.method}`)
-          .toMatchObject(expectedAnswer(call, answer));
-    });
+        beforeAll(async () => {
+          recorded = stored.readJson('embedded-calls.json');
+          const calls = recorded.exchanges.map(({ call }) => call);
+          replayed = await converse(script, calls, callbacksOf('replayed'), stored.now);
+        });
 
-    test('gets only the callbacks that it knows, with the parameters that it knows', () => {
-      const signatures = ({ requests }: Conversation) =>
-        new Set(requests.map(({ method, params }) => `${method}/${params.length}`));
-      expect(signatures(replayed)).toEqual(signatures(recorded));
+        test('gets the same answer to every call', () => {
+          for (const [i, { call, answer }] of recorded.exchanges.entries())
+            expect
+              .soft(replayed.exchanges[i]?.answer, `call ${i}, ${call.method}`)
+              .toMatchObject(expectedAnswer(call, answer));
+        });
 
-      // An object may have gained members. A host passes HTTP headers on, whatever their names.
-      const known = recorded.requests.map((request) =>
-        shapeOf(request, request.method).filter((line) => !line.includes('.headers.')),
-      );
-      const unknown = replayed.requests
-        .map((request) => shapeOf(request, request.method))
-        .filter((shape) => !known.some((lines) => lines.every((line) => shape.includes(line))));
-      expect(unknown).toEqual([]);
-    });
+        test('gets only the callbacks that it knows, with the parameters that it knows', () => {
+          const signatures = ({ requests }: Conversation) =>
+            new Set(requests.map(({ method, params }) => `${method}/${params.length}`));
+          expect(signatures(replayed)).toEqual(signatures(recorded));
+
+          // An object may have gained members. A host passes HTTP headers on, whatever their names.
+          const known = recorded.requests.map((request) =>
+            shapeOf(request, request.method).filter((line) => !line.includes('.headers.')),
+          );
+          const unknown = replayed.requests
+            .map((request) => shapeOf(request, request.method))
+            .filter((shape) => !known.some((lines) => lines.every((line) => shape.includes(line))));
+          expect(unknown).toEqual([]);
+        });
+      });
 
     test('keeps its client key, and finishes the change of passcode that its storage holds', async () => {
       const { options, storage, login } = stored.readJson('embedded-storage.json');

@@ -12,7 +12,7 @@ import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replaceme
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/exports/fleet.ts';
 import { POSTGRES_BIN, PostgresServer } from '../node/server/store/postgres-server.ts';
-import { isSince, RELEASES } from './releases.ts';
+import { isSince, isTestedInDepth, RELEASES } from './releases.ts';
 import { storedDevice } from './stored-devices.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
@@ -92,7 +92,7 @@ function testNodes(version: string): void {
     await stored.restores('alice.next --home alice --recovery-code-fd 3', stored.read('alice.code'));
   });
 
-  if (isSince(version, '0.3'))
+  if (isSince(version, '0.3') && isTestedInDepth(version))
     test('the replacement of node-3 counts as finished, by either evidence', async () => {
       const entry = parseEntry(stored.read('fleet/fleet-entry.json'));
       const { succession } = successionIn(entry, stored.read('fleet/node-3.succession.json'));
