@@ -9,13 +9,13 @@ import { fail, isoSeconds, toBase64url } from '#protocol/base';
 import { type EntryFleet, type EntryNode, type FleetEntry, parseEntry, requireKnown } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import { type Incarnation, parseSuccession, type Succession, verifySuccession } from '#protocol/spares';
-import { verifyP256 } from '#protocol/statements';
 import type { AttendedParameters } from '../participants.ts';
 import type { Facts, Step } from '../plan.ts';
 import { FIRST_FLEET } from '../plans/first-fleet.ts';
 import { namesIn, type RunPrerequisite } from '../plans/kind.ts';
 import type { RehearsalPrompter } from '../run/rehearsal.ts';
 import { requireToken, type TokenFolder, tokenStepId } from './create-key.ts';
+import { verifySignature } from './verify-signature.ts';
 
 /** Only the form is checked. The operator must know that this entry is in use. */
 export const entryLine = v.pipe(
@@ -51,7 +51,7 @@ export function successionIn(
   const succession = parseSuccession(
     text,
     fleets.map(({ fleet }) => fleet),
-    verifyP256,
+    verifySignature,
   );
   const node = fleets.flatMap(({ nodes }) => nodes).find(({ id }) => id === succession.node);
   return { node: node ?? fail('alarm', 'a succession without its node'), succession };
@@ -64,7 +64,7 @@ export function firstSuccessionIn(
 ): { node: EntryNode; succession: Succession } {
   const node = nodeIn(entry, name);
   const { fleet } = entry.fleets.find(({ nodes }) => nodes.includes(node)) as EntryFleet;
-  return { node, succession: verifySuccession(fleet, node.id, [], verifyP256) };
+  return { node, succession: verifySuccession(fleet, node.id, [], verifySignature) };
 }
 
 type Keys = Pick<EntryNode, 'identityKey' | 'sealingKey'> & { readonly incarnation?: number };

@@ -7,7 +7,6 @@ import { NODE_KEYS } from '#hsm/config';
 import { fromBase64url, toBase64url } from '#protocol/base';
 import type { PublishedSuccession } from '#protocol/fleet';
 import { destroyedStatement, type Incarnation, type Succession, successionFileName } from '#protocol/spares';
-import { verifyP256 } from '#protocol/statements';
 import type { RecordedFacts, Step } from '../plan.ts';
 import type { Outcome } from '../plans/kind.ts';
 import { keyConditions, requireToken, type TokenFolder } from './create-key.ts';
@@ -16,6 +15,7 @@ import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
 import { keyStepId, nodeMisuseStep } from './node-token.ts';
 import { CERTIFIED, certifiedIn, type SparePlan } from './spare.ts';
 import { requestStepId, requestsOf, tlsRequestStep } from './tls-request.ts';
+import { verifySignature } from './verify-signature.ts';
 
 /** What `holdfast node export-copies` wrote, in the ceremony's folder. */
 export const COPIES_FILE = 'copies.jsonl';
@@ -104,7 +104,7 @@ export function destroyOldSteps(plan: SparePlan, old: string): Step<TokenFolder>
       {
         must: 'the signature verifies',
         holds: ({ signature }) =>
-          verifyP256(predecessor.identityKey, statement, fromBase64url(String(signature))),
+          verifySignature(predecessor.identityKey, statement, fromBase64url(String(signature))),
       },
     ],
   };

@@ -14,7 +14,6 @@ import {
   type Succession,
   successionFileName,
 } from '#protocol/spares';
-import { verifyP256 } from '#protocol/statements';
 import type { WithdrawalVotes } from '#protocol/votes';
 import { ApplianceToken, type Wait } from '../../appliance/ceremony-token.ts';
 import type { Confirmation, RecordedFacts, Step } from '../plan.ts';
@@ -24,6 +23,7 @@ import { identifyNodeStep, identifyStepId } from './existing-fleet.ts';
 import { tokenKindOf } from './fleet-entry.ts';
 import { misuseStepId, nodeTokenSteps, publicKeyOf } from './node-token.ts';
 import { applianceToken } from './tpm-custody.ts';
+import { verifySignature } from './verify-signature.ts';
 
 export interface SparePlan {
   readonly node: EntryNode;
@@ -218,7 +218,7 @@ function markStep(
 
 /** The succession after the ceremony. @throws `not-signed`, `malformed` */
 export function certifiedIn(recorded: RecordedFacts, { fleet }: Succession): Succession {
-  return parseSuccession(String(recorded.get(CERTIFIED)?.['succession']), [fleet], verifyP256);
+  return parseSuccession(String(recorded.get(CERTIFIED)?.['succession']), [fleet], verifySignature);
 }
 
 export function certifyStep({

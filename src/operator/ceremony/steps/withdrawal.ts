@@ -11,7 +11,7 @@ import { toBase64url } from '#protocol/base';
 import { type FleetEntry, fleetById } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Incarnation } from '#protocol/spares';
-import { matches, verifyP256 } from '#protocol/statements';
+import { matches } from '#protocol/statements';
 import { readWithdrawal, verifyWithdrawal } from '#protocol/votes';
 import { ApplianceToken } from '../../appliance/ceremony-token.ts';
 import { collectVotes, type Voters } from '../../clients/withdrawal.ts';
@@ -30,6 +30,7 @@ import {
   spareIn,
 } from './spare.ts';
 import { applianceToken } from './tpm-custody.ts';
+import { verifySignature } from './verify-signature.ts';
 
 interface WithdrawalPlan extends Omit<SparePlan, 'room'>, Pick<Certification, 'keys' | 'wait'> {
   /** The name of the spare to withdraw, which is the last token of the succession. */
@@ -189,7 +190,7 @@ function voteStep({ voters, withdrawn }: WithdrawalPlan): Step<TokenFolder> {
         must: 'a quorum has voted for this withdrawal',
         holds: (facts, recorded) =>
           isDeepStrictEqual(
-            verifyWithdrawal(voters.fleet, votesIn(facts), verifyP256),
+            verifyWithdrawal(voters.fleet, votesIn(facts), verifySignature),
             readWithdrawal([requestIn(recorded.get(REQUESTED))]),
           ),
       },
