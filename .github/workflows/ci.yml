@@ -35,6 +35,7 @@ jobs:
             "scripts/test --all --long --nightly",
             "scripts/test --all --long --vm",
             ".ci/nightly torture sanitize",
+            ".ci/nightly bare",
             ".ci/nightly fuzz",
             ".ci/nightly mutants"
           ]' || '[".ci/run"]') }}

@@ -142,7 +142,19 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
     copyDisk(vm('disk.raw'), at('good.raw'));
   });
 
-  test.each([
+  type Boot = [what: string, message: string, tamper: () => unknown];
+  const otherCommandLine: Boot = [
+    'a boot entry with another command line',
+    'another image',
+    () => {
+      const [genuine] = /console=ttyS0[ -~]+rootblocks=\d+/.exec(
+        readFileSync(at('image-2/kernel.efi'), 'latin1'),
+      )!;
+      bootNextWith(`${genuine} mitigations=off`);
+    },
+  ];
+  // Each costs a boot. test/appliance/sealed-pin.test.ts tries them on a TPM without a machine.
+  const furtherBoots: Boot[] = [
     [
       'one changed byte in the kernel image',
       'another image',
@@ -154,16 +166,6 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
         });
       },
     ],
-    [
-      'a boot entry with another command line',
-      'another image',
-      () => {
-        const [genuine] = /console=ttyS0[ -~]+rootblocks=\d+/.exec(
-          readFileSync(at('image-2/kernel.efi'), 'latin1'),
-        )!;
-        bootNextWith(`${genuine} mitigations=off`);
-      },
-    ],
     ['the image from before the upgrade', 'another image', () => copyDisk(at('old.raw'), vm('disk.raw'))],
     [
       'the disk in another machine',
@@ -173,14 +175,19 @@ describe('appliances', { timeout: 2 * HOUR_MS }, () => {
         return manufactureTpm(vm('tpm'), at('fleet/appliance/maker'));
       },
     ],
-  ])('give no PIN to %s, and verify names it', async (_, message, tamper) => {
-    await dev('stop', 'node-1');
-    copyDisk(at('good.raw'), vm('disk.raw'));
-    await tamper();
-    start(memberOf(requireLayout(at('fleet')), 'node-1'));
-    await expect.poll(() => statusOf('node-1'), PATIENT).toHaveProperty('state');
-    expect(await statusOf('node-1')).toMatchObject({ state: 'custodians' });
-    expect((await command('custodian', 'give', '--node', 'node-1', ...HOSTS)).err).toContain(message);
-    expect(await verified('node-1')).toMatch(new RegExp(`^bad: .*${message}`));
-  });
+  ];
+
+  test.each(sample([otherCommandLine], furtherBoots))(
+    'give no PIN to %s, and verify names it',
+    async (_, message, tamper) => {
+      await dev('stop', 'node-1');
+      copyDisk(at('good.raw'), vm('disk.raw'));
+      await tamper();
+      start(memberOf(requireLayout(at('fleet')), 'node-1'));
+      await expect.poll(() => statusOf('node-1'), PATIENT).toHaveProperty('state');
+      expect(await statusOf('node-1')).toMatchObject({ state: 'custodians' });
+      expect((await command('custodian', 'give', '--node', 'node-1', ...HOSTS)).err).toContain(message);
+      expect(await verified('node-1')).toMatch(new RegExp(`^bad: .*${message}`));
+    },
+  );
 });
