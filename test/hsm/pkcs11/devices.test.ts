@@ -2,7 +2,7 @@
 import { afterAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
 import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
-import { claimsWithin } from '../../../src/hsm/pkcs11/capabilities/claims.ts';
+import { claimsWithin, listedModel } from '../../../src/hsm/pkcs11/capabilities/claims.ts';
 import {
   chooseProfile,
   describeToken,
@@ -143,6 +143,25 @@ it.each([
     const info = { manufacturerID, model, serialNumber: '1' } as never;
     expect(describeToken(info)).toMatchObject({ class: 'host', ...alone });
     expect(claimsWithin(describeToken(info), { class: 'device', simulated: false })).toEqual(most);
+  },
+);
+
+it.each([
+  ['SafeNet', 'LunaSA 7.10.1', 'LunaSA 7.7.0', 'device', false, true],
+  ['Thales', 'Luna K7', 'LunaSA 7.7.0', 'device', false, true],
+  ['nCipher Corp. Ltd', 'nShield 5c', 'nCipher Corp. Ltd', 'host', false, true],
+  ['Unheard of', 'One 2.0.1', 'One 1.9', 'device', false, true],
+  ['Unheard of', 'Another', 'One', 'host', true, true],
+  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'host', false, true],
+  ['SafeNet', 'LunaVirtual', 'LunaVirtual', 'device', false, true],
+  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'device', false, false],
+  ['SafeNet', 'LunaSA 7.7.0', 'LunaVirtual', 'device', false, false],
+  ['Unheard of', 'Emulator', 'LunaSA 7.7.0', 'host', false, false],
+] as const)(
+  'whether %s %s passes for the recorded %s of class %s (simulated: %s): %s',
+  (manufacturer, model, recordedModel, tokenClass, simulated, passes) => {
+    const recorded = { model: recordedModel, class: tokenClass, simulated };
+    expect(listedModel({ manufacturer, model }, recorded) === recordedModel).toBe(passes);
   },
 );
 

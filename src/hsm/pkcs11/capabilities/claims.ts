@@ -37,12 +37,27 @@ const profileOf = ({ manufacturer, model }: Named): Profile =>
 export const isUnknown = (token: Named): boolean => profileOf(token).software === undefined;
 
 /** Whether the token is a Luna HA group. Its members can diverge, and deleted objects can return. */
-export const isHaGroup = ({ model }: Named): boolean => model.startsWith('LunaVirtual');
+export const isHaGroup = ({ model }: Pick<Named, 'model'>): boolean => model.startsWith('LunaVirtual');
 
 /** Returns the claims that people made for a token, without those that it is known not to deserve. */
 export function claimsWithin(token: Named, made: Claims): Claims {
   const { software = false, objectsOnHost = false } = profileOf(token);
   return { class: objectsOnHost ? 'host' : made.class, simulated: software || made.simulated };
+}
+
+const withoutNumbers = (model: string): string => model.replace(/[\d.\s]/g, '');
+
+/**
+ * Returns the model under which a fleet entry may list this token. Keys identify a token, and an update can change
+ * its model, so that is the recorded one. But only the model shows that keys have moved from hardware into
+ * unknown software, or between a partition and an HA group. There, nothing but its numbers may change.
+ */
+export function listedModel(token: Named, recorded: Claims & Pick<Named, 'model'>): string {
+  const mayBeWeaker =
+    (isUnknown(token) && !recorded.simulated) ||
+    ([token, recorded].some(isHaGroup) && recorded.class === 'device');
+  const isOtherProduct = withoutNumbers(token.model) !== withoutNumbers(recorded.model);
+  return mayBeWeaker && isOtherProduct ? token.model : recorded.model;
 }
 
 /** @throws `configuration` if a new ceremony must not record these claims */

@@ -33,7 +33,7 @@ export interface OwnDescription {
   /** The node's name in the configuration and in the previous entry. */
   readonly name: string;
   readonly sealingKey: Uint8Array;
-  /** With the model that the token's ceremony recorded, which later entries must repeat. */
+  /** With the model that entries must name, which may be from before an update (`listedModel`). */
   readonly description: TokenDescription;
   /** Undefined for the node's first token, which is the one that entries describe. */
   readonly successor?: Incarnation | undefined;

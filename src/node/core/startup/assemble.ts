@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unlessRefused } from '#hsm/config';
-import { claimsWithin, isHaGroup, openToken } from '#hsm/token';
+import { claimsWithin, isHaGroup, listedModel, openToken } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically, writeRequest } from '#platform/system';
 import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
@@ -103,8 +103,7 @@ export async function takeToken(setup: Setup, heal: boolean) {
   // can show.
   const recorded = successor?.token ?? ownPartIn(entry, self)?.node.token ?? token.description;
   const claims = claimsWithin(token.description, recorded);
-  // Keys identify a token. Its model can change with an update: a Luna's has the version of its software.
-  const description = { ...token.description, ...claims, model: recorded.model };
+  const description = { ...token.description, ...claims, model: listedModel(token.description, recorded) };
   const own = { self, name: config.self, sealingKey: token.sealingKey, description, successor };
   const entryFleet = findOwnFleet(entry, own);
   if (successor !== undefined) await enterEpoch(token.counters, successor);
