@@ -61,7 +61,7 @@ function host() {
     const counters = await anchorCounters(token, bootAgent(), syncToken, () => it.uptimeMs);
     const guess = async (slot: Id) => {
       const before = await counters.read(slot);
-      await counters.commit(slot, { ...before, tried: before.tried + 1, guess: BigInt(before.tried + 2) });
+      await counters.commit(slot, { ...before, tried: before.tried + 1, guess: BigInt(before.tried + 3) });
     };
     return { counters, guess };
   }
@@ -160,7 +160,7 @@ test.for(['readmit', 'endQuarantine'] as const)(
     const boot = () => limitDevice(token as unknown as TokenCounters, bootAgent());
     const forgetAndVote = async (counters: TokenCounters) => {
       token.quarantined = true;
-      const vote = () => counters.commit(SLOT, { ...NEW_COUNTERS, tried: 1, guess: 2n });
+      const vote = () => counters.commit(SLOT, { ...NEW_COUNTERS, tried: 1, guess: 3n });
       await expect(vote()).rejects.toEqual(refused('quarantined'));
       await counters[how](1, true);
       await vote();

@@ -5,7 +5,7 @@
  */
 import type { TokenCounters } from '#hsm/token';
 import { fail, type Id } from '#protocol/base';
-import { type Counters, UNPROVEN } from '#protocol/votes';
+import { ALL_SKIPPED, type Counters } from '#protocol/votes';
 import { ForwardingCounters } from './forwarding-counters.ts';
 
 /** Each records a start. @throws `rate-limited` if the host has used up its allowance of such starts */
@@ -24,7 +24,7 @@ export type Loss = (typeof LOSS)[keyof typeof LOSS];
 
 /** Tells whether a commit is this member's own vote for a guess. Only such a commit sets a new guess mark. */
 export const isVote = (before: Counters, next: Counters): boolean =>
-  next.guess !== before.guess && next.guess > UNPROVEN;
+  next.guess !== before.guess && next.guess > ALL_SKIPPED;
 
 export const refuseGuess = (): never =>
   fail('quarantined', 'this node counts no guess until its counters are known to be current');

@@ -111,7 +111,7 @@ async function reconcile(given: Reader, status: SlotStatus): Promise<boolean> {
   return outcomes.length > 0;
 }
 
-/** In the order of a rotation, which begins with the passcode, or of a deletion, which ends with it. */
+/** The passcode comes first, because it decides about the others. */
 async function loadInOrder(reader: Reader): Promise<readonly Kept[]> {
   const all: Kept[] = [];
   for (const method of new Set([PASSCODE, KEY_HISTORY, ...ALL_METHODS])) {
@@ -119,24 +119,20 @@ async function loadInOrder(reader: Reader): Promise<readonly Kept[]> {
     if (record !== undefined)
       all.push({ method, record, registration: registrationOf(record, reader.client.fleet) });
   }
-  return isDeletion(all) ? all.reverse() : all;
+  return all;
 }
-
-const isDeletion = (all: readonly Kept[]): boolean =>
-  all.some(({ method, registration }) => method === PASSCODE && registration.core.tombstone);
 
 async function sendAll(reader: Reader): Promise<readonly Outcome[]> {
   const { run, client } = reader;
   const outcomes: Outcome[] = [];
-  const all = await loadInOrder(reader);
-  for (const kept of all) {
+  for (const kept of await loadInOrder(reader)) {
     const { method, record } = kept;
     let status = await run(method, fetchStatus);
     const isNeeded =
       compareWithKept(client.fleet, record, status) !== 'held' ||
       hasFurtherCopies(client.fleet, record, status);
     const passcode = outcomes.find((outcome) => outcome.method === PASSCODE);
-    if (isNeeded && (isDeletion(all) || (await maySend(reader, kept, passcode)))) {
+    if (isNeeded && (await maySend(reader, kept, passcode))) {
       await run(method, () => sendActivation(record));
       status = await run(method, fetchStatus);
     }

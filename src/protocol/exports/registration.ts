@@ -29,6 +29,7 @@ export {
   dropShares,
   hasNewShares,
   isFromRotation,
+  isRemoval,
   parseRegistration,
   type Registration,
   shareContext,

@@ -5,16 +5,16 @@ export { checkAssertion, isUserUnverified } from '../quorum/assertion-checks.ts'
 export { maxFaulty, verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
 export { copiesIn, mergeCopies, selectCopies } from '../quorum/copies.ts';
 export {
+  ALL_SKIPPED,
   afterActivation,
   afterVote,
   type Counters,
   GUESSES_LEFT,
   isExhausted,
   NEW_COUNTERS,
-  UNPROVEN,
   withVote,
 } from '../quorum/counters.ts';
-export { serialOf } from '../quorum/eras.ts';
+export { REPORTED_ERA_MAX, serialOf } from '../quorum/eras.ts';
 export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
 export { isByLaterTokens, type SiteToken, sideOfRestore, votersOf } from '../quorum/restore-order.ts';
 export { mergeSpares } from '../quorum/spares.ts';

@@ -40,6 +40,9 @@ export interface Counters {
  */
 export const UNPROVEN = 1n;
 
+/** Stored there if a readmission has skipped all numbers since the last success (member/readmission.ts). */
+export const ALL_SKIPPED = 2n;
+
 /** Counters of an unknown slot. */
 export const NEW_COUNTERS: Counters = { voted: 0, active: 0, tried: 0, cleared: 0, locked: false, guess: 0n };
 

@@ -8,6 +8,8 @@
 const ERA_LENGTH = 2 ** 20;
 /** Eras use only the lower half of all generations, so that no fleet entry can leave a slot without a next one. */
 const ERA_MAX = 2047;
+/** The highest number of a readmission that is believed without a signature. A lie then leaves half of the eras. */
+export const REPORTED_ERA_MAX = 1023;
 
 /** A client that is about to deposit sends this as the generation of its status request. Earlier releases ignore it. */
 export const FOR_DEPOSIT = 0xffff_ffff;

@@ -295,3 +295,7 @@ export function dropShares(registration: Registration, fleet: Fleet, keep?: numb
   const shares = registration.shares.map((s, i) => (i === keep ? s : { hash: shareHash(s) }));
   return parseRegistration(encodeRegistration(coreOf(registration), shares), fleet);
 }
+
+/** Tells a removal from the other reasons for a tombstone, which name a fleet. */
+export const isRemoval = (registration: Registration | undefined): boolean =>
+  registration?.core.tombstone === true && registration.core.credential.length === 0;

@@ -85,7 +85,9 @@ export function testAftermath(plan: Plan): void {
     await accounts.expectEverywhere('before the disaster');
     await disaster.restoreAtOnce();
     await disaster.letPass(MONTH_MS);
-    for (const user of accounts.changed) {
+    // A returning node deletes no restored account.
+    const revived = accounts.users.filter(({ current, inSnapshot }) => inSnapshot && !current);
+    for (const user of new Set([...accounts.changed, ...revived])) {
       user.current = user.inSnapshot;
       for (const action of user.script.afterRestore) await user.act('new', action);
       await accounts.acknowledge(user);

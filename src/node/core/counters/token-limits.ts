@@ -1,6 +1,6 @@
 /**
- * Keeps the floor and the fences of a resynchronisation in the token, where no server can hide them. Each is
- * the `voted` of a reserved slot, so it can only rise.
+ * Keeps the floor and the fences of a resynchronisation in the token, where no server can hide them, and also the
+ * latest readmission that is applied to all slots. Each is the `voted` of a reserved slot, so it can only rise.
  */
 
 import type { TokenCounters } from '#hsm/token';
@@ -14,9 +14,10 @@ import { SlotLocks } from '../member/slot-locks.ts';
 const RESERVED = utf8('holdfast/v1/reserved-slot');
 /** The floor is kept under this name, and each fence under the id of its member. */
 const FLOOR = NO_ID;
+const APPLIED = hash(utf8('readmission applied'));
 
 const slotOf = (name: Id): Id => hash(concatBytes(RESERVED, idToBytes(name)));
-const namesIn = (fleet: Fleet): readonly Id[] => [FLOOR, ...fleet.nodes.map(({ id }) => id)];
+const namesIn = (fleet: Fleet): readonly Id[] => [FLOOR, APPLIED, ...fleet.nodes.map(({ id }) => id)];
 
 /** The reserved slots in which the token records the progress of a restore (fleet-snapshots/restore-state.ts). */
 export const RESTORE_SLOTS = {
@@ -36,6 +37,8 @@ export const reservedSlots = (fleet: Fleet): readonly Id[] => [
 export class TokenLimits {
   /** Undefined if the token never took part in a resynchronisation. Valid only if `isLoaded`. */
   current: Limits | undefined;
+  /** See tasks/apply-readmission.ts. */
+  appliedReadmission = 0;
   isLoaded = false;
   /** How many reserved slots the token counts among its slots. */
   slots = 0;
@@ -60,10 +63,18 @@ export class TokenLimits {
 
   /** Durable when it resolves. Lower values change nothing. */
   raise({ floor, fences }: Limits): Promise<void> {
+    return this.#raise([...fences, [FLOOR, floor]]);
+  }
+
+  markApplied(readmission: number): Promise<void> {
+    return this.#raise([[APPLIED, readmission]]);
+  }
+
+  #raise(values: readonly (readonly [Id, number])[]): Promise<void> {
     return this.#locks.hold([FLOOR], async () => {
       // After a failed commit nobody knows what the token holds.
       this.isLoaded = false;
-      for (const [name, voted] of [...fences, [FLOOR, floor] as const]) {
+      for (const [name, voted] of values) {
         const slot = slotOf(name);
         if (voted > (await this.#counters.read(slot)).voted)
           await this.#counters.commit(slot, { ...NEW_COUNTERS, voted });
@@ -79,8 +90,10 @@ export class TokenLimits {
     );
     const floor = fences.get(FLOOR) ?? 0;
     this.slots = fences.size;
+    this.appliedReadmission = fences.get(APPLIED) ?? 0;
     fences.delete(FLOOR);
-    this.current = this.slots === 0 ? undefined : { floor, fences };
+    fences.delete(APPLIED);
+    this.current = floor === 0 && fences.size === 0 ? undefined : { floor, fences };
     this.isLoaded = true;
   }
 }

@@ -4,7 +4,9 @@ import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import {
   accountSlots,
+  deletesAccount,
   isLocked,
+  isOnHold,
   type Proof,
   type ProvenRegistration,
   type Refusal,
@@ -68,6 +70,9 @@ export class LateRecords {
         this.#driver.deferred.add(slot, generation);
         return refuse('unknown-generation', 'the store cannot tell whether the account has changed');
       }
+      // What one member has taken in time, all must take from it.
+      if (from === 'client' && active > 0 && (await this.#deletesTooLate(restore.latest, activeRegistration)))
+        return refuse('stale-generation', 'the owner may rely on the restored key by now');
     }
     if (core.tombstone || isLocked(this.#dependencies, arrival)) return undefined;
     // It displaces nothing, and says who owns the account.
@@ -87,6 +92,18 @@ export class LateRecords {
     if (stored === undefined || !isByLaterTokens(activeRegistration, stored)) return;
     const own = registrationOf(stored, this.#dependencies.fleet);
     if (own.generation >= generation && own.digest !== digest) this.#driver.absence.overwritten.add(slot);
+  }
+
+  /** Recovering a key changes nothing in its account, so only the time tells that it may be in use again. */
+  async #deletesTooLate(restored: Restored, late: ProvenRegistration): Promise<boolean> {
+    const { fleet } = this.#dependencies;
+    const registration = registrationOf(late, fleet);
+    if (!deletesAccount(registration) || sideOfRestore(restored, late) !== 'before') return false;
+    const stored = (await this.#driver.load(registration.slot))?.activeRegistration;
+    if (stored !== undefined && registrationOf(stored, fleet).core.tombstone) return false;
+    const { place } = registration.core;
+    const slots = accountSlots(place).map(slotId);
+    return !(await this.#driver.run(slots, (member) => isOnHold(member, place), place.tenant));
   }
 
   /** While a store heals, a peer's late record may come before the change that shuts it out. */

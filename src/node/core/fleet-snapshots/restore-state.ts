@@ -17,6 +17,8 @@ export class RestoreState {
   #imported: Restored | undefined;
   #takenSeconds = 0;
   #hasRead = false;
+  /** The clock as the token had it at the start. It counts until this token votes again. */
+  #saved = NEW_COUNTERS;
   /** The time since this token first voted after the restore. */
   #clock: (WaitProgress & { readonly entry: number }) | undefined;
 
@@ -69,10 +71,13 @@ export class RestoreState {
 
   get forMember(): Member['restore'] {
     const own = this.own;
+    if (own === undefined) return undefined;
     const clock = this.#clock;
-    return (
-      own && { tokens: own.tokens, passedMs: clock?.entry === own.entry ? passedMs(clock, this.#now()) : 0 }
-    );
+    const savedMs = this.#saved.active === own.entry ? 1000 * this.#saved.tried : 0;
+    return {
+      tokens: own.tokens,
+      passedMs: clock?.entry === own.entry ? passedMs(clock, this.#now()) : savedMs,
+    };
   }
 
   async load(): Promise<void> {
@@ -87,6 +92,7 @@ export class RestoreState {
       const { active: incarnation } = await counters.read(restoredTokenSlot(node));
       if (incarnation > 0) tokens.push({ node, incarnation });
     }
+    if (entry > 0) this.#saved = await counters.read(RESTORE_SLOTS.clock);
     if (entry > this.#importedEntry) {
       this.#imported = { entry, snapshot: NO_ID, tokens };
       this.#takenSeconds = takenSeconds;

@@ -3,10 +3,10 @@
  * returns"). It runs only inside a resynchronisation, which then gives those slots the others' counts.
  */
 import { fail, type Id } from '#protocol/base';
-import { accountSlots, perform } from '#protocol/member';
+import { accountSlots, deletesAccount, perform } from '#protocol/member';
 import { slotId } from '#protocol/registration';
 import type { MergedSlot } from '#protocol/resync';
-import { isByLaterTokens, NEW_COUNTERS, sideOfRestore, weakQuorum } from '#protocol/votes';
+import { isByLaterTokens, NEW_COUNTERS, registrationOf, sideOfRestore, weakQuorum } from '#protocol/votes';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
@@ -46,13 +46,27 @@ export class StaleRecords {
   async dropInChangedAccounts(stop: AbortSignal): Promise<readonly MergedSlot[]> {
     await this.#addUnlisted(stop);
     const dropped: MergedSlot[] = [];
-    for (const [slot, merged] of this.#ahead) {
+    for (const slot of this.#ahead.keys()) {
       stop.throwIfAborted();
-      if (!(await this.#hasAccountChanged(slot))) continue;
-      await this.#drop(slot);
-      if (merged !== undefined) dropped.push(merged);
+      for (const stale of await this.#staleWith(slot)) {
+        await this.#drop(stale);
+        const merged = this.#ahead.get(stale);
+        if (merged !== undefined) dropped.push(merged);
+      }
     }
     return dropped;
+  }
+
+  /** This token cannot know for how long the owner has had a restored key back. So it brings no deletion of one. */
+  async #staleWith(slot: Id): Promise<readonly Id[]> {
+    if (await this.#hasAccountChanged(slot)) return [slot];
+    const proven = (await this.#driver.load(slot))?.activeRegistration;
+    const registration = proven && registrationOf(proven, this.#dependencies.fleet);
+    const isRestored = (this.#ahead.get(slot)?.target.active ?? 0) > 0;
+    if (registration === undefined || !deletesAccount(registration) || !isRestored) return [];
+    // The passcode last, so that a run after a crash finds the deletion again.
+    const slots = accountSlots(registration.core.place).map(slotId).reverse();
+    return slots.filter((other) => this.#ahead.has(other));
   }
 
   async #addUnlisted(stop: AbortSignal): Promise<void> {

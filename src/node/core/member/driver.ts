@@ -312,7 +312,8 @@ export class Driver {
     // A resynchronisation takes the raised counts from the others.
     const resyncs = this.#dependencies.resync || this.absence.isReturning;
     const readmitted = resyncs && token.counters.quarantined ? 0 : token.counters.readmitted;
-    const raised = current && raiseForReadmission(readmitted, recalled, noted, current);
+    const applied = this.limits.appliedReadmission >= readmitted ? inToken : undefined;
+    const raised = current && raiseForReadmission(readmitted, recalled, noted, current, applied);
     const { counters, record } = raised ?? { counters: recalled, record: noted };
     // The token comes first, so that the raised count holds whatever happens to the disk.
     if (counters !== found) await token.counters.commit(slot, counters);

@@ -12,7 +12,7 @@ import type { Timing } from '../time.ts';
 import type { Turn } from './tasks.ts';
 
 /** The pause after a count is this many times as long as the count took. */
-const PAUSE_FACTOR = 20;
+export const PAUSE_FACTOR = 20;
 
 type Dependencies = MemberDependencies & { readonly server: Pick<ServerPort, 'pull'> };
 

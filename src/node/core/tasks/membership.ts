@@ -6,6 +6,7 @@ import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
 import type { Timing } from '../time.ts';
+import { applyReadmissionTask } from './apply-readmission.ts';
 import { readmissionAnnouncer } from './hello.ts';
 import type { Loop } from './loop.ts';
 import { firstMembership, type RejoinTaskOptions, rejoinTask } from './rejoin.ts';
@@ -60,11 +61,13 @@ export class MembershipTasks {
         driver.membership = firstMembership(dependencies.tokenClass, dependencies.token.counters.quarantined);
       this.#rejoin = rejoinTask(dependencies, driver, dependencies.server, this.#options);
     }
-    const { rejoinIntervalMs } = this.#timing;
+    const { rejoinIntervalMs, dueIntervalMs } = this.#timing;
+    const apply = applyReadmissionTask(dependencies, driver, this.#timing);
     this.#loops = {
       rejoin: tasks.start('rejoin', (stop) => this.#rejoinTurn(stop), rejoinIntervalMs),
       readmission: tasks.start('readmission', (stop) => this.#readmissionTurn(stop), rejoinIntervalMs),
     };
+    tasks.start('apply-readmission', apply, dueIntervalMs);
   }
 
   wake(): void {

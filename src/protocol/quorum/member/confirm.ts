@@ -13,6 +13,7 @@ import type { Confirmed, SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type Reply, refuse } from '../requests.ts';
 import { sideOfRestore } from '../restore-order.ts';
 import { activeRegistrationFor } from './active-registration.ts';
+import { type Raised, raiseForReadmission } from './readmission.ts';
 import { signStatement } from './sign.ts';
 
 export function* confirm(member: Member, { confirm, votes, acks: given }: Confirmed): Machine<Reply> {
@@ -27,6 +28,7 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
   verifyAttemptCertificate(votes, { slot, generation, digest, attempt }, member.fleet, member.verify);
   const acks = given !== undefined && isAcknowledged(member, claimed, given) ? given : undefined;
   const { counters, record } = state;
+  const { place } = registration.core;
   const stored = record?.confirmation && decodeMessage('unlock/confirm', record.confirmation.confirm.bytes);
   const isStored = stored !== undefined && stored.generation === generation && stored.attempt >= attempt;
   const addsAcks =
@@ -34,6 +36,7 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
   const isNew = !isStored || addsAcks;
   const endsLock = acks !== undefined && contradicts(record?.lock, attempt);
   let { sequence } = state;
+  let raised: Raised | undefined;
   if (counters.cleared < attempt) {
     // Law 8: a member that has signed a lock statement accepts no confirmation, unless a quorum has acknowledged
     // it. A lock's certificate would need one member of that quorum, and none of them states a lock with these
@@ -45,15 +48,16 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
       );
     }
     const next = counters.locked ? afterUnlock(counters, attempt) : afterConfirmation(counters, attempt);
-    sequence = yield* perform('commit', { slot, counters: next });
+    if (isFromBeforeRestore(member, votes))
+      raised = raiseForReadmission(member.readmission?.recorded ?? 0, next, { place }, registration);
+    sequence = yield* perform('commit', { slot, counters: raised?.counters ?? next });
   }
   if (isNew || endsLock) {
     const confirmation = { confirm, votes, ...(acks && { acks }) };
     const event = { kind: 'success', generation, digest, attempt } as const;
     const kept = endsLock && record ? withoutLock(record) : record;
-    const saved = { place: registration.core.place, ...kept, ...(isNew && { confirmation }) };
-    const next = !isStored && isFromBeforeRestore(member, votes) ? withoutRaised(saved) : saved;
-    yield* perform('save', { slot, record: next, ...(!isStored && { event }) });
+    const saved = { place, ...kept, ...raised?.record, ...(isNew && { confirmation }) };
+    yield* perform('save', { slot, record: saved, ...(!isStored && { event }) });
   }
   return yield* signStatement(member, 'node/confirmation-ack', {
     slot,
@@ -84,10 +88,6 @@ function withoutLock({ lock: _lock, grace: _grace, erased: _erased, ...rest }: S
  */
 function isFromBeforeRestore({ restore }: Member, votes: readonly Signed[]): boolean {
   return restore !== undefined && sideOfRestore(restore, { votes }, 'node/attempt-vote') === 'before';
-}
-
-function withoutRaised({ raised: _, ...rest }: SlotRecord): SlotRecord {
-  return rest;
 }
 
 /** Tells whether a quorum acknowledged this success. */

@@ -9,7 +9,7 @@
  */
 import type { Registration } from '../../registration/registration.ts';
 import type { SlotAddress } from '../../registration/slot.ts';
-import { afterCount, type Counters, GUESSES_LEFT, isGuessable } from '../counters.ts';
+import { ALL_SKIPPED, afterCount, type Counters, GUESSES_LEFT, isGuessable } from '../counters.ts';
 import { eraOf, inEra } from '../eras.ts';
 import type { SlotRecord } from '../record.ts';
 import type { Member } from '../requests.ts';
@@ -21,6 +21,7 @@ export interface Raised {
 
 /**
  * @param entry sequence of the latest entry that readmitted members of this fleet; 0 if there is none
+ * @param applied the slot's counters in the token, if that has applied this readmission to all its slots
  * @returns what to make durable before any other use of the slot; undefined if it was raised for this entry
  * already
  */
@@ -29,27 +30,35 @@ export function raiseForReadmission(
   counters: Counters,
   record: SlotRecord,
   { core, generation }: Registration,
+  applied?: Counters,
 ): Raised | undefined {
   const { guesses } = core.policy;
   if (entry <= eraOf(generation) || core.tombstone || !isGuessable(guesses) || counters.active !== generation)
     return undefined;
   const { raised } = record;
+  const isMarked = raised !== undefined && raised.entry >= entry && raised.generation === generation;
   // If the token was rolled back to before it was raised, raise it again, whatever the record says.
-  if (
-    raised !== undefined &&
-    raised.entry >= entry &&
-    raised.generation === generation &&
-    counters.tried >= raised.tried
-  )
-    return undefined;
-  const tried = Math.max(counters.tried, counters.cleared + Math.max(0, guesses - GUESSES_LEFT));
+  if (isMarked && counters.tried >= raised.tried) return undefined;
+  const toSkip = Math.max(0, guesses - GUESSES_LEFT);
+  const tried = Math.max(counters.tried, counters.cleared + toSkip);
+  const markWith = (skipped: number): SlotRecord => ({
+    ...record,
+    raised: { entry, generation, tried, skipped },
+  });
+  if (counters.guess === ALL_SKIPPED && counters.tried === counters.cleared + toSkip)
+    return { counters, record: markWith(toSkip) };
+  // The store has lost the mark. That matters only after a success: until then, raising again changes nothing.
+  const isMarkLost = !isMarked && applied?.active === generation && applied.cleared === counters.cleared;
+  if (isMarkLost && counters.cleared > 0) return undefined;
+
   const earlier = skippedIn(record, counters);
   // A token that was rolled back skips the same numbers again. They count once.
   const from = Math.max(counters.tried, raised && earlier > 0 ? raised.tried : 0);
   const skipped = Math.max(0, tried - from) + earlier;
+  const skipsAll = tried > counters.tried && skipped === toSkip;
   return {
-    counters: afterCount(counters, tried),
-    record: { ...record, raised: { entry, generation, tried, skipped } },
+    counters: { ...afterCount(counters, tried), ...(skipsAll && { guess: ALL_SKIPPED }) },
+    record: markWith(skipped),
   };
 }
 

@@ -1,14 +1,16 @@
 /** What members do differently after a restore from a fleet snapshot (docs/spec/restore.md). */
 
 import type { Id } from '../../base/bytes.ts';
+import { isRemoval, type Registration } from '../../registration/registration.ts';
+import type { SlotAddress } from '../../registration/slot.ts';
 import { maxFaulty } from '../certificate.ts';
 import { afterActivation, afterCount } from '../counters.ts';
 import { type Machine, perform } from '../effects.ts';
 import { registrationOf, verifyLock } from '../proofs.ts';
 import type { LostSlot, Proof } from '../record.ts';
-import type { Member } from '../requests.ts';
+import { isRefusal, type Member } from '../requests.ts';
 import { sideOfRestore } from '../restore-order.ts';
-import type { Account } from './authority.ts';
+import { type Account, loadAccount } from './authority.ts';
 import { learn } from './catch-up.ts';
 
 /**
@@ -28,6 +30,15 @@ export function* restoreLeftMs(
   }
   return 1000 * Math.min(seconds, coolingOff.maxSeconds) - restore.passedMs;
 }
+
+/** Tells whether the account's owner keys still wait. Only the tokens that a restore names know that. */
+export function* isOnHold(member: Member, place: SlotAddress): Machine<boolean> {
+  const account = yield* loadAccount(member, place, 0);
+  return !isRefusal(account) && (yield* restoreLeftMs(member, account)) > 0;
+}
+
+export const deletesAccount = (registration: Registration): boolean =>
+  registration.core.place.method.kind === 'passcode' && isRemoval(registration);
 
 /** Learns a proof of a fleet snapshot. @throws as `learn` */
 export function* importProof(member: Member, proof: Proof): Machine<void> {

@@ -1,7 +1,9 @@
 /** Which records of replaced tokens a member takes (docs/spec/restore.md, "Late records"). */
 import { describe, expect, test, vi } from 'vitest';
+import { LateRecords } from '../../../../src/node/core/fleet-snapshots/late-records.ts';
+import { Driver } from '../../../../src/node/core/member/driver.ts';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
-import { type LoneMember, memberOf, restoredMember } from './member.ts';
+import { HOUR_MS, type LoneMember, memberOf, restoredMember } from './member.ts';
 import { type Certified, locked, record, restoreBy, slotOf, success, type TokenName } from './sites.ts';
 
 const OLD: TokenName[] = ['a0', 'b0'];
@@ -182,4 +184,52 @@ test.each([
   await service.teach(success(first, 12, voters));
   await driver.note(slotOf());
   expect(await counters.read(slotOf())).toMatchObject({ cleared: 12, tried: 22 - left });
+});
+
+describe('the deletion of an account', () => {
+  async function afterHold(): Promise<LoneMember> {
+    const member = await restored();
+    await member.hold(first, oldCode);
+    await member.driver.restore.tick(true);
+    member.clock.ms += HOUR_MS;
+    await member.driver.restore.tick(true);
+    return member;
+  }
+
+  test('comes too late from a client after the hold, but not from a peer', async () => {
+    const member = await afterHold();
+    expect(await send(member, deletion, 'client')).toBe('stale-generation');
+    expect(await send(member, deletion, 'peer')).toBe(true);
+    expect(await send(member, await record(5, OLD, { isDeletion: true }), 'client')).toBe(true);
+  });
+
+  test('also before a restarted member votes', async () => {
+    const { parts } = await afterHold();
+    const driver = new Driver(parts, () => undefined);
+    await driver.restore.load();
+    expect(await new LateRecords(parts, driver).check(deletion, 'client')).toMatchObject({
+      refused: 'stale-generation',
+    });
+  });
+
+  test('is left to the tokens that know the time', async () => {
+    const member = await memberOf('c0', { restored: restoreBy(NEW) });
+    await member.counters.readmit(2, true);
+    await member.hold(first);
+    expect(await send(member, deletion, 'client')).toBe('stale-generation');
+  });
+
+  test('is taken at any time into an empty slot, or if it may be from after the restore', async () => {
+    expect(await send(await restored(), deletion, 'client')).toBe(true);
+    const member = await memberOf('c0', { restored: restoreBy(['a1']) });
+    await member.counters.readmit(2, true);
+    await member.hold(first);
+    expect(await send(member, await record(3, ['b0', 'c0'], { isDeletion: true }), 'client')).toBe(true);
+  });
+
+  test('is the only record that can come too late', async () => {
+    const member = await afterHold();
+    const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
+    for (const proof of [late, removal]) expect(await send(member, proof, 'client')).toBe(true);
+  });
 });

@@ -23,6 +23,8 @@ const [first, second, third] = [await record(1, OLD), await record(2, OLD), awai
 const change = await record(2, NEW);
 const oldCode = await record(1, OLD, { method: RECOVERY_CODE });
 const newCode = await record(1, NEW, { method: RECOVERY_CODE });
+const deletion = await record(2, OLD, { isDeletion: true });
+const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
 const running = new AbortController().signal;
 
 test.each<[TokenName, number, boolean, boolean]>([
@@ -100,6 +102,9 @@ test.each<[string, Certified[], Certified[], Certified[], number, number]>([
   ['a late record of a changed account', [third], [first, newCode], [first, newCode], 1, 1],
   ['a slot that a changed account never had', [oldCode], [change], [change], 1, 0],
   ['a restored record of a changed account', [first], [first, newCode], [first, newCode], 0, 0],
+  ['the deletion of a restored account', [deletion, removal], [oldCode, first], [oldCode, first], 2, 2],
+  ['the deletion of an account that the others lack', [deletion], [], [deletion], 0, 0],
+  ['the removal of a recovery code', [first, removal], [first, oldCode], [first, removal], 0, 0],
   ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
 ])('%s', async (_, own, peers, left, dropped, toRaise) => {
   const { stale, lists, holds, parts, driver } = await returning(own, peers);
