@@ -29,6 +29,7 @@ import { replaceSpareParameters, requireWithdrawable } from '../deployment/withd
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
 import { generateFiles } from './deploy/generate.ts';
+import { readmitCommand } from './deploy/readmit.ts';
 import { type ReplaceOptions, replaceToken } from './deploy/replace.ts';
 import { defineRestore } from './deploy/restore.ts';
 import { defineRetire } from './deploy/retire.ts';
@@ -187,7 +188,13 @@ export function deployCommands(): Command {
         options,
       );
     });
-  for (const subcommand of [...buildCommands(), upCommand(), upgradeCommand(), snapshotCommand()])
+  for (const subcommand of [
+    ...buildCommands(),
+    upCommand(),
+    upgradeCommand(),
+    snapshotCommand(),
+    readmitCommand(),
+  ])
     group.addCommand(subcommand);
   defineRestore(
     ceremony(

@@ -7,7 +7,13 @@ import { type FleetEntry, makeEntry } from '#protocol/fleet';
 import type { FleetSnapshot } from '#protocol/fleet-snapshots';
 import * as v from '#protocol/schema';
 import { hash } from '#protocol/statements';
-import { pinnedEntryFor, type RestorePlan, restorePlan } from '../fleet-snapshots/proposal.ts';
+import {
+  pinnedEntryFor,
+  type ReadmissionPlan,
+  type RestorePlan,
+  raisedAbove,
+  readmissionPlan,
+} from '../fleet-snapshots/proposal.ts';
 import { fleetsOf } from '../publish/draft.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
@@ -59,7 +65,7 @@ export const isPinned = (deployment: Deployment): boolean => signedRoots(deploym
 /** Of a pinned fleet. It is beside the transcripts, of which the operator keeps copies. */
 const RESTORES = `${CEREMONIES}/restores.json`;
 const restoresSchema = v.strictObject({
-  plans: v.array(restorePlan),
+  plans: v.array(readmissionPlan),
   isReadmitting: v.boolean(),
   /** How many plans count, if the later ones are abandoned. Those stay, because a token may have used their numbers. */
   inForce: v.optional(v.int(0)),
@@ -76,18 +82,48 @@ function saveRestores({ at }: Deployment, restores: Restores): void {
   writeAtomically(at(RESTORES), jsonText(restores), { isPublic: true });
 }
 
+/** The number of the last of these plans; 0 for none. */
+const numberOf = (first: FleetEntry, plans: readonly ReadmissionPlan[]): number =>
+  Math.max(...plans.reduce(pinnedEntryFor, first).fleets.map(({ readmitted }) => readmitted?.entry ?? 0));
+
 /** Repeating the last plan changes nothing, because each new approval cuts the guesses again. */
-export function approvePinnedRestore(deployment: Deployment, plan: RestorePlan): void {
-  const { plans, inForce } = readRestores(deployment);
-  if (inForce !== undefined || !isDeepStrictEqual(plans.at(-1), plan))
-    saveRestores(deployment, { plans: [...plans, plan], isReadmitting: true });
+function isRepeated(
+  { plans, inForce }: Restores,
+  first: FleetEntry,
+  { above = 0, ...plan }: ReadmissionPlan,
+): boolean {
+  const { above: _, ...last } = { ...plans.at(-1) };
+  // By now the nodes may report the number of that very plan.
+  return inForce === undefined && isDeepStrictEqual(last, plan) && above <= numberOf(first, plans);
+}
+
+/** @param first the entry of the fleet's ceremony */
+export function approvePinnedRestore(deployment: Deployment, first: FleetEntry, plan: RestorePlan): void {
+  const restores = readRestores(deployment);
+  if (!isRepeated(restores, first, plan))
+    saveRestores(deployment, { plans: [...restores.plans, plan], isReadmitting: true });
+}
+
+export function approvePinnedReadmission(
+  deployment: Deployment,
+  first: FleetEntry,
+  plan: ReadmissionPlan,
+): void {
+  const restores = readRestores(deployment);
+  if (restores.isReadmitting && isRepeated(restores, first, plan)) return;
+  // An abandoned restore must not come into force with this plan.
+  const { plans, inForce } = restores;
+  saveRestores(deployment, {
+    plans: [...plans.slice(0, inForce), raisedAbove(plan, numberOf(first, plans))],
+    isReadmitting: true,
+  });
 }
 
 /** Whether the restore under way had an earlier approval, for other sites. */
 export function hasChangedApproval(deployment: Deployment): boolean {
   const { plans, isReadmitting } = readRestores(deployment);
-  const snapshot = plans.at(-1)?.restore.snapshot;
-  return isReadmitting && plans.filter(({ restore }) => restore.snapshot === snapshot).length > 1;
+  const snapshot = plans.at(-1)?.restore?.snapshot;
+  return isReadmitting && plans.filter(({ restore }) => restore?.snapshot === snapshot).length > 1;
 }
 
 interface ApprovalState {

@@ -25,7 +25,7 @@ export function adviseFleet(
   nodes: readonly NamedState[],
   isLogged: boolean,
 ): void {
-  const readmit = isLogged ? '"holdfast operator publish --readmit"' : '"readmitted" in the pinned entry';
+  const readmit = isLogged ? '"holdfast operator publish --readmit"' : '"holdfast deploy readmit"';
   const quarantined = nodes.filter(isQuarantined);
   const running = nodes.filter((node) => !isDown(node));
   const waiting = custody

@@ -140,8 +140,8 @@ function adviseAfterwards(report: Report, { deployment, ceremonies, listed, node
     report.add(
       'warning',
       'restore',
-      'all sites are back, and its readmission is still in force',
-      'Run "holdfast deploy restore SNAPSHOT" without --dead, and install all folders.',
+      'all sites are back, and the readmission is still in force',
+      'Run "holdfast deploy readmit --end", and install all folders.',
     );
   for (const { name } of nodes.filter(({ ready }) => ready)) {
     const { spare, replaced } = ceremonies.tokensOf(name);

@@ -9,6 +9,7 @@ import { readSecret } from '#platform/system';
 import { decodeText, encodeText } from '#protocol/api';
 import { fail, Secret } from '#protocol/base';
 import type * as v from '#protocol/schema';
+import { REPORTED_ERA_MAX } from '#protocol/votes';
 import { bearer, clientFor, type Endpoint, errorIn, pageUrl } from '../clients/node-pages.ts';
 
 /** One call may compare a whole store with its token. */
@@ -69,6 +70,18 @@ export function snapshotNode(endpoint: Endpoint, secret: Secret<string>): Snapsh
       return fail(error.code, `${url}: ${error.message}`, error.evidence);
     },
   };
+}
+
+/**
+ * Asks for the latest readmission that any of these tokens has recorded. Nodes of release 0.5 do not say.
+ * @returns 0 for none
+ */
+export async function latestReadmission(nodes: readonly SnapshotNode[]): Promise<number> {
+  const answers = await Promise.allSettled(
+    nodes.map(async (node) => (await node.call('readmission', {})).entry),
+  );
+  const numbers = answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []));
+  return Math.max(0, ...numbers.filter((number) => number <= REPORTED_ERA_MAX));
 }
 
 function originOf(text: string): string {

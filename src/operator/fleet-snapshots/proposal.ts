@@ -6,17 +6,29 @@ import { type FleetEntry, type FleetInput, fleetById, makeEntry, nodeOf, restore
 import type { SnapshotFile } from '#protocol/fleet-snapshots';
 import * as v from '#protocol/schema';
 import { fleetsOf } from '../publish/draft.ts';
-import type { SnapshotNode } from './client.ts';
+import { latestReadmission, type SnapshotNode } from './client.ts';
 
 const { snapshot: idSchema, tokens: tokensSchema } = restored.entries;
 
-export const restorePlan = v.strictObject({
+const restorePlan = v.strictObject({
   fleet: idSchema,
   restore: v.strictObject({ snapshot: idSchema, tokens: tokensSchema }),
   /** The nodes that were not asked. */
   absent: v.array(v.strictObject({ id: idSchema, name: v.string() })),
+  /** The latest readmission that the snapshot or a node knows. A token would ignore a number up to this one. */
+  above: v.exactOptional(v.int(0)),
 });
 export type RestorePlan = v.Output<typeof restorePlan>;
+
+/** A readmission of all nodes that are not absent, with or without a restore. */
+export const readmissionPlan = v.strictObject({
+  ...restorePlan.entries,
+  restore: v.exactOptional(restorePlan.entries.restore),
+});
+export type ReadmissionPlan = v.Output<typeof readmissionPlan>;
+
+export const raisedAbove = <T extends ReadmissionPlan>(plan: T, number: number): T =>
+  number > (plan.above ?? 0) ? { ...plan, above: number } : plan;
 
 /** What the witness approves. */
 export const proposalOf = ({ fleet, restore }: RestorePlan): Proposal => ({
@@ -42,12 +54,18 @@ export async function planRestore(
     const { node, sealingKey = new Uint8Array(), isNewSuccessor } = await call('restoreState', {});
     tokens.push({ name: url, node, sealingKey, isNewSuccessor });
   }
-  return planRestoreBy(snapshot, tokens);
+  return raisedAbove(planRestoreBy(snapshot, tokens), await latestReadmission(nodes));
 }
 
 /** @throws unless a quorum runs, with at least one spare of this snapshot, and with enough shares to open a key */
 export function planRestoreBy(
-  { entryFleet: { fleet, nodes: listed }, digest, parts, recipients }: Omit<SnapshotFile, 'pages'>,
+  {
+    entryFleet: { fleet, nodes: listed },
+    digest,
+    parts,
+    recipients,
+    readmitted,
+  }: Omit<SnapshotFile, 'pages'>,
   present: readonly RunningToken[],
 ): RestorePlan {
   if (parts.every(({ records }) => records === 0)) fail('not-found', 'this snapshot has no records');
@@ -74,26 +92,30 @@ export function planRestoreBy(
     fleet: fleet.id,
     restore: { snapshot: digest, tokens },
     absent: listed.filter(({ id }) => !running.has(id)).map(({ id, name }) => ({ id, name })),
+    ...(readmitted !== undefined && { above: readmitted }),
   };
 }
 
 /** The entry for the nodes of a pinned fleet. @param entry the one that they have now */
-export function pinnedEntryFor(entry: FleetEntry, { fleet, restore, absent }: RestorePlan): FleetEntry {
+export function pinnedEntryFor(
+  entry: FleetEntry,
+  { fleet, restore, absent, above = 0 }: ReadmissionPlan,
+): FleetEntry {
   const { readmitted, restored: before, nodes } = fleetById(entry, fleet, { allowSimulated: true });
-  const number = Math.max(entry.sequence, readmitted?.entry ?? 0, before?.entry ?? 0) + 1;
+  const number = Math.max(entry.sequence, readmitted?.entry ?? 0, before?.entry ?? 0, above) + 1;
   const present = nodes
     .map(({ id }) => id)
     .filter((id) => !absent.some((absentNode) => absentNode.id === id));
   const members: Partial<FleetInput> = {
     absent: absent.length === 0 ? undefined : absent.map(({ id }) => ({ node: id, signed: entry.digest })),
     readmitted: { entry: number, nodes: present },
-    restored: { entry: number, ...restore },
+    ...(restore && { restored: { entry: number, ...restore } }),
   };
   return makeEntry({
     ...JSON.parse(entry.line),
     fleets: fleetsOf(entry).map((listedFleet) =>
       listedFleet.id === fleet ? { ...listedFleet, ...members } : listedFleet,
     ),
-    ignorable: [...new Set([...(entry.ignorable ?? []), 'fleets.restored'])],
+    ...(restore && { ignorable: [...new Set([...(entry.ignorable ?? []), 'fleets.restored'])] }),
   });
 }

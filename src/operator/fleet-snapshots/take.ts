@@ -18,7 +18,7 @@ import {
 } from '#protocol/fleet-snapshots';
 import { decodeMessage, incarnationOf, type Signed, typeOf } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
-import type { SnapshotNode } from './client.ts';
+import { latestReadmission, type SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
 
 /** A deposit at the moment of the census looks like a lost record. */
@@ -66,7 +66,8 @@ export async function takeSnapshot(
       );
     const whole = join(folder, 'whole');
     const parts = fetched.map(({ part }) => part);
-    await writeFile(whole, `${encodeManifest(line, fleet.id, parts)}\n`, { mode: 0o600 });
+    const readmitted = await latestReadmission(nodes.filter((_, i) => results[i]?.status === 'fulfilled'));
+    await writeFile(whole, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
     for (const { file } of fetched) await writeFile(whole, createReadStream(file), { flag: 'a' });
     sync(whole);
     const snapshot = await scanSnapshot(whole);

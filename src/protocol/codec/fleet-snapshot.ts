@@ -8,6 +8,7 @@ import * as v from '../base/schema.ts';
 import { type EntryFleet, fleetById, parseEntry } from '../fleet/entry.ts';
 import type { Fleet } from '../fleet/fleet.ts';
 import { verifyNodeStatement, weakQuorum } from '../quorum/certificate.ts';
+import { REPORTED_ERA_MAX } from '../quorum/eras.ts';
 import type { LostSlot, Proof } from '../quorum/record.ts';
 import { COPY_BYTES } from '../registration/copy.ts';
 import { WRAPPED_BYTES } from '../registration/sealed-share.ts';
@@ -48,11 +49,23 @@ const snapshotManifest = v.strictObject({
   entry: v.string(),
   fleet: id,
   parts: snapshotParts,
+  readmitted: v.exactOptional(v.int(1, REPORTED_ERA_MAX)),
 });
 
 /** Makes the first line of the file. @param entry the line of the fleet entry */
-export function encodeManifest(entry: string, fleet: Id, parts: readonly SnapshotPart[]): string {
-  return encodeText(snapshotManifest, { format: SNAPSHOT_FORMAT, entry, fleet, parts });
+export function encodeManifest(
+  entry: string,
+  fleet: Id,
+  parts: readonly SnapshotPart[],
+  readmitted: number,
+): string {
+  return encodeText(snapshotManifest, {
+    format: SNAPSHOT_FORMAT,
+    entry,
+    fleet,
+    parts,
+    ...(readmitted > 0 && { readmitted }),
+  });
 }
 
 /** Tells a snapshot from other files by its first line. */
@@ -130,6 +143,8 @@ export interface SnapshotPage {
 
 export interface SnapshotFile extends FleetSnapshot {
   readonly entryFleet: EntryFleet;
+  /** The latest readmission that its nodes reported, if any. It is not signed. */
+  readonly readmitted?: number | undefined;
   /** It throws `malformed` at the end of a part that is damaged, so read it to its end. */
   readonly pages: AsyncIterable<SnapshotPage>;
 }
@@ -154,5 +169,5 @@ export async function readSnapshot(lines: AsyncIterable<string>, verify: Verify)
         fail('malformed', 'the snapshot is damaged: a part is not what its node signed');
     }
   }
-  return { ...snapshot, entryFleet, pages: pages() };
+  return { ...snapshot, entryFleet, readmitted: manifest.readmitted, pages: pages() };
 }

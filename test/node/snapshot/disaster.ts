@@ -4,7 +4,7 @@ import { vi } from 'vitest';
 import { RESTORE_SLOTS } from '../../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../../src/node/core/fleet/incarnation.ts';
 import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
-import { planRestore } from '../../../src/operator/fleet-snapshots/proposal.ts';
+import { pinnedEntryFor, planRestore } from '../../../src/operator/fleet-snapshots/proposal.ts';
 import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
 import { LABELS, SparedFleet, untilVoting } from './spared-fleet.ts';
 
@@ -81,7 +81,7 @@ export class Disaster {
       snapshot,
       this.running.map((site) => this.fleet.node(site)),
     );
-    this.#restored = { entry: (this.#restored?.entry ?? 1) + 1, ...plan.restore };
+    this.#restored = pinnedEntryFor(this.fleet.entry, plan).fleets[0]!.restored!;
     nodes.readmit(this.#restored.entry, this.running, this.sites('absent'));
     yield 'the restore is approved';
 

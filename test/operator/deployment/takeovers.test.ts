@@ -2,7 +2,11 @@
  * No order of commands, repeated or cut short, discards a spare that the snapshot needs. The ceremonies are real, and
  * no node runs. test/docs/restore-runbook.test.ts goes on from there.
  */
+
+import { once } from 'node:events';
 import { cpSync, createWriteStream, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -10,6 +14,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { NEXT_SPARE } from '../../../src/operator/ceremony/plans/next-spare.ts';
+import { readmit } from '../../../src/operator/cli/deploy/readmit.ts';
 import { type ReplaceOptions, replaceToken } from '../../../src/operator/cli/deploy/replace.ts';
 import { type RestoreOptions, RestoreRun } from '../../../src/operator/cli/deploy/restore-run.ts';
 import { startSpares } from '../../../src/operator/cli/deploy/restore-takeover.ts';
@@ -247,4 +252,34 @@ test('after any commands, the restore still has every spare of the snapshot', {
     expect([installedTokens(), NODES.map(approvalAt)]).toEqual([SPARES, NODES.map(() => approval)]);
   });
   await fc.assert(law, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 25 : 2, endOnFailure: true });
+});
+
+/** Answers as the metrics listener of a node whose token has recorded this readmission. */
+async function listenerOf(name: string, entry: number, isNewSuccessor = false): Promise<string> {
+  const node = snapshot.entryFleet.nodes.find((listed) => listed.name === name)?.id;
+  const state = { node, votes: false, isNewSuccessor, isPending: false, othersAbsent: 0 };
+  const server = createServer(({ url }, response) =>
+    response.end(JSON.stringify(url?.endsWith('readmission') ? { entry } : state)),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+}
+
+test('a readmission, and then a restore, get numbers above those that nodes know', async () => {
+  const listed = () => parseEntry(onHost('node-1', 'fleet-entry.json').trim()).fleets[0]!;
+  const metrics = [await listenerOf('node-1', 4), await listenerOf('node-2', 2 ** 31)];
+  await expect(readmit({ file, metrics })).rejects.toThrow('node-3 does not answer');
+  await expect(readmit({ file, metrics, without: NODES.slice(1) })).rejects.toThrow('needs 2 nodes');
+  const empty = await listenerOf('node-3', 0, true);
+  await expect(readmit({ file, metrics: [...metrics, empty] })).rejects.toThrow('lacks the accounts');
+
+  await readmit({ file, metrics, without: ['node-3'] });
+  expect(listed()).toMatchObject({ readmitted: { entry: 5, nodes: { length: 2 } }, absent: { length: 1 } });
+  await readmit({ file, end: true });
+  expect([listed().readmitted, listed().absent]).toEqual([undefined, undefined]);
+
+  await restore({ dead: ['node-1'], without: ['node-3'], metrics: [await listenerOf('node-2', 8)] });
+  expect(approvalAt('node-1')?.entry).toBe(9);
+  await expect(readmit({ file, metrics })).rejects.toThrow('a restore is under way');
 });

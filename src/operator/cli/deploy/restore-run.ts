@@ -48,9 +48,9 @@ export class RestoreRun {
 
   /** Writes the approval of a pinned fleet, or the proposal for the witness. Repeating it changes nothing. */
   propose(plan: RestorePlan): void {
-    const { deployment } = this.#context;
+    const { deployment, ceremonies } = this.#context;
     this.record(plan, 'planned');
-    if (isPinned(deployment)) approvePinnedRestore(deployment, plan);
+    if (isPinned(deployment)) approvePinnedRestore(deployment, ceremonies.entry, plan);
     else writeAtomically(deployment.at(RESTORE_FILE), jsonText([proposalOf(plan)]), { isPublic: true });
   }
 

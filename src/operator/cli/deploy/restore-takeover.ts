@@ -7,13 +7,14 @@ import { tokenConfig } from '../../deployment/configs.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
 import { type Context, siteNamed, takeOverParameters } from '../../deployment/later-ceremonies.ts';
 import { CEREMONIES } from '../../deployment/layout.ts';
-import { inspectHosts } from '../../deployment/restore/hosts.ts';
+import { askListeners, inspectHosts } from '../../deployment/restore/hosts.ts';
 import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
 import { groupByCards, type PlannedSite, planFromCeremonies } from '../../deployment/restore/plan.ts';
 import { isRestored, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isReady } from '../../deployment/site-state.ts';
 import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
-import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
+import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
+import { raisedAbove } from '../../fleet-snapshots/proposal.ts';
 import { reportLostRecords, showPlan } from '../operator/snapshot.ts';
 import type { RestoreRun } from './restore-run.ts';
 import { listenersAt, metricsOf, NEEDS_METRICS } from './snapshot.ts';
@@ -51,7 +52,7 @@ export async function startSpares(
     run.rereadCeremonies();
     run.record(plan, 'planned');
   }
-  run.propose(plan);
+  run.propose(raisedAbove(plan, await readmissionAtNodes(run)));
   await writeFiles(run.context);
   if (batches.length > 0) {
     print(`\nThe files are written. Keep copies of ${CEREMONIES} in two places.`);
@@ -63,6 +64,14 @@ export async function startSpares(
   for (const { name } of now) print(installStep(deployment, name));
   exitWaiting(`Bring this folder to the ceremony of ${later.join(' or ')}, and name that site in --site.`);
   return undefined;
+}
+
+/** A survivor may have been readmitted by hand since the snapshot. In a logged fleet, the log gives the numbers. */
+async function readmissionAtNodes({ context: { deployment }, request }: RestoreRun): Promise<number> {
+  const metrics = isPinned(deployment) ? metricsOf(deployment, request.options) : undefined;
+  if (metrics === undefined) return 0;
+  const { states } = await askListeners(listenersAt(deployment, metrics));
+  return latestReadmission(states.map(({ listener }) => listener));
 }
 
 async function preview(

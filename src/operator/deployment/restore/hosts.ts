@@ -47,7 +47,7 @@ export async function inspectHosts(
   return hosts;
 }
 
-async function askListeners(listeners: readonly SnapshotNode[]) {
+export async function askListeners(listeners: readonly SnapshotNode[]) {
   const reachable = await reachableListeners(listeners.map(({ url }) => url));
   const answers = await Promise.allSettled(
     listeners
