@@ -61,6 +61,23 @@ function withConflict({ account, client }: Vault, { device }: Person): Promise<v
 
 export const CASES: readonly Case[] = [
   {
+    method: 'startOver',
+    call: (vault, _, options) => vault.startOver(options),
+    after: async (_, { other }) => expect(await other.announced()).toHaveLength(1),
+  },
+  {
+    method: 'pendingStartOver',
+    before: (vault) => vault.startOver(),
+    call: (vault, _, options) => vault.pendingStartOver(options),
+    after: (got, { fleet }) => expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS }),
+  },
+  {
+    method: 'finishStartOver',
+    before: (vault, { fleet }) => vault.startOver().then(() => fleet.advance(7 * DAY_MS)),
+    call: (vault, { next }, options) => vault.finishStartOver(NEW_PIN, next, options),
+    after: async (_, { other, next }) => opens(await other.recover(NEW_PIN), next),
+  },
+  {
     method: 'status',
     call: (vault, _, options) => vault.status(options),
     after: (got) => expect(got).toMatchObject({ kind: 'stored' }),

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
-import { choosePasscode, protect, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
+import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
 import {
   DEFAULT_POLICY,
@@ -155,6 +155,20 @@ describe('a passkey', () => {
   );
 });
 
+/** No visit finishes it: the person must confirm again. */
+async function finishStartOver(page: Page): Promise<void> {
+  const isDue = async (): Promise<boolean> => {
+    await page.reload();
+    await page.getByText(texts.overview.settings).waitFor();
+    return page.getByText(texts.anew.due).isVisible();
+  };
+  await expect.poll(isDue, { timeout: 240_000, interval: 5000 }).toBe(true);
+  await press(page, texts.next);
+  await press(page, texts.anew.empty);
+  await choosePasscode(page, '592716');
+  await heading(page, texts.overview.title);
+}
+
 it(
   'a person who has lost every way in starts over, and has a new vault after the waiting time',
   async () => {
@@ -169,20 +183,9 @@ it(
     await page.getByText(texts.overview.cannotOpen).waitFor();
     await press(page, texts.anew.title);
     await heading(page, texts.anew.title);
-    await press(page, texts.overview.choose);
-    await choosePasscode(page, '592716');
+    await press(page, texts.anew.announce);
     await page.getByText(/You started over/).waitFor();
-    const overview = page.getByRole('heading', { name: texts.overview.title });
-    await expect
-      .poll(
-        async () => {
-          await page.reload();
-          await overview.or(page.getByRole('heading', { name: texts.overview.locked })).waitFor();
-          return overview.isVisible();
-        },
-        { timeout: 240_000, interval: 10_000 },
-      )
-      .toBe(true);
+    await finishStartOver(page);
     expect(
       await (await fleets.old.device('carol')).recover(PASSCODE, normalisePasscode('592716')),
     ).toMatchObject({ kind: 'opened' });
@@ -382,23 +385,12 @@ it(
     await heading(page, texts.account.methods);
     expect(await page.getByRole('button', { name: texts.account.change }).count()).toBe(0);
     await page.goto(`${url}/#anew`);
-    await press(page, texts.anew.empty);
+    await press(page, texts.anew.announce);
     await page.waitForURL(`${url}/#overview`);
-    const begin = page.getByRole('heading', { name: texts.protect.passcode.title });
-    await expect
-      .poll(
-        async () => {
-          await page.reload();
-          await begin.or(page.getByText(texts.overview.settings)).waitFor();
-          return begin.isVisible();
-        },
-        { timeout: 240_000, interval: 3000 },
-      )
-      .toBe(true);
-    await protect(page, '592716');
+    await finishStartOver(page);
     expect(await held('heidi')).toEqual([
       ['nothing', 'nothing'],
-      ['registration', 'registration'],
+      ['registration', 'nothing'],
     ]);
   },
   BUSY_MS,

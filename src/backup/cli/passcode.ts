@@ -1,10 +1,12 @@
-/** `holdfast passcode set|change`. */
+/** `holdfast passcode set|change|start-over`. */
 
 import type { Command } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
+import { isoSeconds } from '#protocol/base';
 import { readBackupKey } from '../device/account/key.ts';
 import { changePasscode, setPasscode } from '../device/account/passcode.ts';
+import { announceStartOver, finishStartOver } from '../device/account/start-over.ts';
 import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import {
   type CommonOptions,
@@ -22,7 +24,13 @@ import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './r
 import { unlockOf } from './unlock.ts';
 
 export function passcode(): Command {
-  return group('passcode', 'set or change the passcode that opens your backups', set(), change());
+  return group(
+    'passcode',
+    'set or change the passcode that opens your backups',
+    set(),
+    change(),
+    startOver(),
+  );
 }
 
 interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions, ResetOrderOptions {
@@ -99,5 +107,35 @@ function change(): Command {
       );
       if (options.json) printJson({ recipient });
       else print('Your passcode is changed. Backups made so far open with the new one.');
+    });
+}
+
+function startOver(): Command {
+  return command(
+    'start-over',
+    'if nothing opens your backups any more: give them up, and get a new key after a waiting time',
+    'holdfast passcode start-over',
+    'holdfast passcode start-over --finish',
+  )
+    .option('--finish', 'after the waiting time: delete the old key, and choose a passcode for the new one')
+    .addOption(secretOption('passcode', 'the new passcode'))
+    .addOption(yesOption())
+    .action(async (options: CommonOptions & ConfirmOptions & { finish?: true; passcodeFd?: number }) => {
+      if (!options.finish) {
+        const until = isoSeconds(
+          (await announceStartOver(homeOf(options), say, confirmLoss(options))).untilMs,
+        );
+        if (options.json) printJson({ until });
+        else
+          print(
+            `It is announced, and the owner can object until ${until}.\nThen, on this device: holdfast passcode start-over --finish`,
+          );
+        return;
+      }
+      const askNew = askForNew('New passcode', options.passcodeFd, '--passcode-fd');
+      const { recipient } = await finishStartOver(homeOf(options), askNew, say, confirmLoss(options));
+      if (options.json) printJson({ recipient });
+      else
+        print('A new backup key is deposited under your passcode.\nNext: holdfast recovery-code generate.');
     });
 }

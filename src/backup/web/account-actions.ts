@@ -2,7 +2,7 @@
 
 import { type Moved, ownerOf, type Passkey, type SkippedChange } from '#client';
 import { HoldfastError } from '#protocol/base';
-import { type BackupKey, generateBackupKey } from '../format/key.ts';
+import type { BackupKey } from '../format/key.ts';
 import type { Account } from './account.ts';
 import { UserError } from './components/task.tsx';
 import { rememberBackup } from './remembered.ts';
@@ -43,23 +43,9 @@ export function removePasskey({ vault }: Account, { key }: Ownership, passkey: P
   return vault.account.remove({ ...passkey, passkey }, ownerOf(key));
 }
 
-/**
- * For a person who can open nothing any more. Announces that the other recovery methods go, and that a new
- * key comes under this passcode. A fleet that is retiring takes no new key: there everything goes, and then
- * the account begins in the newer fleet.
- */
-export async function announceStartOver(
-  session: Session,
-  { vault, retiring }: Account,
-  passcode = '',
-): Promise<void> {
-  await vault.account.delete({ keepPasscode: !retiring });
-  if (retiring) return;
-  const key = generateBackupKey();
-  await vault
-    .store(passcode, key.reveal(), { about: [session.name], replace: true })
-    .catch((error: unknown) => {
-      if (!(error instanceof HoldfastError && error.code === 'cooling-off')) throw error;
-    });
+/** The new key is in the fleet that takes registrations, wherever the old one was. */
+export async function finishStartOver(session: Session, key: BackupKey, passcode: string): Promise<void> {
+  const vault = await session.vault();
+  await vault.finishStartOver(passcode, key.reveal(), { about: [session.name] });
   await rememberBackup(vault, key);
 }

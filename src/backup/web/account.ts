@@ -1,6 +1,6 @@
 /** What a person does with their account in the vault: see its status, and protect a key. */
 
-import { ownerOf, type Passkey, type Registration } from '#client';
+import { ownerOf, type Passkey, type Registration, type StartOver } from '#client';
 import type { Id } from '#protocol/base';
 import { type AccountStatus, describeAccount, passkeysOf } from '../device/account/account.ts';
 import { forgetObsoleteKeys } from '../device/rotation/pending-keys.ts';
@@ -18,6 +18,8 @@ export interface Account {
   readonly unmoved: readonly Id[];
   /** Seconds until what this browser announced is active, if something waits. */
   readonly waitSeconds?: number;
+  /** Set if this browser has announced that the account starts over. */
+  readonly startOver: StartOver | undefined;
   readonly passkeys: readonly Passkey[];
   /** The domain whose passkeys this page may ask for; undefined if there are none for this page. */
   readonly relyingParty?: string;
@@ -42,7 +44,7 @@ export async function readAccount(session: Session): Promise<Account> {
 async function inFleet(session: Session, where: Id | 'active'): Promise<Account> {
   const vault = await session.vault(where);
   const waits = (await vault.account.resume()).flatMap(({ outcome }) =>
-    outcome.kind === 'waiting' ? outcome.secondsLeft : [],
+    outcome.kind === 'waiting' && !outcome.onHold ? outcome.secondsLeft : [],
   );
   await forgetObsoleteKeys(pendingKeysOf(session), vault);
   const overview = await vault.account.overview();
@@ -52,6 +54,8 @@ async function inFleet(session: Session, where: Id | 'active'): Promise<Account>
   return {
     vault,
     status: describeAccount(vault, overview),
+    // A fleet that does not answer must not close the page.
+    startOver: await vault.pendingStartOver().catch(() => undefined),
     passkeys,
     registration: overview.passcode.registration,
     unmoved: overview.unmoved,

@@ -135,6 +135,8 @@ export const texts = {
     title: 'Start over',
     lead: 'You get a new key after some days. Until then, whoever can open your backups can stop this.',
     lost: 'Nobody will ever open your old backups.',
+    announce: 'Begin the waiting time',
+    due: 'The waiting time is over. You can now give up your old key, and get a new one.',
     empty: 'Forget my old key',
   },
 
@@ -272,6 +274,7 @@ export const texts = {
     unfinished: 'The connection broke. Try again to finish.',
     waiting: (seconds: number) =>
       `This account has a key already. Yours replaces it in ${describeSeconds(seconds)}: come back then.`,
+    onHold: (seconds: number) => `Changes are on hold. Try again in ${describeSeconds(seconds)}.`,
     superseded: 'A passcode was just set elsewhere. Use that one.',
     changed: 'Your last change was saved after all. Type the new one.',
     keyGivenOut:

@@ -1,8 +1,9 @@
 /** Asks the vault about keys, and keeps a device from writing under one that was replaced. */
-import { fail, HoldfastError } from '#protocol/base';
+import { fail, HoldfastError, isoSeconds } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import { abortable } from '../transport/abort.ts';
 import { secretOf } from '../vault/account/account.ts';
+import type { KeyAccess } from '../vault/account/health.ts';
 import { union } from './device-state.ts';
 import { Epoch } from './format/epoch.ts';
 import type { Session, Setup } from './session.ts';
@@ -39,13 +40,26 @@ function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void
   }));
 }
 
-/** @returns whether a fleet answered @throws `superseded`, `not-found` */
+/** @returns whether a fleet answered @throws `superseded`, `not-found`, `cooling-off` */
 export async function requireCurrentKey(session: Session): Promise<boolean> {
   const answer = await askState(session);
   if (answer === 'nothing')
     fail('not-found', 'the vault has no key, so no passcode would open this history: store the key first');
+  if (answer === 'replaced') await refuseWaitingKey(session);
   await refuseReplacedKey(session);
   return answer !== undefined;
+}
+
+/** Somebody who starts over has forgotten the passcode, so the advice to recover the key would be of no use. */
+async function refuseWaitingKey(session: Session): Promise<void> {
+  const access = await askAccess(session);
+  if (access?.kind !== 'replaced' || access.untilMs === undefined) return;
+  const { untilMs } = access;
+  fail(
+    'cooling-off',
+    `this key is not in force yet: the account can start over from ${isoSeconds(untilMs)}`,
+    { untilMs },
+  );
 }
 
 /** For deletions, which no outage excuses. Call it after the listing. @throws as `requireCurrentKey`; `unreachable` */
@@ -57,11 +71,16 @@ export async function requireConfirmedKey(session: Session): Promise<void> {
 
 /** Whether the passcode is locked, and no other recovery method gives this key back. */
 export async function isLockedOut(session: Session): Promise<boolean> {
+  const access = await askAccess(session);
+  return access?.kind === 'locked' && access.spare === undefined;
+}
+
+async function askAccess(session: Session): Promise<KeyAccess | undefined> {
   const { setup, signal } = session;
   const health = await ask(session, async ({ account }) =>
     account?.health(ownerOf(setup.backupKey), { signal }),
   );
-  return health?.access.kind === 'locked' && health.access.spare === undefined;
+  return health?.access;
 }
 
 /** @throws `superseded` if any call on this device has heard of a rotation */

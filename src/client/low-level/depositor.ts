@@ -2,6 +2,7 @@
 
 import { fail, type Id, Secret } from '#protocol/base';
 import {
+  type AccountEvents,
   type Client,
   type ClientMachine,
   type Deposited,
@@ -17,23 +18,26 @@ import {
 import {
   ALL_METHODS,
   DEFAULT_KDF,
+  isRemoval,
   KDF_MIN,
   PASSCODE,
   type RecoveryMethodId,
   type Registration,
   type SlotAddress,
 } from '#protocol/registration';
+import { decodeMessage } from '#protocol/statements';
 import { forgetUnacknowledged, loadKept, saveKept } from '../device-state/kept-registration.ts';
-import { memoryPendingStore } from '../device-state/pending-store.ts';
+import { memoryPendingStore, type PendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { withResetOrder } from '../old-names.ts';
 import { passcodeSalt } from '../passcode/encoding.ts';
-import { fleetForClosing, isRemoval } from '../vault/move/tombstones.ts';
+import { fleetForClosing } from '../vault/move/tombstones.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 
 /** What a deposit needs of the account's client. */
 interface Account {
+  events(method: RecoveryMethodId): Promise<AccountEvents>;
   holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
   hasUnfinished(method: RecoveryMethodId): Promise<boolean>;
   remove(method: RecoveryMethodId, options: RemoveOptions): Promise<Deposited>;
@@ -43,6 +47,12 @@ interface Account {
 
 type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
 type Deal = NonNullable<Inputs['deal']>;
+
+const NOT_ANNOUNCED = {
+  code: 'not-allowed',
+  evidence: {},
+  message: 'the nodes list no announcement of it, so it is dropped: repeat it if you still want it',
+} as const;
 
 export class Depositor {
   readonly #account: Account;
@@ -69,9 +79,9 @@ export class Depositor {
       return { ...dealt, ...(note !== undefined && { note }) };
     };
     const { basedOn: _, ...by } = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
-    const outcome = await this.#send(deal, options);
+    const outcome = await this.#send({ deal }, options);
     return outcome.kind === 'refused' && (await this.#closeOpenVotes(by))
-      ? this.#send(deal, options)
+      ? this.#send({ deal }, options)
       : outcome;
   }
 
@@ -86,7 +96,7 @@ export class Depositor {
       ...dealAgain(fleet, this.#place, generation, old, backupKey, tools, spares),
       ...(note !== undefined && { note }),
     });
-    return this.#send(deal, permission);
+    return this.#send({ deal }, permission);
   }
 
   depositPlaceholder({ core }: Registration, permission: Permission): Promise<Deposited> {
@@ -96,40 +106,69 @@ export class Depositor {
     const secret = new Secret(tools.random(32));
     const input = new Secret(tools.random(32));
     const what = { secret, input, policy, kdf, credential, ownerKey };
-    return this.#send(
-      (generation, spares) => dealRegistration(fleet, this.#place, generation, what, tools, spares),
-      permission,
-    );
+    const deal: Deal = (generation, spares) =>
+      dealRegistration(fleet, this.#place, generation, what, tools, spares);
+    return this.#send({ deal }, permission);
   }
 
   async remove(options: RemoveOptions): Promise<Deposited> {
-    const { policy = DEFAULT_POLICY, movedTo } = options;
+    const { policy = DEFAULT_POLICY, movedTo, pendingStore } = options;
     const { fleet, tools } = this.#session;
     const { method } = this.#place;
     const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
+    if (pendingStore !== undefined) {
+      const { deposit: saved } = await pendingStore.load(this.#account.slot(method));
+      return saved && !saved.told ? this.finish(pendingStore) : this.#send({ deal, pendingStore }, options);
+    }
     const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(method));
-    const outcome = await this.#send(deal, options);
+    const outcome = await this.#send({ deal }, options);
     // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
     const isStillActive =
       wasUnfinished && outcome.kind === 'deposited' && (await this.#account.holds(method)) === 'registration';
-    return isStillActive ? this.#send(deal, options) : outcome;
+    return isStillActive ? this.#send({ deal }, options) : outcome;
   }
 
-  finish(): Promise<Deposited> {
+  async finish(pendingStore = this.#session.pendingStore): Promise<Deposited> {
+    if (await this.#dropUnlisted(pendingStore))
+      return { kind: 'refused', refusals: [], agreed: NOT_ANNOUNCED };
     const overtaken = () =>
       fail('stale-generation', 'another registration superseded the one that this device began');
-    return this.#send(overtaken, {}, false);
+    return this.#send({ deal: overtaken, pendingStore }, {}, false);
   }
 
-  async #send(deal: Deal, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+  /**
+   * Nodes also tell an owner key to wait, after a restore or while that key is being replaced. They announce nothing
+   * then, so nobody could see or cancel the change. Only their signed events tell the two apart.
+   * @returns whether the saved deposit was of that kind
+   */
+  async #dropUnlisted(pendingStore: PendingStore): Promise<boolean> {
+    const { method } = this.#place;
+    const slot = this.#account.slot(method);
+    const { deposit: saved } = await pendingStore.load(slot);
+    if (!saved?.announced || !saved.approval || saved.votes || saved.freed) return false;
+    const { digest } = decodeMessage('unlock/activate', saved.activation.bytes);
+    if ((await this.#account.events(method)).events.some((event) => event.digest === digest)) return false;
+    const { deposit: _, ...rest } = await pendingStore.load(slot);
+    await pendingStore.save(slot, rest);
+    return true;
+  }
+
+  async #send(inputs: Inputs, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
     const slot = this.#account.slot(this.#place.method);
     await forgetUnacknowledged(this.#session.pendingStore, slot);
     // Whoever finished it later would not know what it was based on.
     const forgetful = permission.basedOn !== undefined && { pendingStore: memoryPendingStore() };
     const outcome = await this.#run((client) => deposit(client, withResetOrder(permission), mayDeal), {
-      deal,
+      ...inputs,
       ...forgetful,
     });
+    const { pendingStore } = { ...this.#session, ...inputs, ...forgetful };
+    if (outcome.kind === 'waiting' && (await this.#dropUnlisted(pendingStore)))
+      return { ...outcome, onHold: true };
+    if (isDenied(outcome)) {
+      const { deposit: denied, ...rest } = await pendingStore.load(slot);
+      if (!denied?.announced) await pendingStore.save(slot, rest);
+    }
     if (outcome.kind !== 'deposited') return outcome;
     // The fleet may be lost before this device reads the slot again.
     const kept = forgetful && (await loadKept(forgetful.pendingStore, slot));
@@ -159,4 +198,11 @@ export class Depositor {
     }
     return hasClosed;
   }
+}
+
+/** Tells a denial from an outage. A denied registration is not saved, or it could take effect when nobody expects it. */
+function isDenied(outcome: Deposited): boolean {
+  if (outcome.kind !== 'refused' || outcome.agreed === undefined) return false;
+  const { code, evidence } = outcome.agreed;
+  return ['not-allowed', 'tenant-full', 'token-full'].includes(code) || 'announcements' in evidence;
 }

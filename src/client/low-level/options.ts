@@ -138,4 +138,6 @@ export interface RemoveOptions
   extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'resetOrder' | 'freed' | 'basedOn'> {
   /** The fleet to which the key moved. It tells the operator of this fleet how many people have left. */
   readonly movedTo?: Id;
+  /** Where to save the unfinished deletion, in place of the client's store. Only a call with the same store continues it. */
+  readonly pendingStore?: PendingStore;
 }

@@ -7,6 +7,7 @@ export { deleteAccount, deleteWithKey, removeMethod } from './account/delete.ts'
 export { readHealth } from './account/health.ts';
 export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './account/key-state.ts';
 export { readMethods, readOverview } from './account/overview.ts';
+export { finishStartOver, pendingStartOver, startOver } from './account/start-over.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
 export { move } from './move/move.ts';
 export { planMove } from './move/move-plan.ts';

@@ -1,6 +1,15 @@
 /** Connects an app to its vault. client/node and client/browser add the defaults of their platforms. */
 
-import { asConfiguration, fail, HoldfastError, type Id, Secret, systemRandom, toHex } from '#protocol/base';
+import {
+  asConfiguration,
+  fail,
+  HoldfastError,
+  type Id,
+  Secret,
+  systemClock,
+  systemRandom,
+  toHex,
+} from '#protocol/base';
 import type { Argon2id, PendingOperations } from '#protocol/client';
 import { fleetById, fleetsBeside } from '#protocol/fleet';
 import type { VaultPrimitives } from '#protocol/native';
@@ -145,6 +154,7 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
       memos: pendingStore,
       policy,
       tools: { random: systemRandom, ...(argon2id && { argon2id }) },
+      clock: options.clock ?? systemClock,
       signal,
       onUnreached,
       elsewhere: (...states) =>

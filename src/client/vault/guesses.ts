@@ -1,6 +1,6 @@
 /** The calls of a `Vault` that try a passcode or a code, or count the guesses. `Vault` documents them. */
 
-import { fromUtf8, HoldfastError, requireRecord, utf8 } from '#protocol/base';
+import { fromUtf8, HoldfastError, requireRecord, Secret, utf8 } from '#protocol/base';
 import {
   guessesLeft,
   type Input,
@@ -17,6 +17,7 @@ import { hasCode, passcodeInputs, refuseCode, refuseTooShort } from '../passcode
 import type { PasskeyOptions } from '../passkeys/passkey-client.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import { type Account, type BackupKey, keeps, refuseKey } from './account/account.ts';
+import type { RecoveredByContacts } from './contacts.ts';
 import { refuseIfChanged, settle, told } from './interrupted.ts';
 import type { VaultStatus } from './results.ts';
 
@@ -103,6 +104,19 @@ export async function askPasskey(account: Account, options?: PasskeyOptions): Pr
   }
   if (refusal !== undefined) throw refusal;
   return { kind: 'nothing' };
+}
+
+/** Tells the app if another recovery method has opened a key that the passcode no longer has. */
+export async function markIfReplaced<T extends Recovered | RecoveredByPasskey | RecoveredByContacts>(
+  { client }: Account,
+  got: T,
+): Promise<T> {
+  if (got.kind !== 'opened') return got;
+  // The key is back, so no error may hide it.
+  const passcode = await client.registration(PASSCODE).catch(() => undefined);
+  return passcode === undefined || keeps(passcode, new Secret(got.opened.secret))
+    ? got
+    : { ...got, replaced: true };
 }
 
 export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {

@@ -8,7 +8,15 @@ import type { PasskeyOptions } from '../passkeys/passkey-client.ts';
 import { type Account, type Key, secretOf, textOf } from './account/account.ts';
 import { type Connection, changes } from './connection.ts';
 import type { RecoveredByContacts } from './contacts.ts';
-import { askPasskey, checkPasscode, guessCode, guessPasscode, prepare, readStatus } from './guesses.ts';
+import {
+  askPasskey,
+  checkPasscode,
+  guessCode,
+  guessPasscode,
+  markIfReplaced,
+  prepare,
+  readStatus,
+} from './guesses.ts';
 import type { CallOptions, VaultStatus, WithKey } from './results.ts';
 
 export abstract class RecoveryCalls {
@@ -90,9 +98,8 @@ export abstract class RecoveryCalls {
    */
   async recoverWithCode(code: string, options: CallOptions = {}): Promise<WithKey<Recovered>> {
     const input = readRecoveryCode(textOf(code));
-    return this.#withKey(
-      await this.#connection.call([RECOVERY_CODE.kind, code], options, (at) => guessCode(at, input)),
-    );
+    const guess = async (account: Account) => markIfReplaced(account, await guessCode(account, input));
+    return this.#withKey(await this.#connection.call([RECOVERY_CODE.kind, code], options, guess));
   }
 
   /**
@@ -104,7 +111,7 @@ export abstract class RecoveryCalls {
    * const got = await vault.recoverWithPasskey();
    */
   async recoverWithPasskey(options?: PasskeyOptions & CallOptions): Promise<WithKey<RecoveredByPasskey>> {
-    const ask = (account: Account) => askPasskey(account, options);
+    const ask = async (account: Account) => markIfReplaced(account, await askPasskey(account, options));
     return this.#withKey(await this.#connection.call(['passkey', options?.relyingParty], options ?? {}, ask));
   }
 
@@ -123,7 +130,8 @@ export abstract class RecoveryCalls {
   ): Promise<WithKey<RecoveredByContacts>> {
     if (!Array.isArray(codes)) fail('malformed', 'expected a list of codes');
     const clean = codes.map(textOf);
-    const ask = async (account: Account) => (await changes()).recoverWithContacts(account, clean);
+    const ask = async (account: Account) =>
+      markIfReplaced(account, await (await changes()).recoverWithContacts(account, clean));
     return this.#withKey(await this.#connection.call(['contacts', clean], options, ask));
   }
 

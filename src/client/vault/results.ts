@@ -25,10 +25,11 @@ export type VaultStatus = (
 
 /**
  * The result of a recovery. If it is `opened`, `key` has 64 hex digits. `stale` says that the fleet's keys
- * may be outdated: the key then opens your backups, but must not encrypt new ones.
+ * may be outdated: the key then opens your backups, but must not encrypt new ones. Nor must one that is `replaced`:
+ * a recovery code, a passkey or contacts gave it, and the passcode opens another key by now.
  */
 export type WithKey<T> = T extends { readonly kind: 'opened' }
-  ? T & { readonly key: string; readonly stale: boolean }
+  ? T & { readonly key: string; readonly stale: boolean; readonly replaced?: true }
   : T;
 
 /** What the account's passcode opens: this key, another one, or nothing because there is no passcode. */
@@ -66,6 +67,15 @@ export interface StoreOptions extends CallOptions {
   /** With `replace`: gets the result of `residualAccess` once the key is in force, or undefined if that fails. */
   readonly report?: (ofOldKey: readonly AccountItem[] | undefined) => void;
 }
+
+/** A new beginning of the account, which this device has announced. */
+export interface StartOver {
+  /** Until then the owner can object, in milliseconds since 1970. Afterwards `finishStartOver` works. */
+  readonly untilMs: number;
+}
+
+/** Options of `Vault.finishStartOver`. */
+export interface FinishStartOverOptions extends CallOptions, Pick<StoreOptions, 'about'> {}
 
 /** Options of `Vault.move`. */
 export interface MoveOptions extends CallOptions {

@@ -21,10 +21,12 @@ import type {
   CallOptions,
   CodeOptions,
   ContactOptions,
+  FinishStartOverOptions,
   KeyState,
   MoveOptions,
   RemoveContactOptions,
   RotateOptions,
+  StartOver,
   StoreOptions,
 } from './results.ts';
 import type { Rotated } from './rotation/rotate.ts';
@@ -113,6 +115,45 @@ export class Vault extends RecoveryCalls {
     const call = ['rotate', oldKey, textOf(newPasscode), { ...options, signal: undefined }];
     return this.#connection.callAndFollow(call, options, async (account) =>
       (await changes()).rotate(account, secretOf(oldKey), newPasscode, options),
+    );
+  }
+
+  /**
+   * For a person who can open nothing any more: announces that the account starts over. It deletes nothing, and
+   * the owner can cancel it. If it throws, call it again.
+   * @returns from when this device can call `finishStartOver`. A repeated call gives the same date.
+   * @throws `no-quorum` if any fleet is unreachable
+   * @example
+   * const date = new Date((await vault.startOver()).untilMs);
+   */
+  startOver(options: CallOptions = {}): Promise<StartOver> {
+    return this.#connection.inTurn(options, async (account) => (await changes()).startOver(account));
+  }
+
+  /**
+   * Asks what became of this device's `startOver`. Without one, it sends no request.
+   * @returns undefined if there is none, the owner has cancelled it, or the account has changed since
+   * @throws as `startOver`
+   * @example
+   * const isWaiting = (await vault.pendingStartOver()) !== undefined;
+   */
+  pendingStartOver(options: CallOptions = {}): Promise<StartOver | undefined> {
+    return this.#connection.inTurnHere(options, async (at) => (await changes()).pendingStartOver(at));
+  }
+
+  /**
+   * Deletes the old key with all its recovery methods and secrets, and stores a new one. Have the person confirm
+   * first. If it throws, call it again with the same key.
+   * @param passcode the new one
+   * @param key a new key, which opens no earlier backup
+   * @param options as for `store`
+   * @throws `cooling-off` with the evidence `untilMs`; `cancelled`; `not-allowed` without a `startOver`; as `store`
+   * @example
+   * await vault.finishStartOver(typed, key);
+   */
+  async finishStartOver(passcode: string, key: Key, options: FinishStartOverOptions = {}): Promise<void> {
+    await this.#connection.callAndFollow(['start over', textOf(passcode), key], options, async (account) =>
+      (await changes()).finishStartOver(account, passcode, secretOf(key), options),
     );
   }
 

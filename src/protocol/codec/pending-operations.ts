@@ -56,6 +56,7 @@ export const pendingSchema = v.strictObject({
   spares: v.exactOptional(votes),
   withdrawals: v.exactOptional(withdrawals),
   reconciled: v.exactOptional(reconciled),
+  untilMs: v.exactOptional(v.int()),
   begun: v.exactOptional(
     v.strictObject({
       before: v.exactOptional(v.int()),

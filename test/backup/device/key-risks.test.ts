@@ -9,6 +9,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { cancelAnnounced } from '../../../src/backup/device/account/cancel.ts';
 import { manageContacts } from '../../../src/backup/device/account/contacts.ts';
@@ -16,6 +17,7 @@ import { deleteKey } from '../../../src/backup/device/account/delete.ts';
 import { exportKey } from '../../../src/backup/device/account/key.ts';
 import { changePasscode, setPasscode } from '../../../src/backup/device/account/passcode.ts';
 import { makeRecoveryCode } from '../../../src/backup/device/account/recovery-code.ts';
+import { finishStartOver } from '../../../src/backup/device/account/start-over.ts';
 import { readStatus } from '../../../src/backup/device/account/status.ts';
 import { backUp } from '../../../src/backup/device/backups/backup.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
@@ -185,3 +187,23 @@ it('removing a contact or reusing a name asks first, and an unknown name is repo
   await expect(edit('Bob', { needed: 1 })).rejects.toThrow('1 of 1 must help, instead of 2');
   await expect(edit('Rob')).rejects.toMatchObject({ code: 'not-found' });
 });
+
+it(
+  'starting over deletes nothing until the person finishes it',
+  async () => {
+    const [lost, laptop] = [await device('zoe', 'lost'), await device('zoe', 'laptop')];
+    const { recipient } = await setPasscode(lost, typing(PIN), log, { coolingOffSeconds: 1 });
+    const run = (...more: string[]) => new Device(laptop.path).run(['passcode', 'start-over', ...more]);
+    expect((await run('--finish')).err).toContain('nothing to finish');
+    expect((await run()).out).toContain('the owner can object until');
+    await setTimeout(2000);
+    expect(await readStatus(laptop, log)).toMatchObject({ registered: true });
+
+    const finish = (confirm: () => Promise<void>) => finishStartOver(laptop, typing('592716'), log, confirm);
+    await expect(finish(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
+    await exportKey(lost, withPin(), log);
+    expect((await finish(async () => undefined)).recipient).not.toBe(recipient);
+    await exportKey(laptop, withPin('592716'), log);
+  },
+  BUSY_MS,
+);

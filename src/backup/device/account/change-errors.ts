@@ -5,6 +5,9 @@ import { describeSeconds } from '../format.ts';
 const HELD_ELSEWHERE =
   'another fleet holds a backup key of this account, or has not ruled that out. Move the key here with holdfast move. If the key is lost, reset the account with holdfast delete --announce, or with --reset-order if a stranger registered it';
 
+export const describeHold = (secondsLeft: number): string =>
+  `changes are on hold, because the service was restored or this key is being replaced: repeat yours in ${describeSeconds(secondsLeft)}`;
+
 /** @throws the same code */
 export function explainChange(error: unknown): never {
   if (!(error instanceof HoldfastError)) throw error;
@@ -12,6 +15,7 @@ export function explainChange(error: unknown): never {
   switch (code) {
     case 'cooling-off': {
       const wait = describeSeconds(Number(evidence['secondsLeft']));
+      if (evidence['onHold']) fail(code, describeHold(Number(evidence['secondsLeft'])), evidence);
       return fail(
         code,
         `the change is announced: it takes effect in ${wait} unless the owner objects`,

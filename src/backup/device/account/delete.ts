@@ -7,7 +7,7 @@ import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, methodName } from '../format.ts';
 import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
-import { explainChange } from './change-errors.ts';
+import { describeHold, explainChange } from './change-errors.ts';
 import { ownerIn } from './local-keys.ts';
 import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts';
 
@@ -44,10 +44,12 @@ export async function deleteKey(
     const options = { owners: own ? [...owners, own] : owners, ...(resetOrder && { resetOrder }) };
     const results = await session.vault.account.delete(options).catch(explainChange);
     const deletions = (resetOrder ? results : results.toReversed()).map(
-      ({ method, secondsLeft }): Deletion => {
+      ({ method, secondsLeft, onHold }): Deletion => {
         if (secondsLeft === undefined) return { method: method.kind, done: true };
         log(
-          `announced: to delete the backup key under your ${methodName(method)}, run this command again in ${describeSeconds(secondsLeft)}`,
+          onHold
+            ? describeHold(secondsLeft)
+            : `announced: to delete the backup key under your ${methodName(method)}, run this command again in ${describeSeconds(secondsLeft)}`,
         );
         return { method: method.kind, done: false, secondsLeft };
       },

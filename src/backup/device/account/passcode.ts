@@ -168,19 +168,29 @@ export function changePasscode(
   });
 }
 
-/** Saves the key as pending first, because the command may be killed after the fleet has taken it. */
-async function depositPasscode(
+function depositPasscode(
   home: DeviceHome,
   session: DeviceSession,
   key: BackupKey,
   passcode: string,
   options: StoreOptions,
 ): Promise<Deposit> {
-  const { vault } = session;
+  return depositKey(home, session, key, () =>
+    session.vault.store(passcode, key.reveal(), options).catch(explainChange),
+  );
+}
+
+/** Saves the key as pending first, because the command may be killed after the fleet has taken it. */
+export async function depositKey(
+  home: DeviceHome,
+  session: DeviceSession,
+  key: BackupKey,
+  store: () => Promise<void>,
+): Promise<Deposit> {
   const profile = await home.load();
   const backup = depositAt(session, await recipientOf(key));
   await home.save(await withPendingDeposit(profile, key, backup));
-  await vault.store(passcode, key.reveal(), options).catch(explainChange);
+  await store();
   await home.save(await withBackupKey(profile, key, backup));
   return backup;
 }

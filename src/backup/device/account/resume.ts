@@ -12,6 +12,7 @@ import { forgetObsoleteKeys } from '../rotation/pending-keys.ts';
 import type { Profile } from '../state.ts';
 import type { Log } from '../ui.ts';
 import { depositAt } from './account.ts';
+import { describeHold } from './change-errors.ts';
 
 /** Few commands find a pending operation, and this module loads the code of age. */
 const loadOwner = () => import('./local-keys.ts');
@@ -98,6 +99,7 @@ function describe({ method, outcome }: Resumed): string | undefined {
     case 'deposited':
       return undefined;
     case 'waiting':
+      if (outcome.onHold) return describeHold(outcome.secondsLeft);
       return `the announced change of your ${name} waits ${describeSeconds(outcome.secondsLeft)} more`;
     case 'superseded':
       return `another device changed your ${name} first: the change that this device began has no effect`;

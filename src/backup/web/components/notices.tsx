@@ -1,6 +1,7 @@
 /** What needs the person's attention, the most urgent first, each with what to do about it. */
 
 import type { ComponentChildren } from 'preact';
+import type { StartOver } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { splitAnnounced } from '../../device/contacts/request.ts';
 import { now } from '../clock.ts';
@@ -13,7 +14,7 @@ import { UnsavedInvitation } from './unsaved-invitation.tsx';
 
 export function Notices() {
   const { account, session, go, reload } = useApp();
-  const { status, relyingParty, retiring, unmoved, waitSeconds } = account;
+  const { status, relyingParty, retiring, unmoved, waitSeconds, startOver } = account;
   const { guessesLeft, guessesUsed, recoveryCode } = status;
   const strings = texts.overview;
   const link = (action: string, to: Parameters<typeof go>[0]) => (
@@ -26,11 +27,24 @@ export function Notices() {
   if (waitSeconds !== undefined) return advice('info', strings.begun(waitSeconds));
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
-  const { others, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
+  // Starting over has announced one deletion for each method that the account has.
+  const isOwn = ({ method }: (typeof status.waiting)[number], i: number): boolean =>
+    startOver !== undefined &&
+    (recoveryCode || method.kind !== 'recovery-code') &&
+    status.waiting.findIndex((change) => change.method === method) === i;
+  const startOverNotice = ({ untilMs }: StartOver) => {
+    const stop = link(texts.change.object.action, 'change/object');
+    return untilMs > now()
+      ? advice('info', strings.begun(Math.ceil((untilMs - now()) / 1000)), stop)
+      : advice('warn', texts.anew.due, link(texts.next, 'anew'), stop);
+  };
+  const waiting = status.waiting.filter((change, i) => !isOwn(change, i));
+  const { others, secondsLeft } = splitAnnounced(waiting, ownRequest.read(session), now());
   const isRecovery = others.every(({ method }) => method.kind === 'contacts');
   const makeCode = !retiring && link(strings.makeCode, 'change/code');
   return (
     <>
+      {startOver && startOverNotice(startOver)}
       {unfinishedRotation.read(session) &&
         advice('bad', texts.lost.unfinished, link(texts.lost.finish, 'lost-device'))}
       {others.length > 0 &&
@@ -49,7 +63,7 @@ export function Notices() {
       {isUsedUp && !status.locked && advice('warn', strings.unsettled(status.lockAwaits?.missing))}
       {isUsedUp && canOpen && !retiring && link(strings.choose, 'change/passcode')}
       {!canOpen && status.contacts && link(texts.contacts.ask, 'ask-contacts')}
-      {!canOpen && (status.locked || status.lockAwaits) && link(texts.anew.title, 'anew')}
+      {!canOpen && !startOver && (status.locked || status.lockAwaits) && link(texts.anew.title, 'anew')}
       {!isUsedUp && guessesUsed > 0 && advice('warn', strings.guessesUsed(guessesUsed, guessesLeft))}
       {!isUsedUp && status.guessesSkipped && advice('info', strings.fewer(guessesLeft))}
       {unmoved.length > 0 &&

@@ -81,7 +81,9 @@ function messageOf(error: unknown): string {
     case 'stale-generation':
       return texts.failed.superseded;
     case 'cooling-off':
-      return texts.failed.waiting(Number(error.evidence['secondsLeft']));
+      return texts.failed[error.evidence['onHold'] ? 'onHold' : 'waiting'](
+        Number(error.evidence['secondsLeft']),
+      );
     case 'request-expired':
       return texts.failed.clock;
     case 'passkey-unsuitable':

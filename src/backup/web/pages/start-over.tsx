@@ -1,10 +1,12 @@
 /**
  * For a person who can open nothing any more: a new key under a new passcode. Nobody can tell this person
  * from a thief with the same sign-in, so it is announced and waits, and whoever can open the account may
- * object.
+ * object. Afterwards the person confirms again.
  */
 import { useState } from 'preact/hooks';
-import { announceStartOver } from '../account-actions.ts';
+import { generateBackupKey } from '../../format/key.ts';
+import { finishStartOver } from '../account-actions.ts';
+import { now } from '../clock.ts';
 import { useApp } from '../components/context.ts';
 import { Actions, Busy, Button, Notice, Page } from '../components/page.tsx';
 import { Failure, useTask } from '../components/task.tsx';
@@ -16,22 +18,26 @@ export function StartOver() {
   const [chooses, setChooses] = useState(false);
   const task = useTask();
   const strings = texts.anew;
-  const announce = async (passcode?: string) => {
-    await announceStartOver(session, account, passcode);
+  const [key] = useState(generateBackupKey);
+  const isDue = account.startOver !== undefined && account.startOver.untilMs <= now();
+  const leaveAfter = async (work: Promise<unknown>) => {
+    await work;
     await reload();
     go('overview');
   };
-  if (chooses) return <ChoosePasscode onChosen={announce} />;
+  const announce = () => task.run(() => leaveAfter(account.vault.startOver()));
+  if (chooses)
+    return <ChoosePasscode onChosen={(passcode) => leaveAfter(finishStartOver(session, key, passcode))} />;
   return (
-    <Page title={strings.title} lead={strings.lead} icon="alert" tone="warn">
+    <Page title={strings.title} lead={isDue ? strings.due : strings.lead} icon="alert" tone="warn">
       <Notice tone="bad">{strings.lost}</Notice>
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />
       ) : (
         <Actions>
-          <Button kind="danger" onClick={() => (account.retiring ? task.run(announce) : setChooses(true))}>
-            {account.retiring ? strings.empty : texts.overview.choose}
+          <Button kind="danger" onClick={isDue ? () => setChooses(true) : announce}>
+            {isDue ? strings.empty : strings.announce}
           </Button>
           <Button onClick={() => go('overview')}>{texts.cancel}</Button>
         </Actions>

@@ -201,7 +201,7 @@ export const accountMethods: Record<
       record('Deletion', 'What became of one recovery method, or of the secrets.', {
         kind: methodKind,
         fleet: string,
-        secondsLeft: [optional(integer), 'Set if the deletion is announced. Call again after this time.'],
+        secondsLeft: [optional(integer), 'Set if the deletion must wait. Call again after this time.'],
       }),
     ),
     async run({ vault }, { keys = [], resetOrder, signal }) {

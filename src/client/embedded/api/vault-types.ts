@@ -149,3 +149,11 @@ export const contacts = record('Contacts', 'The recovery contacts.', {
   waitSeconds: [integer, 'How long the owner can cancel a recovery.'],
   ofEarlierKey: [boolean, 'There are contacts who open an earlier key.'],
 });
+
+export const startOver = record(
+  'StartOver',
+  'A new beginning of the account, which this device has announced.',
+  {
+    untilMs: [integer, 'Until then the owner can object, in milliseconds since 1970.'],
+  },
+);

@@ -97,6 +97,22 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
         }),
       }),
   }),
+  startOver: method({
+    doc: 'Announces that the account starts over with a new key. It deletes nothing yet.',
+    result: types.startOver,
+    run: ({ vault }, args) => vault.startOver(args),
+  }),
+  pendingStartOver: method({
+    doc: "Asks whether this device's `startOver` is still announced.",
+    result: nullable(types.startOver),
+    run: async ({ vault }, args) => (await vault.pendingStartOver(args)) ?? null,
+  }),
+  finishStartOver: method({
+    doc: 'Deletes the old key, and stores this one. Have the person confirm first. If it throws, repeat it.',
+    params: { passcode: string, key, about },
+    result: nothing,
+    run: ({ vault }, { passcode, key, ...options }) => vault.finishStartOver(passcode, key, options),
+  }),
   prepare: method({
     doc: 'Prepares `recover` while the person types, so that it needs one request less.',
     params: { onRestored },

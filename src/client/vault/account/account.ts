@@ -39,6 +39,8 @@ export interface Account {
   readonly memos: PendingStore;
   readonly policy: VaultPolicy;
   readonly tools: ClientCrypto;
+  /** Milliseconds since 1970. */
+  readonly clock: () => number;
   readonly signal: AbortSignal | undefined;
   readonly onUnreached: ((fleet: Id, error: HoldfastError) => void) | undefined;
   /** The account in the other fleets that are in one of these states. */
@@ -90,6 +92,12 @@ export function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'd
   if (done.kind === 'deposited') return done;
   if (done.kind === 'superseded') return fail('stale-generation', 'another device stored a key meanwhile');
   if (done.kind !== 'waiting') return failWithCause(done, 'the change is not done yet: try again');
-  const { secondsLeft } = done;
+  const { secondsLeft, onHold } = done;
+  if (onHold)
+    fail(
+      'cooling-off',
+      `changes are on hold, because the service was restored or this key is being replaced: call again in ${secondsLeft} s`,
+      { secondsLeft, onHold },
+    );
   return fail('cooling-off', `the change is announced: call again in ${secondsLeft} s`, { secondsLeft });
 }

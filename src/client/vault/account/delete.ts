@@ -50,8 +50,10 @@ export interface DeleteOptions extends CallOptions {
 /** What became of one slot. */
 export interface Deletion extends AboutMethod<RecoveryMethodId> {
   readonly fleet: Id;
-  /** Set if the deletion is announced. Call again after this time. */
+  /** Set if the deletion must wait. Call again after this time. */
   readonly secondsLeft?: number;
+  /** Set if it waits without being announced, as after a restore. Only a new call carries it out. */
+  readonly onHold?: true;
 }
 
 interface Held {
@@ -63,11 +65,15 @@ interface Held {
 
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
   const held = await heldIn(account, {});
-  const registrations = held.flatMap(({ registration }) => registration ?? []);
+  // Nodes also obey a replaced key while its recovery code is left. The newest passcode says which key is current.
+  const passcodes = held.filter(({ method, registration }) => method === PASSCODE && registration).reverse();
+  const current = passcodes.find(({ at }) => at.isActive) ?? passcodes[0];
+  const registrations = (current ? [current] : held).flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
-  for (const { secondsLeft } of await deleteHeld(held, { owners: [ownerOf(key)] }))
-    if (secondsLeft !== undefined) requireDeposited({ kind: 'waiting', secondsLeft });
+  for (const { secondsLeft, onHold } of await deleteHeld(held, { owners: [ownerOf(key)] }))
+    if (secondsLeft !== undefined)
+      requireDeposited({ kind: 'waiting', secondsLeft, ...(onHold && { onHold }) });
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
@@ -127,9 +133,10 @@ async function remove(at: Account, method: RecoveryMethodId, by: RemoveOptions):
   else requireDeposited(await deposit());
 }
 
-function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft'> {
+function timeLeft(error: unknown): Pick<Deletion, 'secondsLeft' | 'onHold'> {
   if (!(error instanceof HoldfastError) || error.code !== 'cooling-off') throw error;
-  return { secondsLeft: Number(error.evidence['secondsLeft']) };
+  const { secondsLeft, onHold } = error.evidence;
+  return { secondsLeft: Number(secondsLeft), ...(onHold === true && { onHold }) };
 }
 
 /** Also removes the original that a move has left. */

@@ -4,16 +4,20 @@ import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
 import {
   isFromRotation,
   PASSCODE,
+  parseRegistration,
   type RecoveryMethodId,
   type Registration,
   SECRETS,
 } from '#protocol/registration';
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
-import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
+import { type PendingChange, pendingAnnouncements, pendingChanges } from '../../low-level/pending-changes.ts';
+import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
+import type { StartOver } from '../results.ts';
 import { type Account, inAllFleets } from './account.ts';
 import { announced } from './announcements.ts';
 import { methodsIn, readMethods } from './overview.ts';
+import { pendingStartOver } from './start-over.ts';
 
 /** What gives a backup key back. */
 export type KeyAccess =
@@ -25,8 +29,8 @@ export type KeyAccess =
       readonly spare: RecoveryMethodId | undefined;
       readonly hasSecrets: boolean;
     }
-  /** The passcode opens another key. */
-  | { readonly kind: 'replaced' }
+  /** The passcode opens another key. `untilMs`: this device has announced a new key, which waits until then. */
+  | { readonly kind: 'replaced'; readonly untilMs?: number }
   /** The nodes have lost the record of the passcode. It may come back. */
   | { readonly kind: 'record-lost' }
   /** No fleet has anything of this key. */
@@ -84,7 +88,12 @@ async function accessIn(
     ownerKey === undefined || equalBytes(core.ownerKey, ownerKey);
   const passcode = status.registration?.core.tombstone === false ? status.registration : undefined;
   if (passcode !== undefined) {
-    if (ownerKey === undefined ? isFromRotation(passcode) : !isOwn(passcode)) return { kind: 'replaced' };
+    if (ownerKey === undefined ? isFromRotation(passcode) : !isOwn(passcode)) {
+      const waiting =
+        (await pendingStartOver(at).catch(ignoreFleetFailure)) ??
+        (await pendingReplacement(at, passcode, events, isOwn));
+      return { kind: 'replaced', ...waiting };
+    }
     const guesses = countGuesses(at.listed, status, events);
     if (!status.locked && guesses.guessesLeft > 0)
       return { kind: 'passcode', guesses, isLow: 2 * guesses.guessesLeft <= passcode.core.policy.guesses };
@@ -98,4 +107,20 @@ async function accessIn(
     spare: methods.find((method) => method !== PASSCODE && method !== SECRETS),
     hasSecrets: methods.includes(SECRETS),
   };
+}
+
+/** Finds this device's `store` with `replace`, while that is announced. */
+async function pendingReplacement(
+  { client, fleet, pendingStore }: Account,
+  inForce: Registration,
+  events: readonly SeenEvent[],
+  isOwn: (registration: Registration) => boolean,
+): Promise<StartOver | undefined> {
+  const { deposit } = await pendingStore.load(client.slot(PASSCODE));
+  const next = deposit && parseRegistration(deposit.registration, fleet);
+  if (next === undefined || !isOwn(next)) return undefined;
+  const own = events.filter(({ digest }) => digest === next.digest);
+  if (pendingAnnouncements(own, inForce.generation).length === 0) return undefined;
+  const announcedMs = Math.max(...own.flatMap(({ seen }) => seen.map(({ timeMs }) => timeMs)));
+  return { untilMs: announcedMs + 1000 * inForce.core.policy.coolingOffSeconds };
 }

@@ -3,6 +3,7 @@ import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#pro
 import { type Deposited, isAtMost, openKept, ownerOf, type Status } from '#protocol/client';
 import {
   ALL_METHODS,
+  isRemoval,
   KEY_HISTORY,
   PASSCODE,
   type Policy,
@@ -14,7 +15,7 @@ import { publicKeyOf } from '#protocol/statements';
 import { sleep } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
 import { forgetChange } from '../interrupted.ts';
-import { fleetForClosing, isRemoval } from '../move/tombstones.ts';
+import { fleetForClosing } from '../move/tombstones.ts';
 import { type Account, type BackupKey, keeps } from './account.ts';
 
 /** One slot of an account in one fleet. */
@@ -128,13 +129,17 @@ export async function withinLimits(
   deposit: (policy: Policy) => Promise<Deposited>,
 ): Promise<Deposited> {
   const done = await deposit(policy);
-  const { minSeconds, maxSeconds } = (done.kind === 'refused' && done.agreed?.evidence) || {};
-  if (typeof minSeconds !== 'number' || typeof maxSeconds !== 'number') return done;
-  const coolingOffSeconds = Math.min(
-    Math.max(policy.coolingOffSeconds, minSeconds),
-    Math.max(maxSeconds, DAY_SECONDS),
-  );
+  const coolingOffSeconds = allowedWait(policy, (done.kind === 'refused' && done.agreed?.evidence) || {});
   return coolingOffSeconds === policy.coolingOffSeconds ? done : deposit({ ...policy, coolingOffSeconds });
+}
+
+/** Returns the nearest waiting time within the limits that a refusal names. */
+export function allowedWait(
+  { coolingOffSeconds }: Policy,
+  { minSeconds, maxSeconds }: Readonly<Record<string, unknown>>,
+): number {
+  if (typeof minSeconds !== 'number' || typeof maxSeconds !== 'number') return coolingOffSeconds;
+  return Math.min(Math.max(coolingOffSeconds, minSeconds), Math.max(maxSeconds, DAY_SECONDS));
 }
 
 function copyWithinLimits(

@@ -133,7 +133,7 @@ export async function rotate(
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, generation });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
-    if (!(error instanceof HoldfastError)) throw error;
+    if (!(error instanceof HoldfastError) || (error.evidence['onHold'] && !resumed)) throw error;
     const message = `${error.message}. The old key may still have power, and the new passcode may be in force: repeat the rotation with the same passcode`;
     return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
   }
@@ -293,7 +293,7 @@ async function registerNewKey(
   const done = await withinLimits(policy, (allowed) =>
     client.deposit(PASSCODE, key, input, { ...options, policy: allowed }),
   );
-  if (done.kind === 'waiting')
+  if (done.kind === 'waiting' && !done.onHold)
     fail('cooling-off', 'somebody else is replacing this key', { secondsLeft: done.secondsLeft });
   // If another write came between, the next reading shows which one is in force.
   if (done.kind !== 'superseded') requireDeposited(done);

@@ -60,9 +60,9 @@ export type Deposited =
   | { readonly kind: 'superseded'; readonly generation: number }
   /**
    * The registration is announced, and the owner can object during this time. Then call again: it sends the
-   * same registration.
+   * same registration. With `onHold` nothing is announced or saved: the owner key approves no change for this time.
    */
-  | { readonly kind: 'waiting'; readonly secondsLeft: number }
+  | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
   | ({ readonly kind: 'refused' } & Refusals)
   /** The registration is saved. The next call finishes it. */
   | ({ readonly kind: 'unfinished' } & Refusals);

@@ -107,6 +107,8 @@ export interface PendingOperations {
   readonly begun?: Begun;
   /** Only in a record of its own for each account: what this device found after tokens were replaced. */
   readonly reconciled?: Reconciled;
+  /** Only in a record of its own for each account: from when this device can finish starting over. */
+  readonly untilMs?: number;
 }
 
 export interface Reconciled {

@@ -1,0 +1,205 @@
+/** "I forgot my PIN". test/account mixes these calls with all others, and vault-faults.test.ts cuts them short. */
+import './fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
+import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { KEY_HISTORY } from '../../src/protocol/registration/slot.ts';
+import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+
+const WEEK_MS = 7 * DAY_MS;
+const SEED = Uint8Array.of(1);
+const oldKey = generateKey();
+const key = generateKey();
+
+async function account(policy: VaultPolicy = {}) {
+  const fleet = new MemoryFleet({ coolingOff: { minSeconds: 0 } });
+  const old = await fleet.connect('dana', { policy });
+  await old.store(PIN, oldKey);
+  return { fleet, old, phone: await fleet.connect('dana') };
+}
+
+const backUp = (vault: Vault) =>
+  openHistory({ vault, key, storage: memoryStorage() }).backup([{ name: 'chat', data: SEED }]);
+const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
+const fails = (call: Promise<unknown>, code: string, evidence = {}) =>
+  expect(call).rejects.toMatchObject({ code, evidence });
+
+/** A device that cannot send this request during a change. By default it so holds the votes. */
+async function cutShort(
+  fleet: MemoryFleet,
+  change: (vault: Vault) => Promise<unknown>,
+  request = 'activate',
+): Promise<Vault> {
+  const { fetch } = fleet.optionsFor('dana');
+  let isCut = true;
+  const vault = await fleet.connect('dana', {
+    fetch: (url, init) =>
+      isCut && url.endsWith(request) ? Promise.reject(new TypeError('offline')) : fetch(url, init),
+  });
+  await fails(change(vault), 'no-quorum');
+  isCut = false;
+  return vault;
+}
+
+test('all works until the person finishes it, and then no earlier key has any power', async () => {
+  const { fleet, old, phone } = await account();
+  const { key: rotated } = await old.rotate(oldKey, '74835912');
+  const code = await old.addRecoveryCode(rotated);
+  await old.setSecret(rotated, 'seed', SEED);
+  await fails(phone.finishStartOver(NEW_PIN, key), 'not-allowed');
+  const untilMs = fleet.nowMs + WEEK_MS;
+  expect(await phone.startOver()).toEqual({ untilMs });
+  await fails(backUp(phone), 'cooling-off', { untilMs });
+
+  fleet.advance(2 * WEEK_MS);
+  expect([await phone.startOver(), await phone.account.resume()]).toEqual([{ untilMs }, []]);
+  await fails(phone.finishStartOver('123456', key), 'weak-passcode');
+  expect(await old.recoverWithCode(code)).toMatchObject({ key: rotated });
+
+  await phone.finishStartOver(NEW_PIN, key);
+  expect([await kindsIn(phone), await phone.pendingStartOver()]).toEqual([['passcode'], undefined]);
+  await fails(old.delete(rotated), 'not-allowed');
+  await fails(old.earlierKeys(rotated), 'not-allowed');
+  await fails(old.store(PIN, rotated, { replace: true }), 'cooling-off');
+  await phone.setSecret(key, 'seed', SEED);
+  expect(await phone.client.holds(KEY_HISTORY)).toBe('nothing');
+  await backUp(phone);
+});
+
+test.each<[string, (old: Vault, fleet: MemoryFleet) => Promise<unknown>]>([
+  ['cancels', (old) => old.cancel(oldKey)],
+  ['adds a secret', (old) => old.setSecret(oldKey, 'seed', SEED)],
+  ['holds the votes for a new passcode', (_, fleet) => cutShort(fleet, (vault) => vault.store(PIN, oldKey))],
+])('nothing is deleted if the owner %s', async (_, act) => {
+  const { fleet, old, phone } = await account();
+  await old.addRecoveryCode(oldKey);
+  await phone.startOver();
+  fleet.advance(WEEK_MS);
+  await act(old, fleet);
+  expect(await phone.pendingStartOver()).toBeUndefined();
+  await fails(phone.finishStartOver(NEW_PIN, key), 'cancelled');
+  expect(await kindsIn(old)).toContain('recovery-code');
+});
+
+test("a method with a short wait stays until the longest is over, also if the device's clock is ahead", async () => {
+  const { fleet, old } = await account();
+  await old.addContact(oldKey, 'Bob', { show: () => undefined, waitSeconds: 60 });
+  let aheadMs = 0;
+  const phone = await fleet.connect('dana', { clock: () => fleet.nowMs + aheadMs });
+  await phone.startOver();
+  fleet.advance(6 * DAY_MS);
+  for (aheadMs of [0, DAY_MS])
+    await fails(phone.finishStartOver(NEW_PIN, key), 'cooling-off', { secondsLeft: 86_400 });
+  expect(await kindsIn(old)).toEqual(['passcode', 'contacts']);
+});
+
+test('without a waiting time, announcing deletes nothing, and finishing only what was there then', async () => {
+  const { old, phone } = await account({ coolingOffSeconds: 0 });
+  for (const vault of [old, phone]) await vault.startOver();
+  expect(await old.checkKey(oldKey)).toBe('current');
+  await old.finishStartOver(NEW_PIN, key);
+  await fails(phone.finishStartOver(NEW_PIN, generateKey()), 'cancelled');
+});
+
+test('it empties a retiring fleet, where votes that the old key holds become worthless', async () => {
+  const { fleet } = await account();
+  const holder = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  fleet.replace();
+  const device = new Device(fleet, 'dana');
+  await (await device.connect()).startOver();
+  fleet.advance(WEEK_MS);
+  const phone = await device.connect();
+  await phone.finishStartOver(NEW_PIN, key);
+  await holder.account.resume();
+  expect([await phone.checkKey(key), await phone.residualAccess(key)]).toEqual(['current', []]);
+});
+
+test('it stores no key beside a method that the old key adds during the deletions', async () => {
+  const { fleet, old } = await account();
+  const { fetch } = fleet.optionsFor('dana');
+  const phone = await fleet.connect('dana', {
+    async fetch(url, init) {
+      if (url.endsWith('activate')) await old.addRecoveryCode(oldKey);
+      return fetch(url, init);
+    },
+  });
+  await phone.startOver();
+  fleet.advance(WEEK_MS);
+  await fails(phone.finishStartOver(NEW_PIN, key), 'cancelled');
+  expect(await phone.account.resume()).toEqual([]);
+});
+
+test('after `store` with `replace`, the old code says so, its key deletes nothing, and each key has its week', async () => {
+  const { fleet, old, phone } = await account();
+  const code = await old.addRecoveryCode(oldKey);
+  await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
+  await fails(backUp(phone), 'cooling-off', { untilMs: fleet.nowMs + WEEK_MS });
+  expect(await old.recoverWithCode(code)).not.toHaveProperty('replaced');
+  fleet.advance(WEEK_MS);
+  await phone.store(NEW_PIN, key, { replace: true });
+  expect(await old.recoverWithCode(code)).toMatchObject({ key: oldKey, replaced: true });
+  await fails(old.delete(oldKey), 'not-allowed');
+
+  const third = generateKey();
+  await phone.startOver();
+  fleet.advance(WEEK_MS);
+  await fails(phone.finishStartOver(PIN, third), 'cooling-off', { untilMs: fleet.nowMs + WEEK_MS });
+  fleet.advance(WEEK_MS);
+  await phone.finishStartOver(PIN, third);
+  expect(await phone.residualAccess(third)).toEqual([]);
+});
+
+test('a change that the nodes deny is not saved', async () => {
+  const { old } = await account();
+  await fails(old.store(NEW_PIN, oldKey, { policy: { coolingOffSeconds: 300 * 86_400 } }), 'not-allowed');
+  expect(await old.account.resume()).toEqual([]);
+});
+
+test('an announcement that too few nodes have got does not count, nor does the date of an earlier one', async () => {
+  const { fleet, old } = await account();
+  const { fetch } = fleet.optionsFor('dana');
+  let isDown = false;
+  const phone = await fleet.connect('dana', {
+    async fetch(url, init) {
+      if (isDown && url.endsWith('register')) fleet.stop(2, 3);
+      return fetch(url, init).finally(() => fleet.start(2, 3));
+    },
+  });
+  await phone.startOver();
+  await old.cancel(oldKey);
+  isDown = true;
+  await fails(phone.startOver(), 'no-quorum');
+  await fails(phone.finishStartOver(NEW_PIN, key), 'not-allowed');
+});
+
+test("a finish that is cut short can be repeated, keeps to the tenant's limits, and ends the device's other changes", async () => {
+  const fleet = new MemoryFleet({ coolingOff: { minSeconds: 14 * 86_400 } });
+  const policy = { coolingOffSeconds: 14 * 86_400 };
+  await (await fleet.connect('dana')).store(PIN, oldKey, { policy });
+  const phone = await cutShort(fleet, async (vault) => {
+    await fails(vault.store(PIN, generateKey(), { replace: true }), 'cooling-off');
+    await vault.startOver();
+    fleet.advance(2 * WEEK_MS);
+    await vault.finishStartOver(NEW_PIN, key);
+  });
+  expect(await phone.account.resume()).toEqual([]);
+  await phone.finishStartOver(NEW_PIN, key);
+  expect(await phone.recover(NEW_PIN)).toMatchObject({ key });
+});
+
+test('a backup gives no date for a replacement that the owner has cancelled', async () => {
+  const { old, phone } = await account();
+  await fails(phone.store(NEW_PIN, key, { replace: true }), 'cooling-off');
+  await old.cancel(oldKey);
+  await fails(backUp(phone), 'superseded');
+});
+
+test('`resume` drops a change on hold that is saved as announced, as release 0.6 left it', async () => {
+  const { fleet } = await account();
+  await cutShort(fleet, (vault) => vault.store(NEW_PIN, key, { replace: oldKey }));
+  const tablet = await cutShort(fleet, (vault) => vault.delete(oldKey), 'events');
+  fleet.advance(DAY_MS);
+  expect(await tablet.account.resume()).toMatchObject([{ outcome: { kind: 'refused' } }]);
+  expect(await tablet.checkKey(oldKey)).toBe('current');
+});
