@@ -39,6 +39,8 @@ export const placeOf = (user: string, method: RecoveryMethodId): SlotAddress => 
 export interface Network {
   /** After these the connection is lost. */
   requestsLeft: number;
+  /** Whether the last of them loses its reply. */
+  losesReply?: boolean;
   tamper?: ((answer: Envelope, site: number) => Envelope) | undefined;
 }
 
@@ -73,6 +75,7 @@ function fetchFrom({ first: nodes }: SparedFleet, user: string, network: Network
       accessToken: new Secret(user),
     };
     const answer = await performerOf(nodes.service(site))(ACCEPTS_WITHDRAWALS, operation, body, caller);
+    if (network.losesReply && network.requestsLeft <= 0) throw new TypeError('fetch failed');
     return new Response(encodeText(envelope, network.tamper?.(answer, site) ?? answer));
   };
 }
