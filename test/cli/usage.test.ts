@@ -100,7 +100,7 @@ it.each([
   'delete',
 ])('%s can print JSON, also for errors', async (command) => {
   const listed = (await holdfast(command, '--help')).out.split(/^Commands:$/m)[1] ?? '';
-  const subcommands = [...listed.matchAll(/^ {2}(\w+)/gm)].filter(([, name]) => name !== 'help');
+  const subcommands = [...listed.matchAll(/^ {2}([\w-]+)/gm)].filter(([, name]) => name !== 'help');
   const all = subcommands.length === 0 ? [command] : subcommands.map(([, name]) => `${command} ${name}`);
   for (const one of all) expect((await holdfast(...one.split(' '), '--help')).out, one).toContain('--json');
 });

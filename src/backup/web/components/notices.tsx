@@ -27,19 +27,19 @@ export function Notices() {
   if (waitSeconds !== undefined) return advice('info', strings.begun(waitSeconds));
   const isUsedUp = guessesLeft === 0;
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
+  const { others: waiting, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
   // Starting over has announced one deletion for each method that the account has.
-  const isOwn = ({ method }: (typeof status.waiting)[number], i: number): boolean =>
+  const isOwn = ({ method }: (typeof waiting)[number], i: number): boolean =>
     startOver !== undefined &&
     (recoveryCode || method.kind !== 'recovery-code') &&
-    status.waiting.findIndex((change) => change.method === method) === i;
+    waiting.findIndex((change) => change.method === method) === i;
   const startOverNotice = ({ untilMs }: StartOver) => {
     const stop = link(texts.change.object.action, 'change/object');
     return untilMs > now()
       ? advice('info', strings.begun(Math.ceil((untilMs - now()) / 1000)), stop)
       : advice('warn', texts.anew.due, link(texts.next, 'anew'), stop);
   };
-  const waiting = status.waiting.filter((change, i) => !isOwn(change, i));
-  const { others, secondsLeft } = splitAnnounced(waiting, ownRequest.read(session), now());
+  const others = waiting.filter((change, i) => !isOwn(change, i));
   const isRecovery = others.every(({ method }) => method.kind === 'contacts');
   const makeCode = !retiring && link(strings.makeCode, 'change/code');
   return (

@@ -407,6 +407,12 @@ extension SnapshotInfo: FromJSON {
 
 extension SnapshotStatus: FromJSON {}
 
+extension StartOver: FromJSON {
+  init(json: JSON) throws {
+    untilMs = try json["untilMs"].decoded()
+  }
+}
+
 extension Usage: FromJSON {
   init(json: JSON) throws {
     keyId = try json["keyId"].decoded()

@@ -188,7 +188,7 @@ public struct Damage: Sendable, Equatable {
 public struct Deletion: Sendable, Equatable {
   public var kind: MethodKind
   public var fleet: String
-  /// Set if the deletion is announced. Call again after this time.
+  /// Set if the deletion must wait. Call again after this time.
   public var secondsLeft: Int?
 
   public init(kind: MethodKind, fleet: String, secondsLeft: Int? = nil) {
@@ -715,6 +715,16 @@ public enum SnapshotStatus: String, Sendable, CaseIterable {
   case untrusted
   case damaged
   case missing
+}
+
+/// A new beginning of the account, which this device has announced.
+public struct StartOver: Sendable, Equatable {
+  /// Until then the owner can object, in milliseconds since 1970.
+  public var untilMs: Int
+
+  public init(untilMs: Int) {
+    self.untilMs = untilMs
+  }
 }
 
 /// What a storage holds.

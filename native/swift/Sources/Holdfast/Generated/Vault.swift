@@ -47,6 +47,28 @@ extension Vault {
     try await Bridge.shared.run(call)
   }
 
+  /// Announces that the account starts over with a new key. It deletes nothing yet.
+  public func startOver() async throws -> StartOver {
+    let call = Call(method: "vault.startOver", target: handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Asks whether this device's `startOver` is still announced.
+  public func pendingStartOver() async throws -> StartOver? {
+    let call = Call(method: "vault.pendingStartOver", target: handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Deletes the old key, and stores this one. Have the person confirm first. If it throws, repeat it.
+  ///
+  /// - Parameters:
+  ///   - about: What an attacker knows of the person, such as the name.
+  public func finishStartOver(passcode: String, key: BackupKey, about: [String]? = nil) async throws {
+    var call = Call(method: "vault.finishStartOver", target: handle)
+    call.arguments = ["passcode": passcode, "key": key, "about": about]
+    try await Bridge.shared.run(call)
+  }
+
   /// Prepares `recover` while the person types, so that it needs one request less.
   ///
   /// - Parameters:

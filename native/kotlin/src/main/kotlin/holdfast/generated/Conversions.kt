@@ -294,6 +294,8 @@ internal fun JsonElement.asSnapshotInfo() = SnapshotInfo(
 
 internal fun JsonElement.asSnapshotStatus() = SnapshotStatus.entries.first { it.value == asString() }
 
+internal fun JsonElement.asStartOver() = StartOver(untilMs = this["untilMs"].asLong())
+
 internal fun JsonElement.asUsage() = Usage(
     keyId = this["keyId"].asString(),
     bytes = this["bytes"].asLong(),

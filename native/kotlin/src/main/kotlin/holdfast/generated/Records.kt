@@ -93,7 +93,7 @@ public data class Damage(public val snapshot: String, public val item: String? =
 public data class Deletion(
     public val kind: MethodKind,
     public val fleet: String,
-    /** Set if the deletion is announced. Call again after this time. */
+    /** Set if the deletion must wait. Call again after this time. */
     public val secondsLeft: Long? = null,
 )
 
@@ -269,6 +269,12 @@ public data class SnapshotInfo(
     public val device: String? = null,
     /** The snapshot that it continues. */
     public val parent: String? = null,
+)
+
+/** A new beginning of the account, which this device has announced. */
+public data class StartOver(
+    /** Until then the owner can object, in milliseconds since 1970. */
+    public val untilMs: Long,
 )
 
 /** What a storage holds. */

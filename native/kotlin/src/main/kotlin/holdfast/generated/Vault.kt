@@ -52,6 +52,25 @@ public class Vault internal constructor(
         ) {}
     }
 
+    /** Announces that the account starts over with a new key. It deletes nothing yet. */
+    public suspend fun startOver(): StartOver {
+        return remote.call("vault.startOver") { it.asStartOver() }
+    }
+
+    /** Asks whether this device's `startOver` is still announced. */
+    public suspend fun pendingStartOver(): StartOver? {
+        return remote.call("vault.pendingStartOver") { it.orNull()?.asStartOver() }
+    }
+
+    /**
+     * Deletes the old key, and stores this one. Have the person confirm first. If it throws, repeat it.
+     *
+     * @param about What an attacker knows of the person, such as the name.
+     */
+    public suspend fun finishStartOver(passcode: String, key: BackupKey, about: List<String>? = null) {
+        remote.call("vault.finishStartOver", "passcode" to passcode, "key" to key, "about" to about) {}
+    }
+
     /**
      * Prepares `recover` while the person types, so that it needs one request less.
      *
