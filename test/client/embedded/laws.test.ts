@@ -25,6 +25,7 @@ function fits(type: Type, json: Json): boolean {
       (name) => name in fields && fits(fields[name]!.type, members[name]),
     );
   if (type.kind === 'optional') return json === undefined || fits(type.of, json);
+  if (type.kind === 'nullable') return json === null || fits(type.of, json);
   if ('of' in type) return Object.values(json).every((item) => fits(type.of, item));
   if (type.kind === 'record') return hasFields(type.fields, json);
   if (type.kind === 'union')
