@@ -10,7 +10,6 @@ import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
 import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
-import { whileOpening } from './lineage/restored-items.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
@@ -31,6 +30,7 @@ import type {
   SnapshotInfo,
   Usage,
 } from './types.ts';
+import { whileOpening } from './unmarked/index.ts';
 
 /**
  * The snapshots of one person's data in one storage. Any calls may run at once, on any devices. Each can throw

@@ -2,7 +2,6 @@
 import { fail } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';
-import { RestoredItems } from './lineage/restored-items.ts';
 import { free } from './memory.ts';
 import { isContentOf, readChunks } from './read-chunks.ts';
 import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';
@@ -16,6 +15,7 @@ import type {
   Restored,
   SnapshotInfo,
 } from './types.ts';
+import { RestoredItems } from './unmarked/index.ts';
 
 /** Options of `Snapshot.restore`. */
 export interface RestoreOptions extends HistoryCallOptions {

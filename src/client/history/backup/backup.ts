@@ -5,9 +5,9 @@ import { isCheckDue } from '../check-progress.ts';
 import { isObjectId } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { isLockedOut, requireCurrentKey } from '../key-check.ts';
-import { isBeingRestored } from '../lineage/restored-items.ts';
 import type { Session } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
+import { UnmarkedRules } from '../unmarked/index.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { collect, withFilesOfFolders } from './items.ts';
 import { type Published, publish } from './publish.ts';
@@ -23,9 +23,7 @@ export async function backUp(
 ): Promise<BackedUp> {
   if (!Array.isArray(replaces) || !replaces.every(isObjectId))
     fail('malformed', '"replaces" must be a list of ids of snapshots');
-  // What a restore brings from now on is not among the items, although nobody has deleted it.
-  const restored = (await session.setup.activity.read()).sources.filter(({ isNew }) => isNew);
-  const beingRestored = restored.filter(isBeingRestored);
+  const unmarked = new UnmarkedRules(session, (await session.setup.activity.read()).sources);
   const keyChecked = await requireCurrentKey(session);
   const lockedOut = keyChecked && (await isLockedOut(session));
   let items = await collect(given, session.setup.format);
@@ -36,7 +34,7 @@ export async function backUp(
   for (let tries = 0; tries < TRIES; tries += 1) {
     const atStart = await readCurrentCatalogue(session);
     const checkpoints = new Checkpoints(session, atStart);
-    const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()));
+    const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), unmarked);
     if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder)) {
       const { size } = items;
       items = await collect(withFilesOfFolders(items, reusable.lastCopies()), session.setup.format);
@@ -49,7 +47,7 @@ export async function backUp(
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
       const published = await session.withRetries(() =>
-        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, restored, beingRestored }),
+        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, unmarked }),
       );
       if (published === undefined) continue;
       await checkpoints.discard();

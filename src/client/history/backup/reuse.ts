@@ -1,16 +1,14 @@
 /** Finds what a backup need not read or upload, because the storage has it. */
 import { type Catalogue, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
-import type { Source } from '../device-state.ts';
 import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { readSources } from '../lineage/continuation.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
+import type { Base, UnmarkedRules } from '../unmarked/index.ts';
 import { sparsePacks } from './compaction.ts';
-import { type Base, findLastCopies } from './last-copies.ts';
 
 /** If checkpoints name this much of a pack, the rest is taken for padding. */
 const KNOWN_PART = 7 / 8;
@@ -47,11 +45,12 @@ export async function findReusable(
   session: Session,
   catalogue: Catalogue,
   unfinished: Manifest,
+  unmarked: UnmarkedRules,
 ): Promise<Reusable> {
   const { keys, inventory } = catalogue;
   const reader = new ManifestReader(session, catalogue, () => true);
-  const sources = await readSources(session.setup, catalogue);
-  const bases = await readBases(session, catalogue, reader, sources);
+  const sources = await unmarked.sourcesIn(catalogue);
+  const bases = await readBases(session, catalogue, reader, sources.ids);
   const tables = bases.flatMap(({ manifest }) => tablesOf(manifest));
   const named = new Set(tables.flatMap(({ packs }) => packs));
   const others = loosePacks(catalogue, named);
@@ -98,7 +97,7 @@ export async function findReusable(
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
     lastCopies() {
       // It takes memory for each restored item, and most backups can read all items.
-      lastCopies ??= findLastCopies(bases, sources, session.setup.hasState);
+      lastCopies ??= sources.lastCopiesIn(bases);
       return lastCopies;
     },
   };
@@ -109,14 +108,14 @@ async function readBases(
   session: Session,
   catalogue: Catalogue,
   reader: ManifestReader,
-  sources: readonly Source[],
+  sources: readonly string[],
 ): Promise<BaseWithParts[]> {
   const { own } = await session.setup.state.read();
   const bases: BaseWithParts[] = [];
   for (const entry of catalogue.entries) {
     const { id, status, record } = entry;
     const isOwn = record?.digest === own;
-    const isSource = isOwn || sources.some((source) => source.id === id);
+    const isSource = isOwn || sources.includes(id);
     if (status !== 'ok' || !(bases.length === 0 || isSource || id === catalogue.ancestry.defaultId)) continue;
     const manifest = await reader.read(entry, true).catch(unlessDamaged);
     if (manifest === undefined) continue;

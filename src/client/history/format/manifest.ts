@@ -41,6 +41,10 @@ export const chunkBytesOf = (inPlace: boolean): number => (inPlace ? SMALL_CHUNK
 
 export const rowsOf = ({ bytes, inPlace }: StoredItem): number => Math.ceil(bytes / chunkBytesOf(inPlace));
 
+export function sizeOf({ items }: Manifest): { readonly items: number; readonly bytes: number } {
+  return { items: items.size, bytes: [...items.values()].reduce((sum, { bytes }) => sum + bytes, 0) };
+}
+
 /** @param from begins with the chunk that has this byte */
 export function* chunksOf({ chunks }: Manifest, item: StoredItem, from = 0): Generator<ItemChunk> {
   const size = chunkBytesOf(item.inPlace);

@@ -1,7 +1,15 @@
 /** A device's list of sources: the snapshots whose items it has had or awaits (docs/spec/history.md, "Lineage"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
+import {
+  elementsIn,
+  type Ranges,
+  rangesOf,
+  subsetOf,
+  supersetOf,
+  unionOf,
+  without,
+} from '../lineage/ranges.ts';
 
 /** What is forgotten beyond these makes a rival, and loses nothing. */
 export const LIMITS = { ranges: 2000, sources: 8 };

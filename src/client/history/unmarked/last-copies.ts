@@ -1,7 +1,7 @@
 /** Chooses the copy that an unreadable item keeps (docs/spec/history.md, "Unreadable items"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { itemsOfSource } from '../lineage/sources.ts';
+import { itemsOfSource } from './sources.ts';
 
 /** A snapshot whose manifest a backup has read. */
 export interface Base {

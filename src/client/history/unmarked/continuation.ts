@@ -3,8 +3,8 @@ import type { Catalogue, Entry } from '../catalogue.ts';
 import type { Activity, Source } from '../device-state.ts';
 import { foldersOf, type Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
+import { hasHalfOf } from '../lineage/ancestry.ts';
 import type { Setup } from '../session.ts';
-import { hasHalfOf } from './ancestry.ts';
 import { type Difference, differenceOf } from './difference.ts';
 import { doubtfulCopiesOf, itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
 import {
