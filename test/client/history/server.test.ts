@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { memoryStorage, testStorage } from '../../../src/client/history/index.ts';
 import { type HistoryHandler, historyHandler } from '../../../src/client/history/server/index.ts';
@@ -111,6 +111,20 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     await history.backup(photos(7, MIB).slice(2));
     expect((await history.prune({ keep: 1 })).freedBytes).toBeGreaterThan(2 * MIB);
     await history.backup(photos(8, MIB).slice(2));
+  });
+
+  it('lists a full folder once for a request, however many uploads it refuses', async () => {
+    const sent = vi.spyOn(globalThis, 'fetch');
+    onTestFinished(() => sent.mockRestore());
+    const puts = Array.from({ length: 20 }, (_, at) => ({
+      operation: 'put',
+      name: `packs/${at}`,
+      bytes: 3 * MIB,
+    }));
+    for (const count of [1, 2]) {
+      expect((await (await ask('jo', ...puts)).json()).urls.filter(Boolean)).toHaveLength(2);
+      expect(sent.mock.calls.filter(([url]) => String(url).includes('list-type'))).toHaveLength(count);
+    }
   });
 
   it('is called at most ten times in a night', async () => {

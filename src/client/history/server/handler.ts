@@ -46,6 +46,7 @@ export interface HistoryHandler {
 
   /**
    * Deletes all that a user has stored, with earlier versions. End the user's logins ten minutes before.
+   * Nothing undoes it, so call it only once the vault's deletion is done, and never for a login alone.
    * @param user the user's id
    * @throws as `usedBytes`. It may then be called again.
    */
@@ -90,15 +91,28 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
     return `${folder}/`;
   }
 
+  /** @returns the puts for which the quota has no room */
+  async function reserve(user: string, requests: readonly SigningRequest[]): Promise<SigningRequest[]> {
+    const prefix = prefixOf(user);
+    const puts = requests.filter(({ operation }) => operation === 'put');
+    if (puts.length === 0) return [];
+    const quota = typeof quotaBytes === 'function' ? checkQuota(await quotaBytes(user)) : quotaBytes;
+    if (!Number.isFinite(quota)) return [];
+    const uploads = puts.map((put) => ({
+      put,
+      key: prefix + put.name,
+      size: put.bytes ?? 0,
+      limitBytes: put.freesSpace ? quota * RESERVE_FACTOR : quota,
+    }));
+    return (await quotas.reserve(prefix, uploads)).map(({ put }) => put);
+  }
+
   async function sign(user: string, request: SigningRequest): Promise<string> {
     const { operation, name, bytes = 0, sha256, continuationToken } = request;
     const prefix = prefixOf(user);
     const key = prefix + name;
     if (operation === 'list') return bucket.presign('GET', '', listQuery(key, continuationToken));
     if (operation !== 'put') return bucket.presign(operation.toUpperCase(), key);
-    const quota = typeof quotaBytes === 'function' ? checkQuota(await quotaBytes(user)) : quotaBytes;
-    const limit = request.freesSpace ? quota * RESERVE_FACTOR : quota;
-    if (Number.isFinite(quota) && !(await quotas.reserve(prefix, key, bytes, limit))) return '';
     return bucket.presign(
       'PUT',
       key,
@@ -116,7 +130,10 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
       try {
         if (Date.now() - versioning.atMs > URL_LIFETIME_MS)
           versioning = { isOn: await bucket.isVersioned(), atMs: Date.now() };
-        const urls = await Promise.all(requests.map((wanted) => sign(user, wanted)));
+        const refused = await reserve(user, requests);
+        const urls = await Promise.all(
+          requests.map(async (wanted) => (refused.includes(wanted) ? '' : sign(user, wanted))),
+        );
         return respond(200, { urls, versioned: versioning.isOn, prefix: prefixOf(user) });
       } catch (error) {
         if (!isRetryable(error)) throw error;

@@ -19,6 +19,23 @@ interface Account {
 
 const charged = (bytes: number): number => bytes && Math.max(bytes, OBJECT_BYTES_MIN);
 
+interface Upload {
+  readonly key: string;
+  readonly size: number;
+  readonly limitBytes: number;
+}
+
+/** Counts the upload if it fits. */
+function admit({ storedBytes, markersLeft, signed }: Account, { key, size, limitBytes }: Upload): boolean {
+  // The URL of an earlier request for this name stays valid.
+  const bytes = Math.max(charged(size), signed.get(key)?.bytes ?? 0);
+  let total = storedBytes + bytes;
+  for (const [name, put] of signed) if (name !== key) total += put.bytes;
+  const fits = bytes === 0 ? signed.size < markersLeft : total <= limitBytes;
+  if (fits) signed.set(key, { bytes, atMs: Date.now() });
+  return fits;
+}
+
 export class Quotas {
   readonly #bucket: Bucket;
   /** By prefix, in the order of their last count. */
@@ -28,23 +45,15 @@ export class Quotas {
     this.#bucket = bucket;
   }
 
-  /** @returns whether the object fits */
-  reserve(prefix: string, key: string, size: number, limitBytes: number): Promise<boolean> {
+  /** Lists the folder at most once. @returns the uploads that do not fit */
+  reserve<U extends Upload>(prefix: string, uploads: readonly U[]): Promise<U[]> {
     return inTurn(`quota of ${prefix}`, async () => {
-      let account = this.#accounts.get(prefix);
-      // The URL of an earlier request for this name stays valid.
-      const bytes = Math.max(charged(size), account?.signed.get(key)?.bytes ?? 0);
-      const fits = ({ storedBytes, markersLeft, signed }: Account): boolean => {
-        if (bytes === 0) return signed.size < markersLeft;
-        let total = storedBytes + bytes;
-        for (const [name, put] of signed) if (name !== key) total += put.bytes;
-        return total <= limitBytes;
-      };
-      if (account === undefined || Date.now() - account.countedAtMs > RECOUNT_MS || !fits(account))
-        account = await this.#count(prefix);
-      if (!fits(account)) return false;
-      account.signed.set(key, { bytes, atMs: Date.now() });
-      return true;
+      const known = this.#accounts.get(prefix);
+      const isFresh = known !== undefined && Date.now() - known.countedAtMs <= RECOUNT_MS;
+      const left = isFresh ? uploads.filter((upload) => !admit(known, upload)) : uploads;
+      if (left.length === 0) return [];
+      const account = await this.#count(prefix);
+      return left.filter((upload) => !admit(account, upload));
     });
   }
 
