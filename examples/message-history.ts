@@ -64,27 +64,41 @@ async function connectHistory(): Promise<History> {
 function open(): DatabaseSync {
   const database = new DatabaseSync(databaseFile);
   database.exec('CREATE TABLE IF NOT EXISTS messages (id INTEGER PRIMARY KEY, text TEXT NOT NULL)');
+  database.exec('CREATE TABLE IF NOT EXISTS marks (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)');
+  database.exec('PRAGMA secure_delete = ON');
   return database;
 }
 
-/** Backs up a consistent copy, never the file that the app writes to. */
+/** Makes a consistent copy with a new mark. @returns its marks, which tell what snapshots it has grown from */
+async function copyDatabase(copy: string): Promise<string[]> {
+  const database = open();
+  database.exec('INSERT INTO marks (mark) VALUES (hex(randomblob(12)))');
+  await backup(database, copy);
+  database.close();
+  const copied = new DatabaseSync(copy);
+  if (copied.prepare('PRAGMA quick_check').get()?.['quick_check'] !== 'ok')
+    throw new Error('The database is corrupt');
+  const rows = copied.prepare('SELECT mark FROM marks ORDER BY id').all();
+  copied.close();
+  return rows.map(({ mark }) => String(mark));
+}
+
+/** Backs up a copy, never the file that the app writes to. */
 async function backUp(): Promise<void> {
   const history = await connectHistory();
   const copy = join(device, 'copy.db');
-  const database = open();
-  await backup(database, copy);
-  database.close();
-  const { keyChecked, missing, isDefault, lockedOut, skipped, checkDue } = await history.backup(
+  const marks = await copyDatabase(copy);
+  const { keyChecked, missing, rivals, lockedOut, skipped, checkDue } = await history.backup(
     [fileItem('history.db', copy, { inPlace: true })],
-    { skipUnreadable: true },
+    { marks, skipUnreadable: true },
   );
   rmSync(copy);
   if (!keyChecked) process.stderr.write('No fleet answered, so the key may have been replaced\n');
   if (missing.length > 0) process.stderr.write('The storage has lost earlier backups\n');
-  if (!isDefault) process.stderr.write('Another backup has messages that this device lacks\n');
+  if (rivals.length > 0) process.stderr.write('Another backup has messages that this device lacks\n');
   if (lockedOut) process.stderr.write('Your passcode is locked: choose a new one\n');
   for (const { name, why } of skipped) process.stderr.write(`${name} was not backed up: ${why}\n`);
-  await history.prune({ keep: 7 });
+  await history.prune({ keep: 7, keepDays: 30 });
   if (checkDue) await history.check();
 }
 

@@ -14,13 +14,21 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
   return { key, reminder: nextReminder(nowMs) };
 }
 
-/** Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos. */
-export async function backUp(history: History, database: Uint8Array, photos: ReadonlyMap<string, Blob>) {
+/**
+ * Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos.
+ * @param marks those in this copy of the database, to which the app has just added one
+ */
+export async function backUp(
+  history: History,
+  database: Uint8Array,
+  photos: ReadonlyMap<string, Blob>,
+  marks: readonly string[],
+) {
   const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
   for (const [id, photo] of photos)
     items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
-  const result = await history.backup(items, { skipUnreadable: true });
-  await history.prune({ keep: 7 });
+  const result = await history.backup(items, { marks, skipUnreadable: true });
+  await history.prune({ keep: 7, keepDays: 30 });
   return result;
 }
 

@@ -12,3 +12,6 @@ export const sample = <T>(byDefault: readonly T[], others: readonly T[]): T[] =>
   ...byDefault,
   ...(isLong ? others : []),
 ];
+
+/** How many cases a generated test tries. */
+export const runs = (byDefault: number, long: number): number => (isLong ? long : byDefault);

@@ -130,8 +130,25 @@ function methodOf(owner: Owner, name: string, { doc, params, result, creates }: 
   return documented(doc, block(head, body), tags);
 }
 
+/** New parameters stand before the trailing lambda, where an older app may pass that lambda by its position. */
+function earlierOverloadsOf(name: string, { params, result }: Method<Target>): string[] {
+  const earlier = Object.entries(params).filter(([, { type }]) => !('isAdded' in type));
+  if (earlier.length === Object.keys(params).length) return [];
+  const parameters = earlier.map(([param, { type }]) => `${param}: ${typeName(type)}`);
+  const args = Object.entries(params).map(([param, { type }]) => ('isAdded' in type ? 'null' : param));
+  // A literal null would fit the first new parameter as well as the lambda.
+  const withNull = parameters.with(-1, `${earlier.at(-1)?.[0]}: Nothing?`);
+  return [parameters, withNull].map((list) => {
+    const head = withList(`public suspend fun ${name}`, list, `: ${typeName(result)}`);
+    return documented('Takes the parameters of release 0.6.', block(head, withList(`return ${name}`, args)));
+  });
+}
+
 const methodsOf = (owner: Owner): string[] =>
-  Object.entries(API[owner]).map(([name, method]) => methodOf(owner, name, method));
+  Object.entries(API[owner]).flatMap(([name, method]) => [
+    methodOf(owner, name, method),
+    ...earlierOverloadsOf(name, method),
+  ]);
 
 function classOf(owner: Owner, doc: string, ...properties: string[]): string {
   const isCloseable = METHODS.some(({ creates }) => creates === owner);

@@ -164,7 +164,7 @@ describe('a program that uses the client package', () => {
   ])('runs the samples of docs/integrate/history.md on %s', async (_, engine, args) => {
     const cwd = mkdtempSync(join(project, 'history-'));
     const { stdout } = await run(engine, [...args, '../nodenext/history.js'], { cwd });
-    expect(JSON.parse(stdout)).toEqual([{ keyChecked: true, missing: [] }, [], 45_000, 'a cat', 'a dog']);
+    expect(JSON.parse(stdout)).toEqual([{ keyChecked: true, missing: [] }, [], 8192, 'a cat', 'a dog']);
   });
 
   it('runs the wallet, the messenger and the samples of docs/integrate/sdk-extras.md, with no fleet', async () => {

@@ -2,7 +2,7 @@
 import { fail, idToBytes, Secret } from '#protocol/base';
 import { mapConcurrently } from './concurrency.ts';
 import { union } from './device-state.ts';
-import { type Opened, RECORD, readDocument } from './documents.ts';
+import { alwaysCached, type Opened, RECORD, readDocument } from './documents.ts';
 import { Epoch, Keyring, keyIdOf, sequenceOf } from './format/epoch.ts';
 import type { SnapshotRecord } from './format/record.ts';
 import { Inventory } from './inventory.ts';
@@ -39,6 +39,8 @@ export interface Catalogue {
   /** The highest of a snapshot under the current key, also of a deleted one. */
   readonly sequence: number;
   isBelowFloor(id: string): boolean;
+  /** Whether this call takes a snapshot's record and manifest from the cache. No other gives way to such a snapshot. */
+  isCached(id: string): boolean;
 }
 
 export const missingIn = ({ entries }: Catalogue): string[] =>
@@ -69,7 +71,7 @@ export async function readCurrentCatalogue(session: Session, known?: Inventory):
 }
 
 async function readOnce(session: Session, known: Inventory | undefined): Promise<Catalogue> {
-  const { state, keys: given } = session.setup;
+  const { state, keys: given, trustsCache } = session.setup;
   const { seen } = await state.read();
   const records = await session.list('snapshots');
   const manifests = await session.list('manifests');
@@ -81,12 +83,13 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   );
 
   const ownIds = listed.filter((id) => given.current.hasMade(id));
-  const own = await mapConcurrently(ownIds, (id) => readEntry(session, given, records, id));
+  const own = await readOwnEntries(session, records, ownIds, floorNames);
   const { keys, mayBeReplaced } = await collectKeys(session, own, keyIds);
   const floors = floorNames.filter((name) => keys.epochOf(name)?.floorAt(subjectOf(name)) === name);
   const [floor] = keys.newestFirst(floors.map(subjectOf));
   const isBelowFloor = (id: string): boolean => floor !== undefined && keys.isBefore(id, floor);
   const expectedRivals = rivalsOfNewest(own);
+  const isCached = (id: string): boolean => trustsCache && isBelowFloor(id) && !expectedRivals.includes(id);
   const isTombstone = (name: string): boolean => {
     const id = subjectOf(name);
     // Attack: with an earlier key, a thief has the owner's prune delete a rival.
@@ -101,7 +104,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   const ownById = new Map(own.map((entry) => [entry.id, entry]));
   const found = await mapConcurrently(
     ids,
-    async (id) => ownById.get(id) ?? readEntry(session, keys, records, id),
+    async (id) => ownById.get(id) ?? readEntry(session, keys, records, id, isCached(id)),
   );
   const isGone = ({ id, status }: Entry): boolean =>
     tombstones.has(id) ||
@@ -135,7 +138,29 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
     expectedRivals,
     sequence,
     isBelowFloor,
+    isCached,
   };
+}
+
+/** Reads those above the floor first, because they name the rivals below it. */
+async function readOwnEntries(
+  session: Session,
+  records: Listing,
+  ids: readonly string[],
+  markers: readonly string[],
+): Promise<Entry[]> {
+  const { keys, trustsCache } = session.setup;
+  const floors = markers.filter((name) => keys.current.floorAt(subjectOf(name)) === name).map(subjectOf);
+  const isOld = (id: string): boolean => floors.some((floor) => id < floor);
+  const newer = await mapConcurrently(
+    ids.filter((id) => !isOld(id)),
+    (id) => readEntry(session, keys, records, id, false),
+  );
+  const rivals = rivalsOfNewest(newer);
+  const older = await mapConcurrently(ids.filter(isOld), (id) =>
+    readEntry(session, keys, records, id, trustsCache && !rivals.includes(id)),
+  );
+  return [...older, ...newer];
 }
 
 /** @param own the entries under the current key */
@@ -147,9 +172,15 @@ function rivalsOfNewest(own: readonly Entry[]): string[] {
   return (lineages[0]?.rivals ?? []).filter((id) => !continued.has(id));
 }
 
-async function readEntry(session: Session, keys: Keyring, records: Listing, id: string): Promise<Entry> {
+async function readEntry(
+  session: Session,
+  keys: Keyring,
+  records: Listing,
+  id: string,
+  isCached: boolean,
+): Promise<Entry> {
   try {
-    const record = await readDocument(session, keys, RECORD, records, id);
+    const record = await readDocument(session, keys, alwaysCached(RECORD), records, id, isCached);
     return record === undefined ? { id, status: 'missing' } : { id, status: 'ok', record };
   } catch (error) {
     return unlessDamaged(error) ?? { id, status: 'damaged' };
@@ -223,7 +254,7 @@ export function sweepCache(
   hasManifest: (id: string) => boolean,
 ): Promise<void> {
   return setup.cache.keepOnly((kind, id) => {
-    if (kind === 'manifests') return hasManifest(id);
+    if (kind === 'manifests' || kind === 'snapshots') return hasManifest(id);
     if (kind === 'packs') return catalogue.inventory.packs.has(id);
     return kind === 'indexes' ? isRecent(catalogue, id) : sequenceOf(id) === nextSequence(catalogue);
   });

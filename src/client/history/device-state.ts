@@ -16,7 +16,7 @@ export interface Remembered {
   readonly foreign: readonly string[];
 }
 
-/** A snapshot whose data this device has had. */
+/** A snapshot whose data this device has had, for the rules without marks. */
 export interface Source {
   readonly id: string;
   /** The items that it has restored. Absent for a snapshot of its own. */
@@ -39,11 +39,20 @@ export interface Source {
   readonly isAfterRestores?: boolean;
 }
 
+/** A restore of a snapshot with marks. */
+export interface Restore {
+  readonly id: string;
+  /** The items that it has not brought. */
+  readonly pending: Ranges;
+}
+
 /** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
 export interface Activity {
   /** Its random name, or empty before its first backup. */
   readonly device: string;
   readonly sources: readonly Source[];
+  /** The latest first. */
+  readonly restores?: readonly Restore[];
   /** Packs of unfinished backups that its last, failed backup did not need. */
   readonly abandoned: readonly string[];
   /** Whether a backup that compacts packs has begun, and none has finished since. */
@@ -73,6 +82,7 @@ const activity: v.Schema<Activity> = v.object({
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),
+  restores: v.exactOptional(v.array(v.object({ id: v.string(), pending: v.array(v.int(0)) }))),
   abandoned: texts,
   isCompacting: v.boolean(),
 });

@@ -30,6 +30,9 @@ export const CHECKPOINT = {
   cachedFromBytes: 0,
 } as const;
 
+/** For the many snapshots that only `keepDays` keeps. A night would otherwise download them all. */
+export const alwaysCached = <T>(kind: Kind<T>): Kind<T> => ({ ...kind, cachedFromBytes: 0 });
+
 export interface Opened<T> {
   readonly content: T;
   /** The keyed hash of the stored bytes. Unlike their tag, it also binds somebody who has the key. */

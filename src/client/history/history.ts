@@ -10,6 +10,7 @@ import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
 import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
+import { markOf } from './lineage/marks.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
@@ -38,14 +39,15 @@ import { whileOpening } from './unmarked/index.ts';
  */
 export interface History {
   /**
-   * Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut.
+   * Makes a snapshot, and uploads only what the storage lacks. It resumes a backup that was cut, and waits for one
+   * that this process is running.
    * @param items all that the snapshot is to hold, also what has not changed
-   * @param options what to skip and to replace; a signal, and progress
+   * @param options the marks, what to skip and to replace; a signal, and progress
    * @returns the snapshot's id, and what the person should be warned of
    * @throws `superseded` if the key was replaced; `not-found` if the vault has none; `malformed` or `too-large`
-   *   for the items; errors of their `data`; `disk-full` for a quota
+   *   for the items; errors of their `data`; `disk-full` for a quota; `not-allowed` if the last mark is not new
    * @example
-   * const { keyChecked } = await history.backup([{ name: 'messages.db', data: bytes, inPlace: true }]);
+   * const backUp = (marks: string[]) => history.backup([{ name: 'messages.db', data: bytes, inPlace: true }], { marks });
    */
   backup(items: Iterable<Item> | AsyncIterable<Item>, options?: BackupOptions): Promise<BackedUp>;
 
@@ -80,12 +82,13 @@ export interface History {
   check(options?: CheckOptions): Promise<Checked>;
 
   /**
-   * Removes each snapshot that a later one continues, if there are `keep` undamaged ones after it under the current key.
+   * Removes each snapshot that a later one continues, if there are `keep` undamaged ones after it under the current key,
+   * and `keepDays` does not keep it.
    * @param options how many to keep; a signal, and progress
    * @returns what it removed
    * @throws `superseded` and `not-found` as `backup`; `malformed` unless `keep` is at least 1
    * @example
-   * await history.prune({ keep: 7 });
+   * await history.prune({ keep: 7, keepDays: 30 });
    */
   prune(options: PruneOptions): Promise<Pruned>;
 
@@ -161,8 +164,8 @@ function setupsOf(options: HistoryOptions): Record<'writing' | 'reading', Setup>
     clock: options.clock ?? systemClock,
   };
   return {
-    writing: { ...common, ...openState(state, stateName, false) },
-    reading: { ...common, ...openState(state, stateName, true) },
+    writing: { ...common, trustsCache: true, ...openState(state, stateName, false) },
+    reading: { ...common, trustsCache: false, ...openState(state, stateName, true) },
   };
 }
 
@@ -184,6 +187,7 @@ async function openSnapshot(
     manifest,
     describeEntry(catalogue, entry),
     rivals.map((rival) => describeEntry(catalogue, rival)),
+    markOf(entry) !== undefined,
   );
 }
 
@@ -202,7 +206,7 @@ export function openHistory(options: HistoryOptions): History {
     return new Session(setup, call);
   };
   return {
-    backup: async (items, call) => backUp(await begin(writing, call), items, call),
+    backup: async (items, call = {}) => backUp(new Session(writing, call), items, call),
     check: async (call) => check(await begin(reading, call), call),
     prune: async (call) => prune(await begin(writing, call), call),
     usage: async (call) => usage(await begin(reading, call)),

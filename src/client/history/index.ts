@@ -21,6 +21,7 @@ export type {
   CheckOptions,
   Damage,
   FailedItem,
+  GoneItem,
   HistoryCallOptions,
   HistoryOptions,
   HistoryProgress,

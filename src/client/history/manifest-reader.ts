@@ -1,7 +1,7 @@
 /** Reads the manifests of either format for one call. */
 import { concatBytes, fail, HoldfastError } from '#protocol/base';
 import type { Catalogue, Entry } from './catalogue.ts';
-import { MANIFEST, readDocument } from './documents.ts';
+import { alwaysCached, MANIFEST, readDocument } from './documents.ts';
 import type { ChunkTable } from './format/chunk-table.ts';
 import {
   chunksOf,
@@ -78,7 +78,8 @@ export class ManifestReader {
   }
 
   #open(listing: Listing, id: string) {
-    return readDocument(this.#session, this.#catalogue.keys, MANIFEST, listing, id, this.#mayUseCache(id));
+    const kind = this.#catalogue.isCached(id) ? alwaysCached(MANIFEST) : MANIFEST;
+    return readDocument(this.#session, this.#catalogue.keys, kind, listing, id, this.#mayUseCache(id));
   }
 
   async #rootOf({ id, status, record }: Entry): Promise<Root> {

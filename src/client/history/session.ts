@@ -32,6 +32,8 @@ export interface Setup {
   readonly device: string | undefined;
   readonly format: 1 | 2;
   readonly cache: Cache;
+  /** Whether the snapshots of earlier days may be read from it. A listing or a check must see their damage. */
+  readonly trustsCache: boolean;
   readonly retryDelaysMs: readonly number[];
   readonly clock: () => number;
 }

@@ -33,7 +33,7 @@ export interface HistoryOptions {
   readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
-  /** Gives the time with which snapshots are labelled. Nothing depends on it. */
+  /** Gives the time with which snapshots are labelled. Only `keepDays` depends on it. */
   readonly clock?: () => number;
 }
 
@@ -98,6 +98,13 @@ export interface SnapshotOptions extends HistoryCallOptions {
 
 /** Options of `History.backup`. */
 export interface BackupOptions extends HistoryCallOptions {
+  /**
+   * All marks in the data, the oldest first. Before each backup, the app adds a random one of 16 to 64 characters.
+   * They tell which snapshots the data has grown from. Without them, the SDK must judge that by the contents.
+   */
+  readonly marks?: readonly string[];
+  /** Uploads everything anew, so that the snapshot shares no pack with deleted data. Such a backup does not resume. */
+  readonly repack?: boolean;
   /** An item that cannot be read keeps its last copy, and does not fail the backup. */
   readonly skipUnreadable?: boolean;
   /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire, unless an item was skipped. */
@@ -120,7 +127,9 @@ export interface CheckOptions extends SnapshotOptions {
 export interface PruneOptions extends HistoryCallOptions {
   /** How many of the newest snapshots stay. */
   readonly keep: number;
-  /** How many older ones stay because nothing continues them: by default the largest 10. The default always stays. */
+  /** Also keeps the last snapshot of each of the last so many days that have one. By default 0. */
+  readonly keepDays?: number;
+  /** How many older ones stay because nothing continues them: by default all with marks, and the largest 10 others. */
   readonly keepRivals?: number;
   /** Also deletes what unfinished backups have uploaded, to make room. They then begin again. */
   readonly dropUnfinished?: boolean;
@@ -160,7 +169,11 @@ export interface BackedUp {
   readonly isDefault: boolean;
   /** The last snapshots of other lines, which it does not continue. */
   readonly rivals: readonly SnapshotInfo[];
-  /** The items that could not be read. */
+  /** With `marks`: what its parent had, and it lacks. */
+  readonly gone?: readonly GoneItem[];
+  /** With `marks`: the ids of the rivals that are from before a large loss. Name them in `replaces` to confirm it. */
+  readonly held?: readonly string[];
+  /** The items that could not be read, or that a restore has yet to bring. */
   readonly skipped: readonly SkippedItem[];
   /** The passcode is locked, and there is no other recovery method. Only a device with the key can mend that. */
   readonly lockedOut: boolean;
@@ -171,6 +184,15 @@ export interface BackedUp {
   /** Earlier snapshots that the storage lost or hides. */
   readonly missing: readonly string[];
   readonly uploadedBytes: number;
+}
+
+/** An item that has vanished or shrunk. */
+export interface GoneItem {
+  readonly name: string;
+  /** How many it has lost. */
+  readonly bytes: number;
+  /** False if it has only shrunk. */
+  readonly isAbsent: boolean;
 }
 
 /** An item that cannot be restored. */

@@ -1,5 +1,6 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
+import { knownAsNew } from '../history/backup/single-use.ts';
 import type { FileSystem } from '../history/files/file-system.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
 import { foldersOf } from '../history/format/manifest.ts';
@@ -49,7 +50,7 @@ export interface FileHistory extends Omit<History, 'backup'> {
   /**
    * Makes a snapshot, as `History.backup` does.
    * @param items all that the snapshot is to hold, also what has not changed
-   * @param options what to skip and to replace; a signal, and progress
+   * @param options the marks, what to skip and to replace; a signal, and progress
    * @returns the snapshot's id, and what the person should be warned of
    * @throws as `History.backup`
    */
@@ -72,7 +73,7 @@ async function backUp(
   options: BackupOptions,
 ): Promise<BackedUp> {
   const list = new FileList(files, options);
-  const result = await history.backup(list.itemsOf(items), options);
+  const result = await history.backup(knownAsNew(list.itemsOf(items)), options);
   return { ...result, skipped: [...result.skipped, ...list.misnamed] };
 }
 

@@ -1,4 +1,4 @@
-/** What a device awaits beside failed calls, running backups and prunes (docs/spec/history.md, "Awaited items"). */
+/** What a device awaits beside failed calls, running backups and prunes (docs/reference/history-without-marks.md, "Awaited items"). */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';

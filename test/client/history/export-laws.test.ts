@@ -1,10 +1,11 @@
 /**
- * Generated days of several phones on which nobody deletes anything (docs/spec/history.md, "Unused items").
+ * Generated days of several phones on which nobody deletes anything (docs/reference/history-without-marks.md, "Unused items").
  * The law: no export of another snapshot lets a prune remove a message or photo that was ever backed up.
  */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
+import { runs } from '../../sweep.ts';
 import { type Given, noise, photo, restored, Site } from './site.ts';
 
 const PAGE_BYTES = 8192;
@@ -113,6 +114,6 @@ it('keeps all that was backed up, whatever the phones export', { timeout: 300_00
     expect(await household.lost()).toEqual([]);
     exportsAfterOwnPrune += household.exportsAfterOwnPrune;
   });
-  await fc.assert(law, { seed: 81, numRuns: 100 });
-  expect(exportsAfterOwnPrune).toBeGreaterThan(20);
+  await fc.assert(law, { seed: 81, numRuns: runs(25, 100) });
+  expect(exportsAfterOwnPrune).toBeGreaterThan(runs(5, 20));
 });

@@ -2,6 +2,7 @@
  * What is restored is what was there: files that change or vanish, and the recipes for databases.
  * @needs sqlcipher
  */
+import '../fast-signatures.ts';
 import { execFileSync, spawn } from 'node:child_process';
 import { copyFileSync, existsSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,9 +11,10 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
 import type { HistoryProgress } from '../../../src/client/history/index.ts';
 import { fileItem, restoreToFolder } from '../../../src/client/history/node/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { end } from '../../end.ts';
 import { importPage, newFolder } from './samples.ts';
-import { contentOf, digestOf, MIB, noise, photos, Site } from './site.ts';
+import { contentOf, digestOf, KEY, MIB, noise, photos, Site } from './site.ts';
 
 const CREATE = 'PRAGMA journal_mode=WAL; CREATE TABLE messages (text);';
 const insert = (count: number): string =>
@@ -82,31 +84,42 @@ it("SQLite's recipe has what is in the log, and a restore reports another log", 
 });
 
 it.runIf(existsSync('/usr/bin/sqlcipher'))(
-  "SQLCipher's recipe uploads only changed pages, and has the key",
+  "SQLCipher's recipe uploads only changed pages, and the vault has the key",
   async () => {
-    const { sqlcipherItems } = await importPage('history-databases');
+    const { copySqlcipher, keepDatabaseKey, databaseKeyOf } = await importPage('history-databases');
     const { path, phone } = withFile();
     const unlock = (key: Uint8Array) => `PRAGMA key="x'${Buffer.from(key).toString('hex')}'";`;
     const shell = spawn('sqlcipher', ['-bail', path]);
     onTestFinished(() => end(shell));
     const lines = createInterface(shell.stdout)[Symbol.asyncIterator]();
-    const exec = async (sql: string): Promise<void> => {
+    const run = async (sql: string): Promise<string[]> => {
       shell.stdin.write(`${sql}\nSELECT 'done';\n`);
-      for (let line = await lines.next(); line.value !== 'done'; line = await lines.next())
+      const rows: string[] = [];
+      for (let line = await lines.next(); line.value !== 'done'; line = await lines.next()) {
         expect(line.done).toBe(false);
+        rows.push(line.value!);
+      }
+      return rows;
     };
+    const fleet = new MemoryFleet();
+    const vault = await fleet.connect('dana');
+    await vault.store('83120465', KEY);
     const key = noise('key', 32);
+    await keepDatabaseKey(vault, KEY, key);
     const uploads: number[] = [];
     for (const sql of [unlock(key) + CREATE + insert(5000), insert(20)]) {
-      await exec(sql);
-      uploads.push((await phone.backup(await sqlcipherItems(exec, path, `${path}.copy`, key))).uploadedBytes);
+      await run(sql);
+      const marks = await copySqlcipher(run, path, `${path}.copy`);
+      expect(marks).toHaveLength(uploads.length + 1);
+      const item = fileItem('messages.db', `${path}.copy`, { inPlace: true, compress: false });
+      uploads.push((await phone.backup([item], { marks })).uploadedBytes);
     }
     expect(uploads[1]).toBeLessThan(uploads[0]! / 10);
 
     const to = newFolder();
     const snapshot = await phone.open();
-    await restoreToFolder(snapshot, to, { only: ({ name }) => name !== 'messages.key' });
-    const input = `${unlock(await snapshot.read('messages.key'))} SELECT count(*) FROM messages;`;
+    await restoreToFolder(snapshot, to);
+    const input = `${unlock(await databaseKeyOf(await fleet.connect('dana'), KEY))} SELECT count(*) FROM messages;`;
     expect(String(execFileSync('sqlcipher', [join(to, 'messages.db')], { input }))).toContain('5020');
   },
 );

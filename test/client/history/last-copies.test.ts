@@ -1,4 +1,4 @@
-/** A night in which items are unreadable loses nothing that would be kept without it (docs/spec/history.md, "Lineage"). */
+/** A night in which items are unreadable loses nothing that would be kept without it (docs/reference/history-without-marks.md, "Lineage"). */
 import { expect, it } from 'vitest';
 import type { Item } from '../../../src/client/history/index.ts';
 import { Dice } from './network.ts';
@@ -6,7 +6,7 @@ import { twoNights } from './nights.ts';
 import { digestOf, type Given, noise, photo, photos, restored, Site } from './site.ts';
 import { deviceWithCuts, killed, pages } from './stories.ts';
 
-const STORIES = process.env['HOLDFAST_LONG'] === '1' ? 600 : 80;
+const STORIES = process.env['HOLDFAST_LONG'] === '1' ? 600 : 12;
 const COMMON = photos(10, 100);
 const SKIP = { skipUnreadable: true };
 

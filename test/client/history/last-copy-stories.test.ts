@@ -1,4 +1,4 @@
-/** Which copy an unreadable item keeps, and when that copy is in doubt (docs/spec/history.md, "Unreadable items"). */
+/** Which copy an unreadable item keeps, and when that copy is in doubt (docs/reference/history-without-marks.md, "Unreadable items"). */
 import { describe, expect, it } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { type History, type Item, openHistory } from '../../../src/client/history/index.ts';

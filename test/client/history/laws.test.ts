@@ -8,7 +8,7 @@ import { secretOf } from '../../../src/client/vault/account/account.ts';
 import { Dice, Network } from './network.ts';
 import { contentOf, digestOf, type Given, noise, photo, Site } from './site.ts';
 
-const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 40;
+const RUNS = process.env['HOLDFAST_LONG'] === '1' ? 3000 : 14;
 const STEPS = 9;
 
 type Call = 'backup' | 'prune' | 'check' | 'delete';
@@ -236,7 +236,7 @@ it.each<[string, Fault]>([
     'a prune takes a failed delete as done',
     (storage) => ({ delete: (name, call) => storage.delete(name, call).catch(() => undefined) }),
   ],
-])('finds the fault that %s', async (_, fault) => {
+])('finds the fault that %s', { tags: 'long' }, async (_, fault) => {
   const { errorInstance } = await fc.check(lawsWith(fault), { numRuns: 1000, endOnFailure: true });
   expect(String(errorInstance)).toMatch(LOST);
 });

@@ -1,5 +1,5 @@
 /**
- * Generated restores on a phone that loses files, by docs/spec/history.md, "Awaited items". The laws: the next backup and prune
+ * Generated restores on a phone that loses files, by docs/reference/history-without-marks.md, "Awaited items". The laws: the next backup and prune
  * keep every awaited item that is gone. If none is gone, that backup continues the last one.
  */
 import { buffer } from 'node:stream/consumers';
@@ -15,6 +15,7 @@ import {
   unionOf,
   without,
 } from '../../../src/client/history/lineage/ranges.ts';
+import { runs } from '../../sweep.ts';
 import { twoNights } from './nights.ts';
 import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';
 
@@ -200,8 +201,8 @@ it('keeps the awaited items that are gone, and otherwise makes no rival', { time
     else if (!isPruned) expect(night).toMatchObject({ isDefault: true, rivals: 0 });
     if (gone.length > 0) seen[awaited.length > 0 ? 'kept' : 'deleted']++;
   });
-  await fc.assert(law, { seed: SEED, numRuns: 300 });
-  expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(30);
+  await fc.assert(law, { seed: SEED, numRuns: runs(100, 300) });
+  expect(Math.min(seen.kept, seen.deleted)).toBeGreaterThan(runs(10, 30));
 });
 
 it('keeps them also if the restores run while a backup uploads', { timeout: 120_000 }, async () => {
@@ -220,8 +221,8 @@ it('keeps them also if the restores run while a backup uploads', { timeout: 120_
     expect((await phone.nights()).kept).toEqual(expect.arrayContaining(awaited));
     if (awaited.length > 0) stories++;
   });
-  await fc.assert(law, { seed: SEED, numRuns: 100 });
-  expect(stories).toBeGreaterThan(15);
+  await fc.assert(law, { seed: SEED, numRuns: runs(40, 100) });
+  expect(stories).toBeGreaterThan(runs(6, 15));
 });
 
 const WHOLE: Restore = { snapshot: 0, chosen: NAMES, resumes: 'never', cutAt: undefined, isKilled: false };

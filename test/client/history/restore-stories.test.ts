@@ -1,4 +1,4 @@
-/** Stories in which a restore does not become the device's data, or displaces it (docs/spec/history.md, "Lineage"). */
+/** Stories in which a restore does not become the device's data, or displaces it (docs/reference/history-without-marks.md, "Lineage"). */
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
 import { restoreFiles } from '../../../src/client/history/files/restore-files.ts';

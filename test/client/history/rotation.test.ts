@@ -175,7 +175,7 @@ it('a late answer of the fleet does not undo the news of a rotation', async () =
   const checkKey: Site['vault']['checkKey'] = async (key) => {
     const answer = await site.vault.checkKey(key);
     site.keys.unshift(NEW_KEY);
-    await expect(other.backup([])).rejects.toMatchObject(SUPERSEDED);
+    await expect(other.prune({ keep: 1 })).rejects.toMatchObject(SUPERSEDED);
     return answer;
   };
   await expect(site.device({ state, vault: { ...site.vault, checkKey } }).backup([])).rejects.toMatchObject(

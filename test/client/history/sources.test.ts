@@ -1,4 +1,4 @@
-/** Which data a device takes for its own after damage, cut backups and restores (docs/spec/history.md, "Lineage"). */
+/** Which data a device takes for its own after damage, cut backups and restores (docs/reference/history-without-marks.md, "Lineage"). */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';

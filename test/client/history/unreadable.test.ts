@@ -1,5 +1,6 @@
-/** A backup that skips an item gives up no copy of it (docs/spec/history.md, "Lineage"). */
-import { describe, expect, it } from 'vitest';
+/** A backup that skips an item gives up no copy of it (docs/reference/history-without-marks.md, "Lineage"). */
+import { describe, expect, it, vi } from 'vitest';
+import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import type { History, Item } from '../../../src/client/history/index.ts';
 import { twoNights } from './nights.ts';
 import { absent, photo, photos, restored, Site } from './site.ts';
@@ -75,9 +76,13 @@ describe('a photo that a new phone has never had stays awaited', () => {
 
   it('for a slow backup, if another one overtakes it and takes the photo by its version', async () => {
     const site = new Site();
-    const history = site.device();
+    const state = memoryTexts();
+    const history = site.device({ state });
     await awaitPhoto(site, history);
-    const data = () => history.backup([day(2), ...COMMON, absent(X)]).then(() => day(2).data);
+    // Only another process can overtake it, and that has modules of its own.
+    vi.resetModules();
+    const other = new (await import('./site.ts')).Site().device({ state, storage: site.storage });
+    const data = () => other.backup([day(2), ...COMMON, absent(X)]).then(() => day(2).data);
     await history.backup([{ ...day(2), data }, ...COMMON]);
     await history.prune({ keep: 1 });
     expect(await isKept(site, X)).toBe(true);

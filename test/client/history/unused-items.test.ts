@@ -1,5 +1,5 @@
 /**
- * An app may fetch another snapshot's items only to show or export them (docs/spec/history.md, "Lineage").
+ * An app may fetch another snapshot's items only to show or export them (docs/reference/history-without-marks.md, "Lineage").
  * The law: if most of the items that the device has gained miss its backup, later prunes keep them all.
  */
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';

@@ -1,17 +1,21 @@
 /** A generated year of one person's phones, whose app is the sample of docs/integrate/history.md. */
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import type { BackedUp, History, HistoryStorage } from '../../../src/client/history/index.ts';
 import { fail } from '../../../src/protocol/base/errors.ts';
+import { runs } from '../../sweep.ts';
+import { DAY_MS, idsOf } from './marked.ts';
 import { Dice } from './network.ts';
 import { importPage, newFolder } from './samples.ts';
 import { digestOf, noise, restored, Site } from './site.ts';
 
 const SEEDS = process.env['HOLDFAST_LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];
-/** The person cleans up before the manual's bound of ten is reached. */
-const RIVALS_MAX = 7;
+/** The short run has each mishap once, and outlasts the days that are kept. */
+const DAYS = runs(48, 364);
+const DAYS_BETWEEN_MISHAPS = runs(4, 9);
+const KEPT_DAYS = 30;
 
 function query(path: string, sql: string): string[] {
   using database = new DatabaseSync(path);
@@ -73,7 +77,11 @@ class Year {
   readonly #app: Awaited<ReturnType<typeof importPage>>;
   /** What the person has backed up, and not deleted. */
   readonly #owed = new Map<string, string>();
-  #phone = new Phone(false);
+  /** The id of each day's last snapshot. */
+  readonly #lastOfDays = new Map<number, string>();
+  readonly #mishaps: (() => Promise<void>)[] = [];
+  #day = 0;
+  #phone = new Phone(true);
   #leftOn: Phone | undefined;
   #quotaBytes = Number.POSITIVE_INFINITY;
   /** Nothing has happened that could excuse a backup that is not the default. */
@@ -87,28 +95,103 @@ class Year {
 
   async live(day: number): Promise<void> {
     const dice = this.#dice;
-    if (day > 20 && dice.oneIn(30)) await this.#replacePhone();
-    else if (this.#phone.restoreStage !== 'done' && dice.oneIn(9)) await this.#restore();
+    this.#day = day;
+    vi.setSystemTime(day * DAY_MS);
+    if (day % DAYS_BETWEEN_MISHAPS === 0) await this.#mishap();
+    else if (this.#phone.restoreStage !== 'done' && dice.oneIn(2)) await this.#restore(true);
     this.#use(day);
-    if (day % 90 === 45) await this.#fillQuota(day);
-    if (dice.oneIn(8)) this.#leftOn = undefined;
+    if (dice.oneIn(5)) this.#leftOn = undefined;
     if (this.#leftOn !== undefined) {
       if (dice.oneIn(3)) this.#leftOn.add('message', `late ${day}`);
-      if ((await this.#backUp(this.#leftOn)).isDefault) this.#isOrdinary = false;
+      await this.#backUp(this.#leftOn);
     }
-    if (dice.oneIn(12)) await this.#unlessCut('backup cut', this.#backUp(this.#phone, dice.below(70)));
+    if (dice.oneIn(8)) await this.#unlessCut('backup cut', this.#backUp(this.#phone, dice.below(70)));
     else await this.#night();
-    if (day % 28 === 0) await this.#expectNothingLost(day);
+    if (day % 12 === 0 || day === DAYS) await this.#expectNothingLost(day);
   }
 
-  async #night(): Promise<void> {
-    const { isDefault, rivals } = await this.#backUp(this.#phone);
-    expect(isDefault || !this.#isOrdinary, 'an ordinary backup is the default').toBe(true);
-    if (!isDefault) this.events.add('rival');
-    for (const { id } of rivals.slice(RIVALS_MAX)) {
-      for (const [name] of await this.#contentOf(id)) this.#owed.delete(name);
-      await this.#historyOf(this.#phone).delete({ id });
+  async #mishap(): Promise<void> {
+    if (this.#phone.restoreStage !== 'done') await this.#restore(false);
+    if (this.#mishaps.length === 0)
+      this.#mishaps.push(
+        () => this.#replacePhone('lost'),
+        () => this.#replacePhone('left on'),
+        () => this.#transfer('without state'),
+        () => this.#transfer('with state'),
+        () => this.#emptyDatabase(),
+        () => this.#corruptDatabase(),
+        () => this.#rollBack(),
+        () => this.#losePhotos(),
+        () => this.#fillQuota(this.#day),
+      );
+    await this.#mishaps.splice(this.#dice.below(this.#mishaps.length), 1)[0]!();
+  }
+
+  async #night(): Promise<BackedUp> {
+    const result = await this.#backUp(this.#phone);
+    expect(result.isDefault || !this.#isOrdinary, `the default of day ${this.#day}`).toBe(true);
+    if (result.rivals.length > 0) this.events.add('rival');
+    this.#lastOfDays.set(this.#day, result.id);
+    return result;
+  }
+
+  async #transfer(how: 'with state' | 'without state'): Promise<void> {
+    const former = this.#phone;
+    this.#phone = Object.assign(new Phone(former.listsFolder), { restoreStage: 'done' as const });
+    for (const part of how === 'with state' ? ['data', 'state'] : ['data'])
+      cpSync(join(former.home, part), join(this.#phone.home, part), { recursive: true });
+    this.#leftOn = how === 'with state' ? undefined : former;
+    await this.#night();
+  }
+
+  /** A faulty migration, and then hourly backups. Only the earlier days have the messages. */
+  async #emptyDatabase(): Promise<void> {
+    const lost = query(this.#phone.database, "DELETE FROM rows WHERE kind = 'message' RETURNING name");
+    const owed = lost.filter((name) => this.#owed.has(name));
+    for (const name of lost) this.#forget(name);
+    for (let hour = 1; hour <= 8; hour += 1) await this.#night();
+    const found = await this.#contentsOf(await this.#site.device().list());
+    expect(owed.filter((name) => !found.has(`${name},`))).toEqual([]);
+  }
+
+  async #corruptDatabase(): Promise<void> {
+    const { database } = this.#phone;
+    const whole = readFileSync(database);
+    const [root] = query(database, "SELECT rootpage AS name FROM sqlite_schema WHERE name = 'rows'");
+    writeFileSync(database, Buffer.from(whole).fill(0, (Number(root) - 1) * 4096, Number(root) * 4096));
+    await expect(this.#backUp(this.#phone)).rejects.toThrow(/corrupt|malformed/);
+    writeFileSync(database, whole);
+  }
+
+  async #rollBack(): Promise<void> {
+    await this.#night();
+    const earlier = readFileSync(this.#phone.database);
+    this.#phone.add('message', `rolled back ${this.#day}`);
+    const { id } = await this.#night();
+    writeFileSync(this.#phone.database, earlier);
+    expect(await this.#night()).toMatchObject({
+      isDefault: true,
+      rivals: expect.arrayContaining([expect.objectContaining({ id })]),
+    });
+  }
+
+  async #losePhotos(): Promise<void> {
+    const phone = this.#phone;
+    for (const name of [`${this.#day}a.jpg`, `${this.#day}b.jpg`]) {
+      phone.add('photo', name);
+      phone.write(name, noise(name, 3000));
     }
+    await this.#night();
+    const names = phone.photos();
+    for (const name of names) rmSync(phone.pathOf(name), { force: true });
+    const { gone = [], skipped } = await this.#night();
+    expect((phone.listsFolder ? gone : skipped).map(({ name }) => name).sort()).toEqual(
+      names.map((name) => `media/${name}`).sort(),
+    );
+  }
+
+  #forget(name: string): void {
+    for (const names of [this.#owed, this.#phone.unsaved, this.#leftOn?.unsaved]) names?.delete(name);
   }
 
   #use(day: number): void {
@@ -125,7 +208,6 @@ class Year {
     if (dice.oneIn(10)) {
       phone.write(photo, noise(`edit ${day}`, 3000));
       this.#owed.delete(`media/${photo}`);
-      this.events.add('file changed');
       return;
     }
     const deletes = dice.oneIn(10);
@@ -133,58 +215,60 @@ class Year {
     else if (dice.oneIn(10) && !phone.listsFolder) {
       rmSync(phone.pathOf(photo));
       phone.unsaved.delete(`media/${photo}`);
-      this.events.add('file vanished');
     }
   }
 
   #delete(photo: string): void {
     query(this.#phone.database, `DELETE FROM rows WHERE name = '${photo}'`);
     rmSync(this.#phone.pathOf(photo));
-    for (const names of [this.#owed, this.#phone.unsaved]) names.delete(`media/${photo}`);
+    this.#forget(`media/${photo}`);
   }
 
-  async #replacePhone(): Promise<void> {
-    const isLost = this.#dice.oneIn(2);
-    this.events.add(isLost ? 'lost' : 'left on');
-    this.#leftOn = isLost ? undefined : this.#phone;
-    if (isLost) this.#site.keys.unshift(digestOf(this.#site.keys[0]!));
+  async #replacePhone(former: 'lost' | 'left on'): Promise<void> {
+    this.#leftOn = former === 'lost' ? undefined : this.#phone;
+    if (former === 'lost') this.#site.keys.unshift(digestOf(this.#site.keys[0]!));
     this.#phone = new Phone(this.#dice.oneIn(2));
     this.#isOrdinary = false;
-    if (this.#dice.oneIn(2)) await this.#restore();
-    else this.events.add('restore put off');
+    if (this.#dice.oneIn(2)) await this.#night();
+    await this.#restore(true);
   }
 
-  async #restore(): Promise<void> {
+  async #restore(isCut: boolean): Promise<void> {
     const phone = this.#phone;
     const isFirst = phone.restoreStage === 'put off';
-    const isCut = this.#dice.oneIn(2);
+    const snapshots = this.#site.names('snapshots/').length;
     if (isFirst) phone.wipe();
-    phone.restoreStage = 'cut';
-    const history = this.#historyOf(phone, isCut ? 15 + this.#dice.below(30) : undefined);
+    const history = this.#historyOf(phone, isCut ? snapshots + 8 + this.#dice.below(12) : undefined);
     const finish = ({ failed }: { failed: unknown[] }): void => {
       phone.restoreStage = 'done';
       if (isFirst) expect(failed).toEqual([]);
-      this.#isOrdinary = isFirst;
     };
     await this.#unlessCut('restore cut', this.#app.restore(history, phone.home).then(finish));
+    if (!existsSync(phone.database)) return;
+    this.#isOrdinary = true;
+    if (phone.restoreStage === 'put off') phone.restoreStage = 'cut';
+    await this.#night();
   }
 
   async #fillQuota(day: number): Promise<void> {
-    await this.#historyOf(this.#phone).prune({ keep: 1 });
+    await this.#night();
     this.#quotaBytes = this.#site.bytes() + 2_400_000;
     this.#phone.add('photo', 'video');
     this.#phone.write('video', noise(day, 4_500_000));
     await expect(this.#backUp(this.#phone)).rejects.toMatchObject({ code: 'disk-full' });
     this.#quotaBytes = this.#site.bytes();
     this.#delete('video');
-    await this.#backUp(this.#phone);
+    await this.#night();
     this.#quotaBytes = Number.POSITIVE_INFINITY;
   }
 
   async #backUp(phone: Phone, requestsMax?: number): Promise<BackedUp> {
+    // Even a backup that is cut may become the day's last.
+    if (phone === this.#phone) this.#lastOfDays.delete(this.#day);
     using database = new DatabaseSync(phone.database);
     await this.#app.copySqlite(database, join(phone.home, 'copy.db'));
     const result = await this.#app.backUp(this.#historyOf(phone, requestsMax), phone.home, phone.photos());
+    if (result.pruneOrCheckError) throw result.pruneOrCheckError;
     expect(result.missing).toEqual([]);
     for (const [name, digest] of phone.unsaved) this.#owed.set(name, digest);
     phone.unsaved.clear();
@@ -223,17 +307,26 @@ class Year {
     return [...messages, ...Object.entries(await restored(snapshot))];
   }
 
+  async #contentsOf(snapshots: readonly { id: string }[]): Promise<Set<string>> {
+    return new Set((await Promise.all(snapshots.map(({ id }) => this.#contentOf(id)))).flat().map(String));
+  }
+
   /** Looks only where a restore leads the person: in the default, and in the rivals that it names. */
   async #expectNothingLost(day: number): Promise<void> {
     const { info, rivals } = await this.#site.device().open();
-    const contents = await Promise.all([info, ...rivals].map(({ id }) => this.#contentOf(id)));
-    const found = new Set(contents.flat().map(String));
+    const found = await this.#contentsOf([info, ...rivals]);
+    const listed = idsOf(await this.#site.device().list());
+    expect(
+      [...this.#lastOfDays].filter(([made, id]) => made > day - KEPT_DAYS && !listed.includes(id)),
+    ).toEqual([]);
     expect(
       [...this.#owed].filter((owed) => !found.has(String(owed))),
       `lost by day ${day}`,
     ).toEqual([]);
   }
 }
+
+afterEach(() => void vi.useRealTimers());
 
 it.each(SEEDS)(
   'nothing that was backed up and not deleted is ever lost: seed %i',
@@ -243,17 +336,7 @@ it.each(SEEDS)(
       ...(await importPage('history')),
       ...(await importPage('history-databases')),
     });
-    for (let day = 1; day <= 364; day += 1) await year.live(day);
-    if (seed === 1)
-      expect([...year.events].sort()).toEqual([
-        'backup cut',
-        'file changed',
-        'file vanished',
-        'left on',
-        'lost',
-        'restore cut',
-        'restore put off',
-        'rival',
-      ]);
+    for (let day = 1; day <= DAYS; day += 1) await year.live(day);
+    expect([...year.events]).toEqual(expect.arrayContaining(['backup cut', 'restore cut', 'rival']));
   },
 );

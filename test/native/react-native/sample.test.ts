@@ -40,7 +40,9 @@ it('restores on a new phone what the old one has backed up', async () => {
   const before = { data: newFolder() };
   const after = { data: newFolder() };
   writeData(before, 1);
-  await app.backUp(await unlock(), `${before.data}/messages.db`, `${before.data}/media`);
+  await app.backUp(await unlock(), `${before.data}/messages.db`, `${before.data}/media`, [
+    crypto.randomUUID(),
+  ]);
   await app.restore(await unlock(), `file://${after.data}/`);
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });

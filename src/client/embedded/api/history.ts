@@ -4,6 +4,7 @@ import type { SnapshotInfo } from '../../history/types.ts';
 import type { FileHistory } from '../../mobile/file-history.ts';
 import { withProgress } from '../progress.ts';
 import {
+  added,
   boolean,
   callback,
   enumOf,
@@ -84,6 +85,14 @@ export const historyMethods = {
       ],
       skipUnreadable: [optional(boolean), 'A file that cannot be read keeps its last copy.'],
       replaces: [optional(list(string)), 'Rivals that the person has agreed to give up.'],
+      marks: [
+        added(list(string)),
+        'All marks in the copy of the database, the oldest first. The last one is new.',
+      ],
+      repack: [
+        added(boolean),
+        'Uploads everything anew, to share no pack with deleted data. It does not resume.',
+      ],
       onProgress,
     },
     result: record('BackedUp', 'The result of a backup.', {
@@ -102,6 +111,22 @@ export const historyMethods = {
       keyChecked: [boolean, 'If false, no fleet answered, and the key may have been replaced.'],
       missing: [list(string), 'Earlier snapshots that the storage has lost, or hides.'],
       uploadedBytes: integer,
+      gone: [
+        optional(
+          list(
+            record('GoneItem', 'A file that has vanished or shrunk.', {
+              name: string,
+              bytes: [integer, 'How many it has lost.'],
+              isAbsent: [boolean, 'False if it has only shrunk.'],
+            }),
+          ),
+        ),
+        'With marks: what its parent had, and it lacks.',
+      ],
+      held: [
+        optional(list(string)),
+        'With marks: the rivals from before a large loss. `replaces` confirms it.',
+      ],
     }),
     async run({ history }, { items, ...options }) {
       const result = await withProgress(options, (call) => history.backup(items, call));
@@ -171,8 +196,12 @@ export const historyMethods = {
     doc: 'Keeps the newest snapshots, and removes the older ones that they continue.',
     params: {
       keep: integer,
-      keepRivals: [optional(integer), 'By default 10.'],
+      keepRivals: [optional(integer), 'By default all with marks, and 10 others.'],
       dropUnfinished: [optional(boolean), 'Also deletes what unfinished backups have uploaded.'],
+      keepDays: [
+        added(integer),
+        'Also keeps the last snapshot of each of the last so many days that have one.',
+      ],
       onProgress,
     },
     result: pruned,

@@ -1,32 +1,72 @@
 /** A backup: it uploads and publishes, and begins again if a prune came between the two (docs/spec/history.md). */
-import { fail } from '#protocol/base';
+import { fail, systemRandom, toHex } from '#protocol/base';
+import { abortable } from '../../transport/abort.ts';
+import { inTurn } from '../../vault/call-queue.ts';
 import { type Catalogue, describeEntry, missingIn, readCurrentCatalogue, sweepCache } from '../catalogue.ts';
 import { isCheckDue } from '../check-progress.ts';
+import type { Activity } from '../device-state.ts';
 import { isObjectId } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
 import { isLockedOut, requireCurrentKey } from '../key-check.ts';
-import type { Session } from '../session.ts';
+import { MarkedRules } from '../lineage/marked-rules.ts';
+import { parseMarks } from '../lineage/marks.ts';
+import type { LineageRules } from '../lineage/rules.ts';
+import { checkPrimitives } from '../primitives.ts';
+import type { Session, Setup } from '../session.ts';
 import type { BackedUp, BackupOptions, Item } from '../types.ts';
 import { UnmarkedRules } from '../unmarked/index.ts';
 import { Checkpoints } from './checkpoints.ts';
-import { collect, withFilesOfFolders } from './items.ts';
+import { collect, withFilesOfFolders, withPending } from './items.ts';
 import { type Published, publish } from './publish.ts';
-import { findReusable, type Reusable } from './reuse.ts';
+import { findReusable, type Reusable, withoutPacks } from './reuse.ts';
 import { Upload, type Uploaded } from './upload.ts';
 
 const TRIES = 4;
 
-export async function backUp(
-  session: Session,
-  given: Iterable<Item> | AsyncIterable<Item>,
-  { skipUnreadable = false, replaces = [] }: BackupOptions = {},
-): Promise<BackedUp> {
+type Items = Iterable<Item> | AsyncIterable<Item>;
+
+/** Waits for the earlier backups of this process. One that ended after a later one would put older data in its place. */
+export async function backUp(session: Session, given: Items, options: BackupOptions = {}): Promise<BackedUp> {
+  const { setup, signal } = session;
+  const { replaces = [] } = options;
   if (!Array.isArray(replaces) || !replaces.every(isObjectId))
     fail('malformed', '"replaces" must be a list of ids of snapshots');
-  const unmarked = new UnmarkedRules(session, (await session.setup.activity.read()).sources);
+  const marks = options.marks === undefined ? undefined : parseMarks(options.marks);
+  const { keyId } = setup.keys.current;
+  // In turn too, so that a slow state cannot change the order of the calls.
+  const {
+    device,
+    sources,
+    restores = [],
+  } = await inTurn(`start of a backup ${keyId}`, () => readActivity(setup), signal);
+  const unmarked = new UnmarkedRules(session, sources, replaces);
+  const rules = marks
+    ? new MarkedRules(setup, { marks, replaces, restores, device: setup.device ?? device }, unmarked)
+    : unmarked;
+  // An app may open a history for each call, so only the state tells that two are the same.
+  return inTurn(
+    `backup ${setup.hasState ? device : keyId}`,
+    () => run(session, given, rules, options),
+    signal,
+  );
+}
+
+/** Gives the device its name first. */
+async function readActivity({ activity }: Setup): Promise<Activity> {
+  await activity.update(({ device }) => ({ device: device || toHex(systemRandom(8)) }));
+  return activity.read();
+}
+
+async function run(
+  session: Session,
+  given: Items,
+  rules: LineageRules,
+  { skipUnreadable = false, repack = false }: BackupOptions,
+): Promise<BackedUp> {
+  await checkPrimitives(session.setup.primitives);
   const keyChecked = await requireCurrentKey(session);
   const lockedOut = keyChecked && (await isLockedOut(session));
-  let items = await collect(given, session.setup.format);
+  let items = await abortable(() => collect(given, session.setup.format), session.signal);
   session.advance('total', items.size);
   await session.setup.activity.update(() => ({ abandoned: [] }));
 
@@ -34,12 +74,14 @@ export async function backUp(
   for (let tries = 0; tries < TRIES; tries += 1) {
     const atStart = await readCurrentCatalogue(session);
     const checkpoints = new Checkpoints(session, atStart);
-    const reusable = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), unmarked);
-    if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder)) {
-      const { size } = items;
+    const found = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), rules);
+    const reusable = repack ? withoutPacks(found) : found;
+    const { bases, descent } = reusable;
+    const { size } = items;
+    if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder))
       items = await collect(withFilesOfFolders(items, reusable.lastCopies()), session.setup.format);
-      session.advance('total', items.size - size);
-    }
+    items = withPending(items, descent.pending);
+    session.advance('total', items.size - size);
     session.droppedBytes = droppedBytes(atStart, reusable, items);
     const upload = new Upload(session, atStart, reusable);
     try {
@@ -47,7 +89,7 @@ export async function backUp(
       lastTry = uploaded.manifest;
       const checkDue = await isCheckDue(session, atStart, uploaded.manifest);
       const published = await session.withRetries(() =>
-        publish(session, { ...uploaded, atStart, bases: reusable.bases, replaces, unmarked }),
+        publish(session, { ...uploaded, atStart, bases, descent, repack }),
       );
       if (published === undefined) continue;
       await checkpoints.discard();
@@ -77,7 +119,10 @@ export async function backUp(
   );
 }
 
-function describe({ id, isDefault, rivals, catalogue }: Published, { skipped }: Uploaded) {
+function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uploaded) {
+  const { isDefault, continues, held } = lineage;
+  const continued = catalogue.ancestry.withAncestors(continues);
+  const rivals = catalogue.ancestry.heads.filter((head) => !continued.has(head));
   const infos = catalogue.entries
     .filter((entry) => rivals.includes(entry.id))
     .map((entry) => describeEntry(catalogue, entry));
@@ -85,6 +130,7 @@ function describe({ id, isDefault, rivals, catalogue }: Published, { skipped }: 
     id,
     isDefault,
     skipped,
+    ...(gone && { gone, held: rivals.filter((rival) => held?.includes(rival)) }),
     rivals: isDefault ? infos.map((info) => ({ ...info, isDefault: false, isRival: true })) : infos,
   };
 }

@@ -5,6 +5,7 @@ import { isRetryable } from '../../transport/retryable.ts';
 import { checkLabel, checkLabels, foldersOf, type Manifest, withinLimit } from '../format/manifest.ts';
 import { splitInto } from '../source.ts';
 import type { Item } from '../types.ts';
+import { claim, claimed, isSingleUse } from './single-use.ts';
 
 /** Checks all items before the first is uploaded. */
 export async function collect(
@@ -12,7 +13,7 @@ export async function collect(
   format: 1 | 2,
 ): Promise<ReadonlyMap<string, Item>> {
   const items = new Map<string, Item>();
-  for await (const item of given) {
+  for await (const item of claimed(given, 'the items')) {
     const { name, version, data } = item;
     checkLabels(name, version);
     if (items.has(name)) fail('malformed', `two items have the name ${JSON.stringify(name)}`);
@@ -23,6 +24,11 @@ export async function collect(
       );
     withinLimit(format === 1 ? 'items' : 'items in format 2', items.set(name, item).size);
   }
+  if (items.size === 0 && isSingleUse(given))
+    fail(
+      'malformed',
+      'the iterator of the items gives none, and may be used up: for an empty snapshot, pass []',
+    );
   for (const name of items.keys())
     if (foldersOf(name).some((folder) => items.has(folder)))
       fail('malformed', `a folder of ${JSON.stringify(name)} has the name of another item`);
@@ -45,6 +51,25 @@ export function* withFilesOfFolders(
     else yield item;
   }
 }
+
+/** Adds those of these items that the app has not given, unless a file or a folder has taken their place. */
+export function withPending(
+  items: ReadonlyMap<string, Item>,
+  pending: readonly string[],
+): ReadonlyMap<string, Item> {
+  if (pending.length === 0) return items;
+  const folders = new Set([...items.keys()].flatMap(foldersOf));
+  const all = new Map(items);
+  for (const name of pending)
+    if (!folders.has(name) && ![name, ...foldersOf(name)].some((path) => items.has(path)))
+      // The app may have forbidden its compression.
+      all.set(name, { name, data: notRestored, compress: false });
+  return all;
+}
+
+const notRestored = (): Promise<never> => Promise.reject(new Error('a restore has not brought it yet'));
+
+export const isPending = (item: Item): boolean => item.data === notRestored;
 
 /** Puts new items last, so that they change only the last part of a manifest. */
 export function* inOrderOf(base: Manifest | undefined, items: ReadonlyMap<string, Item>): Generator<Item> {
@@ -88,6 +113,7 @@ export async function* contentOf(
       async () => (typeof item.data === 'function' ? item.data() : item.data),
       signal,
     );
+    claim(source, JSON.stringify(item.name));
     yield* splitInto(buffer, source, signal);
   } catch (error) {
     const isMistake = error instanceof HoldfastError && error.code === 'malformed';

@@ -1,30 +1,31 @@
 /** Makes uploaded chunks a snapshot: the manifest, a look at the intents, the record, and a look at the floors. */
-import { fail, HoldfastError, type Id, idFromBytes, systemRandom, toHex } from '#protocol/base';
+import { fail, HoldfastError, type Id, idFromBytes } from '#protocol/base';
 import { type Catalogue, nextSequence, readCurrentCatalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { MANIFEST, RECORD, writeDocument } from '../documents.ts';
-import { keyIdOf } from '../format/epoch.ts';
+import { keyIdOf, sequenceOf } from '../format/epoch.ts';
 import { type Manifest, sizeOf } from '../format/manifest.ts';
 import { encodeRoot } from '../format/parts.ts';
 import { ACCEPTED_MAX, encodeRecord } from '../format/record.ts';
 import { Inventory } from '../inventory.ts';
 import { refuseReplacedKey } from '../key-check.ts';
+import { withEarlierDays } from '../lineage/links.ts';
+import type { Descent, Judgement } from '../lineage/rules.ts';
 import { describeSharing } from '../prune/shared-packs.ts';
 import { type Session, subjectOf } from '../session.ts';
-import type { UnmarkedRules } from '../unmarked/index.ts';
 import type { Uploaded } from './upload.ts';
 
 interface Draft extends Uploaded {
   readonly atStart: Catalogue;
   readonly bases: ReadonlyMap<string, Manifest>;
-  readonly replaces: readonly string[];
-  readonly unmarked: UnmarkedRules;
+  readonly descent: Descent;
+  readonly repack: boolean;
 }
 
 export interface Published {
   readonly id: string;
-  readonly isDefault: boolean;
-  readonly rivals: readonly string[];
+  readonly lineage: Judgement['lineage'];
+  readonly gone: Judgement['gone'];
   /** From just before it. */
   readonly catalogue: Catalogue;
 }
@@ -36,10 +37,15 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   // With the number from its start, a slow backup would be the first to be pruned.
   const catalogue = await readCurrentCatalogue(session, atStart.inventory);
   const { keys } = catalogue;
-  await activity.update(({ device }) => ({ device: device || toHex(systemRandom(8)) }));
-  const judged = await draft.unmarked.judge(catalogue, draft);
-  const { lineage, rivals } = judged;
-  const id = keys.current.newId(nextSequence(catalogue));
+  const judged = await draft.descent.judge(catalogue, draft);
+  const { lineage, gone } = judged;
+  // The manifest of a backup that was cut keeps its packs until a floor has passed it.
+  const passed = draft.repack
+    ? [...catalogue.manifests.keys()].filter((other) => keys.current.hasMade(other))
+    : [];
+  const id = keys.current.newId(
+    Math.max(nextSequence(catalogue), ...passed.map((other) => sequenceOf(other) + 1)),
+  );
   const digest = await writeDocument(session, MANIFEST, id, encodeRoot(root));
 
   // A prune whose intent is not in this listing will see the manifest.
@@ -53,13 +59,18 @@ export async function publish(session: Session, draft: Draft): Promise<Published
     return undefined;
   }
   const acceptedAtStart = new Set(acceptedIn(atStart));
+  const timeMs = clock();
   const record = encodeRecord({
-    timeMs: clock(),
+    timeMs,
     ...sizeOf(manifest),
     manifest: digest,
     earlier: keys.epochs.slice(1).map(({ secret }) => idFromBytes(secret.reveal())),
     accepted: acceptedIn(catalogue).filter((accepted) => acceptedAtStart.has(accepted)),
-    lineage: { ...lineage, ...describeSharing(atStart) },
+    lineage: {
+      ...lineage,
+      continues: withEarlierDays(catalogue, lineage, timeMs),
+      ...describeSharing(atStart),
+    },
   });
   await refuseReplacedKey(session);
   // The record may arrive although this call never learns it.
@@ -73,7 +84,7 @@ export async function publish(session: Session, draft: Draft): Promise<Published
   if (!(await isSafe(session, id))) return undefined;
   await judged.afterRecord(id);
   await activity.update(() => ({ isCompacting: false }));
-  return { id, isDefault: lineage.isDefault, rivals, catalogue: { ...catalogue, inventory } };
+  return { id, lineage, gone, catalogue: { ...catalogue, inventory } };
 }
 
 /**

@@ -1,19 +1,20 @@
 /** Finds what a backup need not read or upload, because the storage has it. */
-import { type Catalogue, isRecent } from '../catalogue.ts';
+import { type Catalogue, type Entry, isRecent } from '../catalogue.ts';
 import { mapConcurrently } from '../concurrency.ts';
 import { type Chunk, ChunkIndex, ChunkTable } from '../format/chunk-table.ts';
 import type { Epoch } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
+import type { Base, Descent, LineageRules } from '../lineage/rules.ts';
 import { chunksInPack, loosePacks } from '../loose-packs.ts';
 import { ManifestReader, type WholeManifest } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
-import type { Base, UnmarkedRules } from '../unmarked/index.ts';
 import { sparsePacks } from './compaction.ts';
 
 /** If checkpoints name this much of a pack, the rest is taken for padding. */
 const KNOWN_PART = 7 / 8;
 
 export interface Reusable {
+  readonly descent: Descent;
   /** The manifests that were read, by their ids. */
   readonly bases: ReadonlyMap<string, Manifest>;
   /** The one that the new manifest will be most like. */
@@ -35,8 +36,9 @@ export interface Reusable {
 
 interface BaseWithParts extends Base {
   readonly manifest: WholeManifest;
-  readonly isSource: boolean;
 }
+
+type ReadBaseWithParts = (id: string) => Promise<BaseWithParts | undefined>;
 
 const tablesOf = ({ chunks, parts }: WholeManifest): ChunkTable[] => (parts ? [chunks, parts] : [chunks]);
 
@@ -45,12 +47,18 @@ export async function findReusable(
   session: Session,
   catalogue: Catalogue,
   unfinished: Manifest,
-  unmarked: UnmarkedRules,
+  rules: LineageRules,
 ): Promise<Reusable> {
   const { keys, inventory } = catalogue;
   const reader = new ManifestReader(session, catalogue, () => true);
-  const sources = await unmarked.sourcesIn(catalogue);
-  const bases = await readBases(session, catalogue, reader, sources.ids);
+  const { own } = await session.setup.state.read();
+  const read = baseReader(catalogue, reader, own);
+  const descent = await rules.descentIn(catalogue, read);
+  const bases = await readBases(
+    catalogue,
+    read,
+    ({ id, record }) => record?.digest === own || descent.sources.includes(id),
+  );
   const tables = bases.flatMap(({ manifest }) => tablesOf(manifest));
   const named = new Set(tables.flatMap(({ packs }) => packs));
   const others = loosePacks(catalogue, named);
@@ -87,6 +95,7 @@ export async function findReusable(
   const believed = bases.filter(({ isBelieved }) => isBelieved);
   let lastCopies: readonly Manifest[] | undefined;
   return {
+    descent,
     bases: new Map(bases.filter(({ isWhole }) => isWhole).map(({ id, manifest }) => [id, manifest])),
     base,
     versions: [...believed.map(({ manifest }) => manifest), unfinished],
@@ -97,39 +106,53 @@ export async function findReusable(
     find: (hash) => indexes.reduce<Chunk | undefined>((found, index) => found ?? index.find(hash), undefined),
     lastCopies() {
       // It takes memory for each restored item, and most backups can read all items.
-      lastCopies ??= sources.lastCopiesIn(bases);
+      lastCopies ??= descent.lastCopiesIn(bases);
       return lastCopies;
     },
   };
 }
 
-/** Reads the device's sources, the newest trusted manifest that opens, and the default. */
-async function readBases(
-  session: Session,
-  catalogue: Catalogue,
-  reader: ManifestReader,
-  sources: readonly string[],
-): Promise<BaseWithParts[]> {
-  const { own } = await session.setup.state.read();
-  const bases: BaseWithParts[] = [];
-  for (const entry of catalogue.entries) {
-    const { id, status, record } = entry;
-    const isOwn = record?.digest === own;
-    const isSource = isOwn || sources.includes(id);
-    if (status !== 'ok' || !(bases.length === 0 || isSource || id === catalogue.ancestry.defaultId)) continue;
-    const manifest = await reader.read(entry, true).catch(unlessDamaged);
-    if (manifest === undefined) continue;
+/** For a backup that must share no pack. It downloads the last copy of an unreadable item, and stores it again. */
+export const withoutPacks = (reusable: Reusable): Reusable => ({
+  ...reusable,
+  versions: [],
+  earlier: [],
+  find: () => undefined,
+});
+
+/** Reads each manifest once. */
+function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: string): ReadBaseWithParts {
+  const known = new Map<string, BaseWithParts | undefined>();
+  async function read(id: string): Promise<BaseWithParts | undefined> {
+    const entry = entries.find((other) => other.id === id && other.status === 'ok');
+    const manifest = entry && (await reader.read(entry, true).catch(unlessDamaged));
+    if (entry?.record === undefined || manifest === undefined) return undefined;
+    const isOwn = entry.record.digest === own;
+    const isWhole = manifest.items.size === entry.record.content.items;
     // Attack: just after a rotation, the thief stores other content under the names and versions of real items.
-    bases.push({
-      id,
-      manifest,
-      isWhole: manifest.items.size === record?.content.items,
-      isOwn,
-      isSource,
-      isBelieved: isOwn || catalogue.keys.isCurrent(id),
-    });
+    return { id, manifest, isWhole, isOwn, isBelieved: isOwn || keys.isCurrent(id) };
   }
-  return [...bases.filter(({ isSource }) => isSource), ...bases.filter(({ isSource }) => !isSource)];
+  return async (id) => {
+    if (!known.has(id)) known.set(id, await read(id));
+    return known.get(id);
+  };
+}
+
+/** Reads the device's sources, and then the newest trusted manifest that opens, and the default. */
+async function readBases(
+  { entries, ancestry }: Catalogue,
+  read: ReadBaseWithParts,
+  isSource: (entry: Entry) => boolean,
+): Promise<BaseWithParts[]> {
+  const sources: BaseWithParts[] = [];
+  const others: BaseWithParts[] = [];
+  for (const entry of entries) {
+    const isNewest = sources.length + others.length === 0;
+    if (!(isNewest || isSource(entry) || entry.id === ancestry.defaultId)) continue;
+    const base = await read(entry.id);
+    if (base !== undefined) (isSource(entry) ? sources : others).push(base);
+  }
+  return [...sources, ...others];
 }
 
 /** If the last try did not finish, compaction may be what took its time or its room. */

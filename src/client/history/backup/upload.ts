@@ -6,7 +6,7 @@ import { partsOf, type Root } from '../format/parts.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
 import type { Checkpoints } from './checkpoints.ts';
-import { inOrderOf } from './items.ts';
+import { inOrderOf, isPending } from './items.ts';
 import { ManifestBuilder } from './manifest-builder.ts';
 import { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
@@ -48,7 +48,7 @@ export class Upload {
     try {
       if (this.#reusable.hasUnusable) await this.#builder.compact(inOrder());
       for (const item of inOrder()) {
-        const read = await this.#builder.add(item, skipsUnreadable);
+        const read = await this.#builder.add(item, skipsUnreadable || isPending(item));
         if (read !== undefined && !this.#uploader.isRefused) await checkpoints.add(manifest, read);
         // A second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);

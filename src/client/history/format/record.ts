@@ -17,6 +17,12 @@ const LAST_DATE_MS = 8.64e15;
 
 const WORD_BYTES = 32;
 export const DEVICE_LENGTH_MAX = 100;
+/** A shorter mark is hardly random, and two unrelated databases could share it. */
+export const MARK_LENGTH = { min: 16, max: 64 };
+const DAY_MS = 86_400_000;
+
+/** In UTC, so that all devices agree. */
+export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);
 
 /** How a snapshot relates to those that were there when it was made. */
 export interface Lineage {
@@ -26,6 +32,10 @@ export interface Lineage {
   readonly isDefault: boolean;
   /** The snapshots that nothing continued. A device expects to find them. */
   readonly rivals: readonly string[];
+  /** The last few marks of its data. The last one is its own. */
+  readonly marks?: readonly string[];
+  /** The ancestors that it does not continue until the app confirms a loss. */
+  readonly held?: readonly string[];
   /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
   readonly shared?: { readonly manifests: string; readonly lastPack: string };
 }
@@ -49,6 +59,8 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   continues: v.array(v.text(ID_LENGTH)),
   isDefault: v.boolean(),
   rivals: v.array(v.text(ID_LENGTH)),
+  marks: v.exactOptional(v.array(v.string())),
+  held: v.exactOptional(v.array(v.text(ID_LENGTH))),
   shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
 });
 

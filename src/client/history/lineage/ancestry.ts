@@ -49,6 +49,18 @@ export class Ancestry {
     return this.#continues.get(id) ?? [];
   }
 
+  /** @returns those of them that none before it continues */
+  tipsOf(ids: readonly string[]): string[] {
+    const tips: string[] = [];
+    let covered: ReadonlySet<string> = new Set();
+    for (const id of ids) {
+      if (covered.has(id)) continue;
+      tips.push(id);
+      covered = this.withAncestors(tips);
+    }
+    return tips;
+  }
+
   /** @returns these and all that they continue, the nearest first */
   withAncestors(ids: readonly string[]): ReadonlySet<string> {
     const found = new Set(ids);

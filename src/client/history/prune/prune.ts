@@ -9,17 +9,21 @@ import type { Pruned, PruneOptions, Usage } from '../types.ts';
 import { Collector, deleteAll, freedOf } from './collector.ts';
 import { chooseRemoval } from './retention.ts';
 
-const RIVALS_KEPT = 10;
+const isCount = (value: number): boolean => Math.floor(value) === value && value >= 0;
 
 export async function prune(session: Session, options: Partial<PruneOptions> = {}): Promise<Pruned> {
-  const { keep = 0, keepRivals = RIVALS_KEPT, dropUnfinished = false } = options;
+  const { keep = 0, keepDays = 0, keepRivals, dropUnfinished = false } = options;
   if (!Number.isInteger(keep) || keep < 1) fail('malformed', '"keep" must be a whole number, and at least 1');
-  if (!(Math.floor(keepRivals) === keepRivals && keepRivals >= 0))
+  if (!isCount(keepDays)) fail('malformed', '"keepDays" must be a whole number, or Infinity');
+  if (keepRivals !== undefined && !isCount(keepRivals))
     fail('malformed', '"keepRivals" must be a whole number, or Infinity');
   await requireCurrentKey(session);
   const catalogue = await readCurrentCatalogue(session);
   const collector = new Collector(session, catalogue);
-  return collector.run(await chooseRemoval(catalogue, { keep, keepRivals }, collector), dropUnfinished);
+  return collector.run(
+    await chooseRemoval(catalogue, { keep, keepDays, keepRivals }, collector),
+    dropUnfinished,
+  );
 }
 
 async function readForDeletion(session: Session): Promise<Catalogue> {

@@ -1,25 +1,49 @@
 /** Chooses the snapshots that a prune removes. */
 import type { Catalogue, Entry } from '../catalogue.ts';
+import { markOf } from '../lineage/marks.ts';
 import { isContinuedInContent, rankRivals } from '../unmarked/index.ts';
 import type { Collector, Removal } from './collector.ts';
+import { type Health, lastOfEachDay } from './days.ts';
 
-export async function chooseRemoval(
-  catalogue: Catalogue,
-  { keep, keepRivals }: Readonly<Record<'keep' | 'keepRivals', number>>,
-  read: Pick<Collector, 'extentsOf' | 'manifestOf'>,
-): Promise<Removal> {
-  const { entries, keys, inventory, ancestry, expectedRivals } = catalogue;
-  const isGood = async (entry: Entry): Promise<boolean> => {
+const UNMARKED_RIVALS_KEPT = 10;
+
+interface Policy {
+  readonly keep: number;
+  readonly keepDays: number;
+  readonly keepRivals: number | undefined;
+}
+
+function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Health {
+  const { keys, inventory, expectedRivals } = catalogue;
+  async function isWhole(entry: Entry): Promise<boolean> {
     // Attack if earlier keys counted: just after a rotation, the thief adds snapshots that push out the real ones.
-    // A record below the floor may have come so late that another prune is deleting its manifest.
-    if (!keys.isCurrent(entry.id) || (catalogue.isBelowFloor(entry.id) && !expectedRivals.includes(entry.id)))
-      return false;
-    const extents = await read.extentsOf(entry);
+    const extents = keys.isCurrent(entry.id) ? await read.extentsOf(entry) : undefined;
     return (
       extents !== undefined &&
       [...extents].every(([pack, length]) => inventory.holds({ pack, offset: 0, length }))
     );
+  }
+  return {
+    opens: async (entry) => (await read.extentsOf(entry)) !== undefined,
+    isWhole,
+    // A record below the floor may have come so late that another prune is deleting its manifest.
+    isGood: async (entry) =>
+      (!catalogue.isBelowFloor(entry.id) || expectedRivals.includes(entry.id)) && isWhole(entry),
   };
+}
+
+export async function chooseRemoval(
+  catalogue: Catalogue,
+  { keep, keepDays, keepRivals }: Policy,
+  read: Pick<Collector, 'extentsOf' | 'manifestOf'>,
+): Promise<Removal> {
+  const { entries, keys, ancestry, expectedRivals } = catalogue;
+  const health = healthIn(catalogue, read);
+  const { isGood } = health;
+  const daily = await lastOfEachDay(catalogue, keepDays, health);
+  /** One with marks goes only when the app says so. One whose record does not open may have marks. */
+  const isBounded = (entry: Entry): boolean =>
+    keepRivals !== undefined || (entry.record ? markOf(entry) === undefined : !entries.some(markOf));
   /** The good snapshots so far, and all that they continue. */
   const continued = new Set<string>();
   /** One that an earlier prune has kept is a rival, even if its record does not open just now. */
@@ -36,18 +60,19 @@ export async function chooseRemoval(
     const isOld = floor !== undefined || catalogue.isBelowFloor(id);
     if (isOld && !continued.has(id) && (await isContinuedInContent(catalogue, entry, continued, read)))
       continued.add(id);
-    const expires = isOld && (continued.has(id) || isWorthless(entry));
+    const expires = isOld && !daily.has(id) && (continued.has(id) || isWorthless(entry));
     const counts = !expires && (await isGood(entry));
     if (counts || continued.has(id))
       for (const ancestor of [id, ...ancestry.continuedBy(id)]) continued.add(ancestor);
     if (expires) expired.push(id);
-    else if (isOld && id !== ancestry.defaultId) rivals.push(entry);
+    else if (isOld && id !== ancestry.defaultId && !daily.has(id) && isBounded(entry)) rivals.push(entry);
     else if (!isOld && counts && ++goodCount === keep) floor = id;
   }
   if (floor === undefined) return { expired: [], deleted: [] };
-  if (rivals.length <= keepRivals) return { floor, expired, deleted: [] };
+  const bound = keepRivals ?? UNMARKED_RIVALS_KEPT;
+  if (rivals.length <= bound) return { floor, expired, deleted: [] };
 
   const remaining = entries.filter(({ id }) => !expired.includes(id));
   const ranked = await rankRivals(catalogue, { rivals, remaining, isGood }, read);
-  return { floor, expired, deleted: ranked.slice(keepRivals) };
+  return { floor, expired, deleted: ranked.slice(bound) };
 }

@@ -17,8 +17,8 @@ export interface ServerStorageOptions extends TransportOptions {
   readonly sha256?: (data: Uint8Array) => Uint8Array | Promise<Uint8Array>;
 }
 
-/** Of each listing, a night reads or deletes only the newest few. */
-const SIGNED_AHEAD = 16;
+/** Of each listing, a night reads or deletes only the newest few, and the oldest day. */
+const SIGNED_AHEAD = { newest: 16, oldest: 2 };
 
 async function webSha256(data: Uint8Array): Promise<Uint8Array | undefined> {
   const digest = await globalThis.crypto?.subtle?.digest('SHA-256', data as Uint8Array<ArrayBuffer>);
@@ -74,7 +74,8 @@ export function serverStorage(options: ServerStorageOptions): HistoryStorage {
     async list(prefix, call) {
       for (const folder of FOLDERS) batcher.expect({ operation: 'list', name: `${folder}/` });
       const objects = await storage.list(prefix, call);
-      for (const { name } of objects.slice(-SIGNED_AHEAD)) if (isObjectName(name)) expectUseOf(name);
+      const likely = [...objects.slice(0, SIGNED_AHEAD.oldest), ...objects.slice(-SIGNED_AHEAD.newest)];
+      for (const { name } of likely) if (isObjectName(name)) expectUseOf(name);
       return objects;
     },
   };

@@ -4,6 +4,7 @@ import type { Activity, Source } from '../device-state.ts';
 import { foldersOf, type Manifest } from '../format/manifest.ts';
 import type { Lineage } from '../format/record.ts';
 import { hasHalfOf } from '../lineage/ancestry.ts';
+import { nameAncestors, nameRivals } from '../lineage/links.ts';
 import type { Setup } from '../session.ts';
 import { type Difference, differenceOf } from './difference.ts';
 import { doubtfulCopiesOf, itemsOfSource, judgedSource, mayAwaitItems, pendingItemsOf } from './sources.ts';
@@ -21,8 +22,8 @@ import {
   worst,
 } from './verdict.ts';
 
-/** How many heads a backup compares itself with, how many ancestors and rivals its record names, and its stand-ins. */
-const LIMITS = { compared: 12, ancestors: 16, rivals: 32, standIns: 3 };
+/** How many heads a backup compares itself with, and how many stand-ins it has. */
+const LIMITS = { compared: 12, standIns: 3 };
 
 /** A snapshot that is about to be published. */
 export interface Candidate {
@@ -43,8 +44,6 @@ const isLeftOut = ({ leftOut }: Candidate, name: string): boolean =>
 
 export interface SnapshotSuccession {
   readonly lineage: Lineage;
-  /** The heads that it does not continue. */
-  readonly rivals: readonly string[];
   /** What stays a source beside it. */
   readonly sources: readonly Source[];
   /** The snapshots that are sources in its place if its record is damaged, the newest first. */
@@ -230,7 +229,7 @@ export async function findSnapshotSuccession(
   next: Candidate,
   read: ReadManifest,
 ): Promise<SnapshotSuccession> {
-  const { ancestry, expectedRivals } = catalogue;
+  const { ancestry } = catalogue;
   const compare = new Comparisons(catalogue, next, read);
   const sources = await readSources(setup, catalogue, next.sources);
   const { own } = await setup.state.read();
@@ -277,29 +276,19 @@ export async function findSnapshotSuccession(
   const parents = [...compared].filter((id) => verdicts.get(id) === 'continues');
   const continued = ancestry.withAncestors(parents);
   const inherited = ancestry.withAncestors(parents.filter((id) => !next.replaces.includes(id)));
-  const rivals = ancestry.heads.filter((id) => !continued.has(id));
 
   const isDefault =
     defaultId === undefined ||
     (verdicts.get(defaultId) ?? 'differs') !== 'differs' ||
     parents.some((parent) => compare.takesBack(defaultId, parent));
-  const damaged = catalogue.entries.filter(
-    ({ id, status }) => status === 'damaged' && expectedRivals.includes(id),
-  );
-  const expected = [...rivals, ...damaged.map(({ id }) => id)].filter(
-    (id) => !continued.has(id) && (!catalogue.isBelowFloor(id) || expectedRivals.includes(id)),
-  );
   const kept = [...next.unreadable].filter((name) => next.manifest.items.has(name));
   return {
     lineage: {
       device: next.device,
-      continues: [...continued]
-        .filter((id) => catalogue.records.has(id))
-        .slice(0, parents.length + LIMITS.ancestors),
+      continues: nameAncestors(catalogue, parents),
       isDefault,
-      rivals: expected.slice(0, LIMITS.rivals),
+      rivals: nameRivals(catalogue, continued),
     },
-    rivals,
     sources: past.origins
       .filter((origin) => !continued.has(origin.source.id) && staysSource(origin, past))
       .map(({ source }) => judgedSource(source))

@@ -1,5 +1,4 @@
 /** The rules for programs that pass no marks, which judge a backup by its contents. They are frozen: add none. */
-export type { Base } from './last-copies.ts';
 export { RestoredItems, whileOpening } from './restored-items.ts';
 export { isContinuedInContent, rankRivals } from './retention.ts';
 export { UnmarkedRules } from './rules.ts';

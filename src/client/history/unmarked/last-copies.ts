@@ -1,19 +1,8 @@
-/** Chooses the copy that an unreadable item keeps (docs/spec/history.md, "Unreadable items"). */
+/** Chooses the copy that an unreadable item keeps (docs/reference/history-without-marks.md, "Unreadable items"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
+import type { Base } from '../lineage/rules.ts';
 import { itemsOfSource } from './sources.ts';
-
-/** A snapshot whose manifest a backup has read. */
-export interface Base {
-  readonly id: string;
-  readonly manifest: Manifest;
-  /** False if a part of it is damaged. The positions of its items are then unknown. */
-  readonly isWhole: boolean;
-  /** Whether it is the device's last snapshot. */
-  readonly isOwn: boolean;
-  /** False if a thief may have made it. */
-  readonly isBelieved: boolean;
-}
 
 /** Of a snapshot that a thief may have made, only what this device has restored counts: it had those very bytes. */
 function itemsOnDevice(source: Source, { manifest, isWhole, isBelieved }: Base): Manifest[] {

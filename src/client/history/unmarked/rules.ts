@@ -1,12 +1,12 @@
 /** Applies the rules for snapshots without marks to one backup, and keeps the device's sources up to date. */
 import { type Catalogue, isRecent } from '../catalogue.ts';
 import type { Source } from '../device-state.ts';
-import { type Manifest, sizeOf } from '../format/manifest.ts';
+import { sizeOf } from '../format/manifest.ts';
+import type { Contents, Descent, Judgement, LineageRules } from '../lineage/rules.ts';
 import { ManifestReader } from '../manifest-reader.ts';
 import { type Session, unlessDamaged } from '../session.ts';
-import type { SkippedItem } from '../types.ts';
 import { deviceOf, findSnapshotSuccession, readSources, type SnapshotSuccession } from './continuation.ts';
-import { type Base, findLastCopies } from './last-copies.ts';
+import { findLastCopies } from './last-copies.ts';
 import { isBeingRestored } from './restored-items.ts';
 import {
   hasRestoredSince,
@@ -18,62 +18,45 @@ import {
   withSource,
 } from './sources.ts';
 
-interface Contents {
-  readonly manifest: Manifest;
-  readonly skipped: readonly SkippedItem[];
-  readonly bases: ReadonlyMap<string, Manifest>;
-  readonly replaces: readonly string[];
-}
-
-interface Sources {
-  readonly ids: readonly string[];
-  lastCopiesIn(bases: readonly Base[]): Manifest[];
-}
-
-interface Judgement extends Pick<SnapshotSuccession, 'lineage' | 'rivals'> {
-  beforeRecord(id: string): Promise<void>;
-  afterRecord(id: string): Promise<void>;
-}
-
 /** A restore that has gone on must be judged again. An older source must not come back because `open` has marked it. */
 const identityOf = (source: Source): string => (source.isNew ? JSON.stringify(source) : source.id);
 
-export class UnmarkedRules {
+export class UnmarkedRules implements LineageRules {
   readonly #session: Session;
+  readonly #replaces: readonly string[];
   /** The new sources when the backup began. */
   readonly #restored: readonly Source[];
   /** Without those whose restore was running. It may yet delete files that this backup has, so it is judged again. */
   readonly #ended: readonly Source[];
 
   /** @param sources as the backup begins. What a restore brings later is not among the items, although nobody has deleted it. */
-  constructor(session: Session, sources: readonly Source[]) {
+  constructor(session: Session, sources: readonly Source[], replaces: readonly string[]) {
+    this.#replaces = replaces;
     this.#session = session;
     this.#restored = sources.filter(({ isNew }) => isNew);
     this.#ended = this.#restored.filter((source) => !isBeingRestored(source));
   }
 
-  /** The snapshots whose data the device has had. */
-  async sourcesIn(catalogue: Catalogue): Promise<Sources> {
+  async descentIn(catalogue: Catalogue): Promise<Descent> {
     const { setup } = this.#session;
     const sources = await readSources(setup, catalogue);
     return {
-      ids: sources.map(({ id }) => id),
+      sources: sources.map(({ id }) => id),
+      hasRestored: sources.some(({ wholeRestore }) => wholeRestore === 'finished'),
+      pending: [],
       lastCopiesIn: (bases) => findLastCopies(bases, sources, setup.hasState),
+      judge: (latest, contents) => this.#judge(latest, contents),
     };
   }
 
-  async judge(catalogue: Catalogue, contents: Contents): Promise<Judgement> {
+  async #judge(catalogue: Catalogue, contents: Contents): Promise<Judgement> {
     const { activity } = this.#session.setup;
     const { manifest } = contents;
     const now = (await activity.read()).sources;
     const older = now.filter(({ isNew }) => !isNew);
     const judged = new Set([...older, ...this.#ended].map(identityOf));
     const known = [...older, ...withRestoresSince(this.#restored, now)];
-    const { lineage, rivals, sources, standIns, awaited, doubtful } = await this.#relate(
-      catalogue,
-      contents,
-      known,
-    );
+    const { lineage, sources, standIns, awaited, doubtful } = await this.#relate(catalogue, contents, known);
     const own = {
       isNew: false,
       standIns,
@@ -81,7 +64,6 @@ export class UnmarkedRules {
     };
     return {
       lineage,
-      rivals,
       beforeRecord: (id) =>
         activity.update((before) => {
           const hasRecord = (other: string): boolean => catalogue.records.has(other);
@@ -102,7 +84,7 @@ export class UnmarkedRules {
 
   async #relate(
     catalogue: Catalogue,
-    { manifest, skipped, bases, replaces }: Contents,
+    { manifest, skipped, bases }: Contents,
     sources: readonly Source[],
   ): Promise<SnapshotSuccession> {
     const { setup } = this.#session;
@@ -111,7 +93,7 @@ export class UnmarkedRules {
       manifest,
       leftOut: new Set(skipped.filter(({ kept }) => !kept).map(({ name }) => name)),
       unreadable: new Set(skipped.map(({ name }) => name)),
-      replaces,
+      replaces: this.#replaces,
       sources,
       device: deviceOf(setup, await setup.activity.read()),
     };

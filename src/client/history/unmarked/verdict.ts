@@ -1,4 +1,4 @@
-/** The rules by which a new snapshot continues an earlier one (docs/spec/history.md, "Lineage"). */
+/** The rules by which a new snapshot continues an earlier one (docs/reference/history-without-marks.md, "Lineage"). */
 import type { Source } from '../device-state.ts';
 import { type Change, type Difference, haveSame, isMutable, keptBytesOf } from './difference.ts';
 

@@ -39,6 +39,8 @@ extension BackedUp: FromJSON {
     keyChecked = try json["keyChecked"].decoded()
     missing = try json["missing"].decoded()
     uploadedBytes = try json["uploadedBytes"].decoded()
+    gone = try json["gone"].decoded()
+    held = try json["held"].decoded()
   }
 }
 
@@ -110,6 +112,14 @@ extension FleetError: FromJSON {
 extension FromSnapshot: FromJSON {
   init(json: JSON) throws {
     takenMs = try json["takenMs"].decoded()
+  }
+}
+
+extension GoneItem: FromJSON {
+  init(json: JSON) throws {
+    name = try json["name"].decoded()
+    bytes = try json["bytes"].decoded()
+    isAbsent = try json["isAbsent"].decoded()
   }
 }
 

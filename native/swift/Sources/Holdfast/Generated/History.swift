@@ -8,15 +8,25 @@ extension History {
   ///   - items: All that the snapshot is to hold, also what has not changed.
   ///   - skipUnreadable: A file that cannot be read keeps its last copy.
   ///   - replaces: Rivals that the person has agreed to give up.
+  ///   - marks: All marks in the copy of the database, the oldest first. The last one is new.
+  ///   - repack: Uploads everything anew, to share no pack with deleted data. It does not resume.
   ///   - onProgress: Called up to ten times a second.
   public func backup(
     items: [BackupItem],
     skipUnreadable: Bool? = nil,
     replaces: [String]? = nil,
+    marks: [String]? = nil,
+    repack: Bool? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> BackedUp {
     var call = Call(method: "history.backup", target: handle)
-    call.arguments = ["items": items, "skipUnreadable": skipUnreadable, "replaces": replaces]
+    call.arguments = [
+      "items": items,
+      "skipUnreadable": skipUnreadable,
+      "replaces": replaces,
+      "marks": marks,
+      "repack": repack,
+    ]
     if let onProgress {
       call.callbacks["onProgress"] = { value in
         try await onProgress(value.decoded())
@@ -92,17 +102,19 @@ extension History {
   /// Keeps the newest snapshots, and removes the older ones that they continue.
   ///
   /// - Parameters:
-  ///   - keepRivals: By default 10.
+  ///   - keepRivals: By default all with marks, and 10 others.
   ///   - dropUnfinished: Also deletes what unfinished backups have uploaded.
+  ///   - keepDays: Also keeps the last snapshot of each of the last so many days that have one.
   ///   - onProgress: Called up to ten times a second.
   public func prune(
     keep: Int,
     keepRivals: Int? = nil,
     dropUnfinished: Bool? = nil,
+    keepDays: Int? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> Pruned {
     var call = Call(method: "history.prune", target: handle)
-    call.arguments = ["keep": keep, "keepRivals": keepRivals, "dropUnfinished": dropUnfinished]
+    call.arguments = ["keep": keep, "keepRivals": keepRivals, "dropUnfinished": dropUnfinished, "keepDays": keepDays]
     if let onProgress {
       call.callbacks["onProgress"] = { value in
         try await onProgress(value.decoded())

@@ -69,6 +69,10 @@ public struct BackedUp: Sendable, Equatable {
   /// Earlier snapshots that the storage has lost, or hides.
   public var missing: [String]
   public var uploadedBytes: Int
+  /// With marks: what its parent had, and it lacks.
+  public var gone: [GoneItem]?
+  /// With marks: the rivals from before a large loss. `replaces` confirms it.
+  public var held: [String]?
 
   public init(
     id: String,
@@ -79,7 +83,9 @@ public struct BackedUp: Sendable, Equatable {
     checkDue: Bool,
     keyChecked: Bool,
     missing: [String],
-    uploadedBytes: Int
+    uploadedBytes: Int,
+    gone: [GoneItem]? = nil,
+    held: [String]? = nil
   ) {
     self.id = id
     self.isDefault = isDefault
@@ -90,6 +96,8 @@ public struct BackedUp: Sendable, Equatable {
     self.keyChecked = keyChecked
     self.missing = missing
     self.uploadedBytes = uploadedBytes
+    self.gone = gone
+    self.held = held
   }
 }
 
@@ -229,6 +237,21 @@ public struct FromSnapshot: Sendable, Equatable {
 
   public init(takenMs: Int? = nil) {
     self.takenMs = takenMs
+  }
+}
+
+/// A file that has vanished or shrunk.
+public struct GoneItem: Sendable, Equatable {
+  public var name: String
+  /// How many it has lost.
+  public var bytes: Int
+  /// False if it has only shrunk.
+  public var isAbsent: Bool
+
+  public init(name: String, bytes: Int, isAbsent: Bool) {
+    self.name = name
+    self.bytes = bytes
+    self.isAbsent = isAbsent
   }
 }
 

@@ -68,6 +68,8 @@ internal fun JsonElement.asBackedUp() = BackedUp(
     keyChecked = this["keyChecked"].asBoolean(),
     missing = this["missing"].asList { it.asString() },
     uploadedBytes = this["uploadedBytes"].asLong(),
+    gone = this["gone"].orNull()?.asList { it.asGoneItem() },
+    held = this["held"].orNull()?.asList { it.asString() },
 )
 
 internal fun JsonElement.asChangeOutcome() = ChangeOutcome.entries.first { it.value == asString() }
@@ -116,6 +118,12 @@ internal fun JsonElement.asFleetError() = FleetError(
 )
 
 internal fun JsonElement.asFromSnapshot() = FromSnapshot(takenMs = this["takenMs"].orNull()?.asLong())
+
+internal fun JsonElement.asGoneItem() = GoneItem(
+    name = this["name"].asString(),
+    bytes = this["bytes"].asLong(),
+    isAbsent = this["isAbsent"].asBoolean(),
+)
 
 internal fun JsonElement.asGuesses() = Guesses(
     guessesLeft = this["guessesLeft"].asLong(),

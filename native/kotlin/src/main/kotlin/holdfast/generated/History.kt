@@ -12,12 +12,16 @@ public class History internal constructor(private val remote: Remote) : SuspendC
      * @param items All that the snapshot is to hold, also what has not changed.
      * @param skipUnreadable A file that cannot be read keeps its last copy.
      * @param replaces Rivals that the person has agreed to give up.
+     * @param marks All marks in the copy of the database, the oldest first. The last one is new.
+     * @param repack Uploads everything anew, to share no pack with deleted data. It does not resume.
      * @param onProgress Called up to ten times a second.
      */
     public suspend fun backup(
         items: List<BackupItem>,
         skipUnreadable: Boolean? = null,
         replaces: List<String>? = null,
+        marks: List<String>? = null,
+        repack: Boolean? = null,
         onProgress: (suspend (HistoryProgress) -> Unit)? = null,
     ): BackedUp {
         return remote.call(
@@ -25,8 +29,30 @@ public class History internal constructor(private val remote: Remote) : SuspendC
             "items" to items.map { it.toMap() },
             "skipUnreadable" to skipUnreadable,
             "replaces" to replaces,
+            "marks" to marks,
+            "repack" to repack,
             "onProgress" to onProgress?.let { _ -> Callback.of(onProgress) { it.asHistoryProgress() } },
         ) { it.asBackedUp() }
+    }
+
+    /** Takes the parameters of release 0.6. */
+    public suspend fun backup(
+        items: List<BackupItem>,
+        skipUnreadable: Boolean?,
+        replaces: List<String>?,
+        onProgress: (suspend (HistoryProgress) -> Unit)?,
+    ): BackedUp {
+        return backup(items, skipUnreadable, replaces, null, null, onProgress)
+    }
+
+    /** Takes the parameters of release 0.6. */
+    public suspend fun backup(
+        items: List<BackupItem>,
+        skipUnreadable: Boolean?,
+        replaces: List<String>?,
+        onProgress: Nothing?,
+    ): BackedUp {
+        return backup(items, skipUnreadable, replaces, null, null, onProgress)
     }
 
     /**
@@ -91,14 +117,16 @@ public class History internal constructor(private val remote: Remote) : SuspendC
     /**
      * Keeps the newest snapshots, and removes the older ones that they continue.
      *
-     * @param keepRivals By default 10.
+     * @param keepRivals By default all with marks, and 10 others.
      * @param dropUnfinished Also deletes what unfinished backups have uploaded.
+     * @param keepDays Also keeps the last snapshot of each of the last so many days that have one.
      * @param onProgress Called up to ten times a second.
      */
     public suspend fun prune(
         keep: Long,
         keepRivals: Long? = null,
         dropUnfinished: Boolean? = null,
+        keepDays: Long? = null,
         onProgress: (suspend (HistoryProgress) -> Unit)? = null,
     ): Pruned {
         return remote.call(
@@ -106,8 +134,24 @@ public class History internal constructor(private val remote: Remote) : SuspendC
             "keep" to keep,
             "keepRivals" to keepRivals,
             "dropUnfinished" to dropUnfinished,
+            "keepDays" to keepDays,
             "onProgress" to onProgress?.let { _ -> Callback.of(onProgress) { it.asHistoryProgress() } },
         ) { it.asPruned() }
+    }
+
+    /** Takes the parameters of release 0.6. */
+    public suspend fun prune(
+        keep: Long,
+        keepRivals: Long?,
+        dropUnfinished: Boolean?,
+        onProgress: (suspend (HistoryProgress) -> Unit)?,
+    ): Pruned {
+        return prune(keep, keepRivals, dropUnfinished, null, onProgress)
+    }
+
+    /** Takes the parameters of release 0.6. */
+    public suspend fun prune(keep: Long, keepRivals: Long?, dropUnfinished: Boolean?, onProgress: Nothing?): Pruned {
+        return prune(keep, keepRivals, dropUnfinished, null, onProgress)
     }
 
     /** Adds up what the storage holds. */

@@ -50,6 +50,10 @@ public data class BackedUp(
     /** Earlier snapshots that the storage has lost, or hides. */
     public val missing: List<String>,
     public val uploadedBytes: Long,
+    /** With marks: what its parent had, and it lacks. */
+    public val gone: List<GoneItem>? = null,
+    /** With marks: the rivals from before a large loss. `replaces` confirms it. */
+    public val held: List<String>? = null,
 )
 
 /** A file, or a folder with all the files in it. */
@@ -107,6 +111,15 @@ public data class FleetError(public val fleet: String, public val code: String, 
 public data class FromSnapshot(
     /** When the fleet snapshot was taken, in milliseconds since 1970. */
     public val takenMs: Long? = null,
+)
+
+/** A file that has vanished or shrunk. */
+public data class GoneItem(
+    public val name: String,
+    /** How many it has lost. */
+    public val bytes: Long,
+    /** False if it has only shrunk. */
+    public val isAbsent: Boolean,
 )
 
 /** The guesses at the passcode. */

@@ -1,0 +1,38 @@
+/** Chooses the snapshots that a new record names. Every call reads the records, so they must stay small. */
+import type { Catalogue } from '../catalogue.ts';
+import { union } from '../device-state.ts';
+import { dayOf, type Lineage } from '../format/record.ts';
+
+const LIMITS = { ancestors: 16, rivals: 32 };
+
+/** @returns these snapshots, and their nearest ancestors */
+export const nameAncestors = ({ ancestry, records }: Catalogue, parents: readonly string[]): string[] =>
+  [...ancestry.withAncestors(parents)]
+    .filter((id) => records.has(id))
+    .slice(0, parents.length + LIMITS.ancestors);
+
+/** @returns the rivals that a device must expect to find */
+export function nameRivals(catalogue: Catalogue, continued: ReadonlySet<string>): string[] {
+  const { entries, ancestry, expectedRivals } = catalogue;
+  const damaged = entries.filter(({ id, status }) => status === 'damaged' && expectedRivals.includes(id));
+  return [...ancestry.heads, ...damaged.map(({ id }) => id)]
+    .filter((id) => !continued.has(id) && (!catalogue.isBelowFloor(id) || expectedRivals.includes(id)))
+    .slice(0, LIMITS.rivals);
+}
+
+/** A prune may remove all of a day's earlier snapshots at once. What only they name would then look like a rival. */
+export function withEarlierDays(
+  { entries, ancestry, records }: Catalogue,
+  { continues, device }: Lineage,
+  timeMs: number,
+): string[] {
+  const ofThisDay = new Set<string>();
+  for (const { id, record } of entries)
+    if (record?.content.lineage?.device === device && dayOf(record.content.timeMs) === dayOf(timeMs))
+      ofThisDay.add(id);
+  const named = continues.filter((id) => ofThisDay.has(id)).flatMap((id) => ancestry.continuedBy(id));
+  return union(
+    continues,
+    named.filter((id) => records.has(id) && !ofThisDay.has(id)),
+  );
+}

@@ -1,0 +1,105 @@
+/** What a snapshot continues, and whether it becomes the default, by the marks in its data (docs/spec/history.md, "Lineage"). */
+import { fail } from '#protocol/base';
+import type { Catalogue, Entry } from '../catalogue.ts';
+import { type Lineage, MARK_LENGTH } from '../format/record.ts';
+import { nameAncestors, nameRivals } from './links.ts';
+
+/** The last mark names the snapshot. The others show that a later call has an older copy of the data. */
+const RECORDED_MARKS = 4;
+
+/** A snapshot that is about to be published. */
+interface Candidate {
+  readonly marks: readonly string[];
+  readonly device: string;
+  readonly replaces: readonly string[];
+  /** An unreadable item may be one that the app has merged from a replaced snapshot, under any name. */
+  readonly hasSkipped: boolean;
+  /** The ancestors of which it has lost too much. */
+  readonly holds: readonly string[];
+  /** How it relates to the snapshots without marks. */
+  readonly unmarked: Pick<Lineage, 'continues' | 'isDefault'>;
+  readonly hasRestoredUnmarked: boolean;
+}
+
+const lineageOf = (entry: Entry | undefined): Lineage | undefined =>
+  entry?.status === 'ok' ? entry.record?.content.lineage : undefined;
+
+export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];
+
+/** @returns a copy, because the app may add to its list while the backup waits @throws `malformed` */
+export function parseMarks(marks: readonly string[]): readonly string[] {
+  const { min, max } = MARK_LENGTH;
+  const isMark = (mark: unknown): boolean =>
+    typeof mark === 'string' && mark.length >= min && mark.length <= max;
+  if (
+    !Array.isArray(marks) ||
+    marks.length === 0 ||
+    !marks.every(isMark) ||
+    new Set(marks).size < marks.length
+  )
+    fail(
+      'malformed',
+      `"marks" must be a list of one or more different random texts of ${min} to ${max} characters`,
+    );
+  return [...marks];
+}
+
+/** Only the device that has used a mark may repeat its backup, and only until it has backed up later data. */
+export function refuseUsedMark({ entries }: Catalogue, marks: readonly string[], device: string): void {
+  const [last = ''] = marks.slice(-1);
+  for (const entry of entries) {
+    const lineage = lineageOf(entry);
+    if (lineage?.marks?.includes(last) && (markOf(entry) !== last || lineage.device !== device))
+      fail(
+        'not-allowed',
+        `the snapshot ${entry.id} has the last of these marks already: add a new mark, and copy the data again`,
+      );
+  }
+}
+
+/** The snapshots that the data has grown from, the parent first. */
+export function ancestorsOf({ entries }: Catalogue, marks: readonly string[]): Entry[] {
+  const positions = new Map<string | undefined, number>(marks.map((mark, at) => [mark, at]));
+  return entries
+    .map((entry, age) => ({ entry, age, at: positions.get(markOf(entry)) ?? -1 }))
+    .filter(({ at }) => at >= 0)
+    .sort((first, second) => second.at - first.at || first.age - second.age)
+    .map(({ entry }) => entry);
+}
+
+function becomesDefault(
+  { entries, ancestry, keys }: Catalogue,
+  ancestors: readonly Entry[],
+  next: Candidate,
+): boolean {
+  const holder = entries.find(({ id }) => id === (ancestry.defaultId ?? ancestry.heads[0]));
+  if (holder === undefined || ancestors.includes(holder) || next.replaces.includes(holder.id)) return true;
+  if (markOf(holder) === undefined && next.unmarked.isDefault) return true;
+  const [parent] = ancestors;
+  if (parent === undefined) return next.hasRestoredUnmarked;
+  // Attack: just after a rotation, the thief makes a default that no backup of the owner continues.
+  if (!keys.isCurrent(holder.id) && lineageOf(parent)?.isDefault) return true;
+  // The data has come to this device, or has gone back. A former phone only goes on from its own snapshot.
+  return parent !== entries.find((entry) => lineageOf(entry)?.device === next.device);
+}
+
+export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
+  const { ancestry, records, tombstones } = catalogue;
+  const ancestors = ancestorsOf(catalogue, next.marks);
+  const replaced = next.hasSkipped ? [] : next.replaces;
+  const confirmed = ancestry.withAncestors(replaced);
+  const held = [...new Set([...next.holds, ...(lineageOf(ancestors[0])?.held ?? [])])].filter(
+    (id) => !tombstones.has(id) && !confirmed.has(id),
+  );
+  const mayContinue = (id: string): boolean => records.has(id) && !held.includes(id);
+  const grownFrom = [...ancestors.map(({ id }) => id), ...next.unmarked.continues, ...replaced];
+  const direct = ancestry.tipsOf(grownFrom.filter(mayContinue));
+  return {
+    device: next.device,
+    continues: nameAncestors(catalogue, direct).filter(mayContinue),
+    isDefault: becomesDefault(catalogue, ancestors, next),
+    rivals: nameRivals(catalogue, ancestry.withAncestors(direct)),
+    marks: next.marks.slice(-RECORDED_MARKS),
+    held,
+  };
+}

@@ -1,0 +1,53 @@
+/** What a backup asks about its relation to earlier snapshots. There are rules with marks, and without. */
+import type { Catalogue } from '../catalogue.ts';
+import type { Manifest } from '../format/manifest.ts';
+import type { Lineage } from '../format/record.ts';
+import type { GoneItem, SkippedItem } from '../types.ts';
+
+/** A snapshot whose manifest a backup has read. */
+export interface Base {
+  readonly id: string;
+  readonly manifest: Manifest;
+  /** False if a part of it is damaged. The positions of its items are then unknown. */
+  readonly isWhole: boolean;
+  /** Whether it is the device's last snapshot. */
+  readonly isOwn: boolean;
+  /** False if a thief may have made it. */
+  readonly isBelieved: boolean;
+}
+
+/** Gives undefined unless the snapshot is trusted, and its manifest opens at least in part. */
+export type ReadBase = (id: string) => Promise<Base | undefined>;
+
+/** A snapshot whose chunks are stored. */
+export interface Contents {
+  readonly manifest: Manifest;
+  readonly skipped: readonly SkippedItem[];
+  /** The whole manifests that were read, by their ids. */
+  readonly bases: ReadonlyMap<string, Manifest>;
+}
+
+export interface Judgement {
+  readonly lineage: Lineage;
+  readonly gone?: readonly GoneItem[];
+  /** These two update the device's state. */
+  beforeRecord(id: string): Promise<void>;
+  afterRecord(id: string): Promise<void>;
+}
+
+/** Where the data of one try of a backup comes from. */
+export interface Descent {
+  /** The snapshots whose data the device has had. */
+  readonly sources: readonly string[];
+  /** Whether the device has finished a restore of one of them since its last backup. */
+  readonly hasRestored?: boolean;
+  /** The items that a restore has yet to bring. */
+  readonly pending: readonly string[];
+  /** Where to look for the last copy of an item that cannot be read, in this order. */
+  lastCopiesIn(bases: readonly Base[]): Manifest[];
+  judge(catalogue: Catalogue, contents: Contents): Promise<Judgement>;
+}
+
+export interface LineageRules {
+  descentIn(catalogue: Catalogue, read: ReadBase): Promise<Descent>;
+}

@@ -1,0 +1,99 @@
+/** The rules of docs/spec/history.md, "Retention". */
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { memoryStorage } from '../../../src/client/history/index.ts';
+import { runs } from '../../sweep.ts';
+import { idsOf, Phone } from './marked.ts';
+import { database, NEW_KEY, photo, Site } from './site.ts';
+
+/** @returns the ids, the newest first */
+async function backUpOn(phone: Phone, days: readonly number[], hasMarks = true): Promise<string[]> {
+  const ids: string[] = [];
+  for (phone.day of days) ids.unshift((await (hasMarks ? phone.backUp([]) : phone.history.backup([]))).id);
+  return ids;
+}
+
+it("keeps what restic's --keep-last and --keep-daily describe, whatever the clock does", () => {
+  const steps = fc.array(fc.tuple(fc.constantFrom(0, 0, 1, 1, 400, -1), fc.boolean()), {
+    minLength: 8,
+    maxLength: 12,
+  });
+  const law = fc.asyncProperty(steps, fc.nat(4), fc.boolean(), async (given, keepDays, hasMarks) => {
+    const phone = Object.assign(new Phone(), { day: 100 });
+    const made: { id: string; day: number }[] = [];
+    for (const [jump, prunes] of given) {
+      const [id = ''] = await backUpOn(phone, [phone.day + jump], hasMarks);
+      made.unshift({ id, day: phone.day });
+      if (prunes) await phone.prune(keepDays, 2);
+    }
+    const daily = made.filter(({ day }, at) => day !== made[at - 1]?.day).slice(0, keepDays);
+    expect(await phone.prune(keepDays, 2)).toEqual(
+      idsOf(made.filter((snapshot, at) => at < 2 || daily.includes(snapshot))),
+    );
+    expect(await phone.prune()).toHaveLength(1);
+  });
+  return fc.assert(law, { numRuns: runs(10, 500) });
+});
+
+it.each([true, false])('leaves no rival when it thins out a busy day (marks: %s)', async (hasMarks) => {
+  const phone = new Phone();
+  await backUpOn(phone, [1, ...Array<number>(19).fill(2)], hasMarks);
+  await phone.prune(30);
+  expect(await phone.history.list()).toMatchObject([{ isDefault: true }, { isRival: false }]);
+});
+
+it('keeps the days of each phone, although the former one backs up later', async () => {
+  const former = new Phone();
+  await former.backUp([]);
+  const phone = former.successor();
+  for (const day of [0, 1]) for (const device of [phone, former]) await backUpOn(device, [day]);
+  expect(await phone.prune(2)).toHaveLength(4);
+});
+
+it("counts no day of an earlier key, so a thief's snapshots push out none", async () => {
+  const phone = new Phone();
+  const [real] = await backUpOn(phone, [1]);
+  await backUpOn(phone.successor(), [2, 3, 4]);
+  phone.site.keys.unshift(NEW_KEY);
+  await backUpOn(phone, [5]);
+  expect(await phone.prune(2)).toContain(real);
+});
+
+it("keeps a day's last good snapshot beside a damaged one", async () => {
+  const phone = new Phone();
+  await phone.backUp([database(1)]);
+  await phone.backUp([database(1), photo(1, 10)]);
+  phone.site.objects.delete(phone.site.names('packs/').at(-1)!);
+  phone.day += 1;
+  await phone.backUp([database(1)]);
+  expect(await phone.prune(2)).toHaveLength(3);
+});
+
+it('downloads no earlier day in a night, but a check does', async () => {
+  const site = new Site();
+  const read: string[] = [];
+  const get: Site['storage']['get'] = (name, ...rest) => {
+    read.push(name);
+    return site.storage.get(name, ...rest);
+  };
+  const phone = new Phone(site, { storage: { ...site.storage, get }, cache: memoryStorage() });
+  const [, second = '', first = ''] = await backUpOn(phone, [1, 2, 3]);
+  for (const _ of [1, 2]) await phone.prune(30);
+  read.length = 0;
+  await backUpOn(phone, [4]);
+  await phone.history.prune({ keep: 1, keepDays: 30 });
+  expect(read.filter((name) => name.endsWith(first))).toEqual([]);
+  site.flip(`snapshots/${first}`);
+  site.flip(`manifests/${second}`);
+  expect((await phone.history.check()).damage).toMatchObject([{ snapshot: second }, { snapshot: first }]);
+});
+
+it.each([-1, 1.5, Number.NaN])('refuses %d days', async (keepDays) => {
+  await expect(new Phone().prune(keepDays)).rejects.toThrow('"keepDays" must');
+});
+
+it('does not count the days as rivals', async () => {
+  const phone = new Phone();
+  await backUpOn(phone, [1, 2, 3], false);
+  expect((await phone.history.prune({ keep: 1, keepDays: 30, keepRivals: 0 })).removed).toEqual([]);
+});

@@ -1,0 +1,64 @@
+/** The sample of docs/integrate/history.md that erases deleted data. */
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { expect, it, onTestFinished } from 'vitest';
+import { sequenceOf } from '../../../src/client/history/format/epoch.ts';
+import { ALL, Phone } from './marked.ts';
+import { importPage, newFolder } from './samples.ts';
+import { absent, contentOf, KEY, noise, Site } from './site.ts';
+import { deviceWithCuts } from './stories.ts';
+
+async function afterDeletion() {
+  const app = { ...(await importPage('history')), ...(await importPage('history-databases')) };
+  const site = new Site();
+  const home = newFolder();
+  const media = `${home}/data/media`;
+  mkdirSync(media, { recursive: true });
+  for (const name of ['a', 'b']) writeFileSync(`${media}/${name}`, noise(name, 500));
+  const database = app.openDatabase(`${home}/data/messages.db`);
+  onTestFinished(() => database.close());
+  database.exec("CREATE TABLE messages AS SELECT 'a regretted message' AS text");
+  const history = app.historyOf(site.vault, KEY, site.storage, home);
+  await app.copySqlite(database, `${home}/copy.db`);
+  const { id } = await app.backUp(history, home, ['a', 'b']);
+  database.exec('DELETE FROM messages');
+  rmSync(`${media}/b`);
+  await app.copySqlite(database, `${home}/copy.db`);
+  return {
+    site,
+    id,
+    media,
+    erase: (confirm = (_lost: string[]) => true) => app.erase(history, home, readdirSync(media), confirm),
+  };
+}
+
+it('leaves no earlier object, not even of a cut backup, and no deleted row', async () => {
+  const { site, erase } = await afterDeletion();
+  await deviceWithCuts(site, false).cutBackup([{ name: 'b', data: noise('b', 500) }, ...ALL]);
+  const before = site.names('');
+  expect(await erase()).toBe(true);
+  expect(before.filter((name) => site.objects.has(name))).toEqual([]);
+  const snapshot = await site.device().open();
+  expect(sequenceOf(snapshot.info.id), "above the cut backup's manifest").toBe(3);
+  expect(Object.keys(await site.restored())).toEqual(['messages.db', 'media/a']);
+  expect(Buffer.from(await snapshot.read('messages.db')).includes('regretted')).toBe(false);
+});
+
+it('deletes nothing if the person declines, the new backup is damaged, or there is a rival', async () => {
+  const { site, id, media, erase } = await afterDeletion();
+  writeFileSync(`${media}/a`, 'shrunk');
+  for (const _ of [1, 2])
+    expect(await erase((lost) => String(lost.sort()) !== 'media/a,media/b')).toBe(false);
+  await expect(erase(() => site.objects.delete(site.names('packs/').at(-1)!))).rejects.toThrow('damaged');
+  await new Phone(site).backUp();
+  await expect(erase()).rejects.toThrow('rivals');
+  expect(await site.restored(id)).toHaveProperty('media/b');
+});
+
+it('stores the last copy of an unreadable item anew', async () => {
+  const phone = new Phone();
+  await phone.backUp();
+  const packs = phone.site.names('packs/');
+  await phone.backUp(ALL.map(absent), { repack: true, skipUnreadable: true });
+  for (const pack of packs) phone.site.objects.delete(pack);
+  expect(await phone.site.restored()).toEqual(contentOf(ALL));
+});

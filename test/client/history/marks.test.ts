@@ -1,0 +1,218 @@
+/** The rules of docs/spec/history.md, "Lineage". */
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { runs } from '../../sweep.ts';
+import { ALL, ALONE, databaseAfter, FEWER, idsOf, PHOTOS, Phone, usedPhone } from './marked.ts';
+import { absent, contentOf, database, KEY, NEW_KEY, photo, restored } from './site.ts';
+
+it('keeps exactly the snapshots from which no other has grown, whatever their contents', () => {
+  const step = fc.tuple(fc.constantFrom('stay', 'move', 'go back', 'log out'), fc.nat(), fc.boolean());
+  const law = fc.asyncProperty(fc.array(step, { minLength: 6, maxLength: 10 }), async (steps) => {
+    const phones = [new Phone()];
+    const made: { id: string; marks: string[] }[] = [];
+    for (const [act, pick, prunes] of steps) {
+      let phone = phones[pick % phones.length]!;
+      if (act === 'move') phone = phone.successor();
+      if (act === 'go back') phone.marks = [...(made[pick % made.length]?.marks ?? [])];
+      if (act === 'log out') phone.marks = [];
+      phones.push(phone);
+      made.unshift({ id: (await phone.backUp([database(1, String(pick % 2))])).id, marks: [...phone.marks] });
+      if (prunes) await phone.prune();
+    }
+    const grownFrom = new Set(made.flatMap(({ marks }) => marks.slice(0, -1)));
+    expect(await phones[0]!.prune()).toEqual(
+      idsOf(made.filter(({ marks }) => !grownFrom.has(marks.at(-1)!))),
+    );
+  });
+  return fc.assert(law, { numRuns: runs(10, 500) });
+});
+
+it('bounds the rivals with marks only on request', async () => {
+  const { phone, site } = await usedPhone();
+  for (let count = 0; count < 12; count += 1) await new Phone(site).backUp([]);
+  expect(await phone.prune()).toHaveLength(13);
+  expect((await phone.history.prune({ keep: 1, keepRivals: 1 })).removed).toHaveLength(10);
+});
+
+describe('the default', () => {
+  it('moves with the data, and the former phone does not take it back, even after a rotation', async () => {
+    const { phone, site } = await usedPhone();
+    const next = phone.successor();
+    const { id } = await phone.backUp();
+    expect(await next.backUp(FEWER)).toMatchObject({ isDefault: true, rivals: [{ id }] });
+    expect((await phone.backUp()).isDefault).toBe(false);
+    site.keys.unshift(NEW_KEY);
+    expect((await phone.backUp()).isDefault).toBe(false);
+    expect((await next.backUp()).isDefault).toBe(true);
+  });
+
+  it('goes to unrelated data only by `replaces`, which keeps the rival if an item is skipped', async () => {
+    const { phone, id } = await usedPhone();
+    phone.marks = [];
+    expect((await phone.backUp()).isDefault).toBe(false);
+    const options = { replaces: [id], skipUnreadable: true };
+    expect(await phone.backUp([...ALL, absent(photo(9))], options)).toMatchObject({
+      isDefault: true,
+      rivals: [{ id }],
+    });
+    expect(await phone.backUp(ALL, options)).toMatchObject(ALONE);
+  });
+
+  it('goes to data that was restored from a snapshot without marks', async () => {
+    const phone = new Phone();
+    const { id } = await phone.history.backup(ALL);
+    await phone.backUp();
+    await restored(await phone.history.open({ id }));
+    phone.marks = [];
+    expect((await phone.backUp([database(2), ...PHOTOS])).isDefault).toBe(true);
+    phone.marks = [];
+    expect((await phone.backUp()).isDefault).toBe(false);
+  });
+
+  it('comes back from a thief with an earlier key', async () => {
+    const { phone, site, id } = await usedPhone();
+    await new Phone(site).backUp([], { replaces: [id] });
+    site.keys.unshift(NEW_KEY);
+    expect((await phone.backUp()).isDefault).toBe(true);
+  });
+});
+
+describe('a loss', () => {
+  it.each([
+    ['half of the items', [database(4), photo(0, 0)], false],
+    ['most items', [database(4)], true],
+    ['half of the bytes', [database(2), photo(0, 0), photo(1, 0), photo(2, 0)], false],
+    ['half of the items, while another shrinks', [database(3), photo(0, 0)], false],
+    ['most bytes', [database(1), photo(0, 0), photo(1, 0), photo(2, 0)], true],
+  ])('of %s', async (_, items, isHeld) => {
+    const phone = new Phone();
+    const { id } = await phone.backUp([database(4), photo(0, 0), photo(1, 0), photo(2, 0)]);
+    for (const _ of [1, 2]) {
+      expect(await phone.backUp(items)).toMatchObject({ isDefault: true, held: isHeld ? [id] : [] });
+      expect((await phone.prune()).includes(id)).toBe(isHeld);
+    }
+    expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({ ...ALONE, held: [] });
+    expect(await phone.prune()).toHaveLength(1);
+  });
+
+  it('is reported by names and sizes', async () => {
+    const { phone } = await usedPhone();
+    expect((await phone.backUp([...ALL.slice(0, -2), { ...photo(4, 30), version: '2' }])).gone).toEqual([
+      { name: 'media/4', bytes: 70, isAbsent: false },
+      { name: 'media/5', bytes: 100, isAbsent: true },
+    ]);
+  });
+
+  it('is reported again by a repeat', async () => {
+    const { phone } = await usedPhone();
+    await phone.backUp(FEWER);
+    expect((await phone.history.backup(FEWER, { marks: phone.marks })).gone).toHaveLength(1);
+  });
+
+  it('is reported beside a snapshot without marks', async () => {
+    const phone = new Phone();
+    await phone.history.backup(ALL);
+    expect((await phone.backUp([database(1)])).gone).toHaveLength(6);
+  });
+
+  it('is measured by the latest mark, although an earlier one arrived later', async () => {
+    const phone = new Phone();
+    phone.marks = Array.from({ length: 5 }, () => crypto.randomUUID());
+    await phone.backUp();
+    await phone.history.backup(FEWER, { marks: phone.marks.slice(0, 1) });
+    expect((await phone.backUp(FEWER)).gone).toHaveLength(1);
+  });
+
+  it('still holds a snapshot that was hidden for a while', async () => {
+    const { phone, site, id } = await usedPhone();
+    await phone.backUp([]);
+    const record = site.objects.get(`snapshots/${id}`)!;
+    site.objects.delete(`snapshots/${id}`);
+    await phone.backUp([]);
+    site.objects.set(`snapshots/${id}`, record);
+    expect((await phone.backUp([])).held).toEqual([id]);
+  });
+
+  it('holds the nearest whole ancestor if the parent is damaged', async () => {
+    const { phone, site, id } = await usedPhone();
+    site.flip(`manifests/${(await phone.backUp()).id}`);
+    for (const _ of [1, 2]) await phone.backUp([]);
+    expect(await phone.prune()).toContain(id);
+  });
+});
+
+it('ignores the marks of an untrusted snapshot', async () => {
+  const { phone, site } = await usedPhone();
+  const thief = new Phone();
+  site.keys.unshift(NEW_KEY);
+  await phone.backUp();
+  await thief.history.backup([], { marks: phone.marks });
+  for (const [name, bytes] of thief.site.objects) site.objects.set(name, bytes);
+  expect(await phone.history.backup(ALL, { marks: phone.marks })).toMatchObject(ALONE);
+});
+
+it('continues a history without marks, uploads no pack, and keeps what the old rules keep', async () => {
+  const phone = new Phone();
+  await phone.history.backup(ALL);
+  const rival = await new Phone(phone.site).history.backup([photo(9)]);
+  const packs = phone.site.names('packs/');
+  const result = await phone.backUp(FEWER);
+  expect(result).toMatchObject({ isDefault: true, gone: [{ name: 'media/5' }] });
+  expect(phone.site.names('packs/')).toEqual(packs);
+  expect(await phone.prune()).toEqual([result.id, rival.id]);
+});
+
+it.each([[[]], [['1']], [['a'.repeat(65)]], [[KEY, KEY]], [KEY]])('refuses the marks %j', async (marks) => {
+  await expect(new Phone().backUp(ALL, { marks: marks as string[] })).rejects.toThrow('"marks" must');
+});
+
+describe('calls that overlap or are repeated', () => {
+  it('may use a mark again, but not on another device or after a later one', async () => {
+    const { phone } = await usedPhone();
+    const marks = [...phone.marks];
+    expect(await phone.history.backup(ALL, { marks })).toMatchObject(ALONE);
+    await expect(phone.successor().history.backup(ALL, { marks })).rejects.toThrow('add a new mark');
+    await phone.backUp();
+    await expect(phone.history.backup(ALL, { marks })).rejects.toThrow('add a new mark');
+  });
+
+  it('refuse an older copy that another process overtakes', async () => {
+    const { phone } = await usedPhone();
+    await expect(phone.backUp([databaseAfter(() => phone.successor().backUp())])).rejects.toThrow(
+      'add a new mark',
+    );
+  });
+
+  it('take turns, and an aborted one frees its turn', async () => {
+    const { phone, site } = await usedPhone();
+    const slow = Promise.withResolvers<Uint8Array>();
+    const abort = new AbortController();
+    const first = phone.history.backup([{ ...database(2), data: () => slow.promise }, ...PHOTOS]);
+    const aborted = phone.history.backup(ALL, { signal: abort.signal });
+    const last = phone.history.backup([database(3), ...PHOTOS]);
+    // Another device does not wait, and meanwhile the last call could have ended.
+    for (const _ of [1, 2, 3]) await new Phone().backUp();
+    abort.abort();
+    await expect(aborted).rejects.toMatchObject({ code: 'aborted' });
+    expect(site.names('snapshots/')).toHaveLength(1);
+    slow.resolve(database(2).data);
+    await Promise.all([first, last]);
+    expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));
+  });
+
+  it('refuse an iterator or a stream that is used up', async () => {
+    const phone = new Phone();
+    const halfRead = [{ ...photo(1), name: '..' }, photo(2)].values();
+    await expect(phone.backUp(halfRead)).rejects.toThrow('relative path');
+    await expect(phone.backUp(halfRead)).rejects.toThrow('used up');
+    await expect(phone.backUp([].values())).rejects.toThrow('used up');
+    const iterator = ALL.values();
+    const cursor = { [Symbol.iterator]: () => iterator };
+    await phone.backUp(cursor);
+    await expect(phone.backUp(cursor)).rejects.toThrow('used up');
+    const stream = new Blob(['text']).stream();
+    const items = [{ name: 'a', data: () => stream }];
+    await phone.backUp(items);
+    await expect(phone.backUp(items)).rejects.toThrow('used up');
+  });
+});

@@ -1,0 +1,90 @@
+/**
+ * The bucket and the recipes of docs/integrate/history-server.md.
+ * @needs tools
+ */
+import '../fast-signatures.ts';
+import { execFile } from 'node:child_process';
+import { hash } from 'node:crypto';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { HistoryHandler } from '../../../src/client/history/server/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
+import { codeBlocks } from '../../docs/pages.ts';
+import { ALL, Phone } from './marked.ts';
+import { handlerFor, meteredStorage } from './metered.ts';
+import { importPage, newFolder } from './samples.ts';
+import { contentOf, KEY, restored, Site } from './site.ts';
+
+const PAGE = 'docs/integrate/history-server.md';
+let store: ObjectStore;
+let handler: HistoryHandler;
+
+beforeAll(async () => {
+  store = await startStore('minio');
+  handler = await handlerFor(store, 'histories', 1e9);
+  for (const [at, setting] of ['versioning', 'lifecycle'].entries()) {
+    const body = codeBlocks(PAGE, 'xml')[at]!;
+    const headers = { 'content-md5': hash('md5', body, 'base64') };
+    expect(await store.request('PUT', `/histories?${setting}`, headers, body)).toMatchObject({ status: 200 });
+  }
+});
+afterAll(() => store?.[Symbol.asyncDispose]());
+
+const storageOf = (user: string) => meteredStorage(handler, user).storage;
+const phoneOf = (user: string) => new Phone(new Site(), { storage: storageOf(user) });
+
+function recover(folder: string, before: Date): Promise<unknown> {
+  const { endpoint, accessKeyId, secretAccessKey } = store.settings;
+  const cwd = newFolder();
+  const env = {
+    PATH: process.env['PATH'],
+    HOME: cwd,
+    FOLDER: folder,
+    BEFORE: before.toISOString(),
+    RCLONE_CONFIG_STORE_TYPE: 's3',
+    RCLONE_CONFIG_STORE_PROVIDER: 'Minio',
+    RCLONE_CONFIG_STORE_ENDPOINT: endpoint.origin,
+    RCLONE_CONFIG_STORE_ACCESS_KEY_ID: accessKeyId,
+    RCLONE_CONFIG_STORE_SECRET_ACCESS_KEY: secretAccessKey.reveal(),
+  };
+  return promisify(execFile)('sh', ['-c', codeBlocks(PAGE, 'sh')[0]!], { cwd, env });
+}
+
+it("brings back one user's history that a login has deleted and overwritten", async () => {
+  const phone = phoneOf('dana');
+  for (const _ of [1, 2]) await phone.backUp();
+  const kept = await phone.prune();
+  const usedBytes = await handler.usedBytes('dana');
+  const before = new Date();
+  await phoneOf('dana2').backUp();
+  const login = storageOf('dana');
+  for (const { name, bytes } of await login.list('packs/', {}))
+    await login.put(name, new Uint8Array(bytes), {});
+  for (const { name } of await login.list('snapshots/', {})) await login.delete(name, {});
+  await login.put('packs/filler', new Uint8Array(5), {});
+  await expect(phoneOf('dana').history.open()).rejects.toMatchObject({ code: 'storage-unfaithful' });
+
+  await recover('histories/dana', before);
+  expect(await handler.usedBytes('dana')).toBe(usedBytes);
+  expect(await phone.history.check()).toEqual({ intact: kept, damage: [] });
+  for (const user of ['dana', 'dana2'])
+    expect(await restored(await phoneOf(user).history.open())).toEqual(contentOf(ALL));
+  expect(await phone.backUp()).toMatchObject({ isDefault: true, rivals: [], missing: [] });
+});
+
+it("deletes no version before the vault's deletion is done", async () => {
+  const { deleteHistories } = await importPage('history-server');
+  const fleet = new MemoryFleet();
+  const vault = await fleet.connect('erin');
+  await vault.store('83120465', KEY);
+  await phoneOf('erin').backUp();
+  const versions = () => store.ask('GET', '/histories?versions&prefix=erin');
+  const onlyLogin = await fleet.connect('erin');
+  await onlyLogin.account.delete({});
+  expect(await deleteHistories(handler, 'erin', onlyLogin)).toBe(false);
+  expect(await versions()).toContain('<Key>');
+  await vault.delete(KEY);
+  expect(await deleteHistories(handler, 'erin', onlyLogin)).toBe(true);
+  expect(await versions()).not.toContain('<Key>');
+});
