@@ -94,7 +94,7 @@ for flag in "$@"; do
     --packages) package_tools=yes ;;
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
-    --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-0 libxml2 mount); swift=yes ;;
+    --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-dev libxml2 mount); swift=yes ;;
     --releases) releases=yes ;;
     --image) tools+=(buildah debootstrap docker-registry); image=yes ;;
     --strict) strict=yes ;;

@@ -1,14 +1,30 @@
-/** The packages for phones, each in an app of its own, with a logged fleet and an S3 server. */
-import { join } from 'node:path';
-import { buildKotlinApp, describeKotlinLibrary } from './kotlin.ts';
-import { describeApps } from './scenario.ts';
-import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
+/** A short job in Kotlin and in Swift, with a logged fleet and an S3 server. packages.test.ts has the long one. */
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import { Backend, type Command, runApp } from './backend.ts';
+import { buildKotlinApp } from './kotlin.ts';
+import { digestsOf, writeData } from './scenario.ts';
+import { buildSwiftApp } from './swift.ts';
 
-describeApps({
-  'react-native': async () => [process.execPath, join(import.meta.dirname, 'react-native/node-program.ts')],
-  kotlin: buildKotlinApp,
-  swift: buildSwiftApp,
+let apps: Record<'kotlin' | 'swift', Command>;
+let backend: Backend;
+
+beforeAll(async () => {
+  const [kotlin, swift] = await Promise.all([buildKotlinApp(), buildSwiftApp()]);
+  apps = { kotlin, swift };
+  backend = await Backend.up();
+}, 1_500_000);
+afterAll(() => backend?.down());
+
+it.each([
+  ['kotlin', 'swift'],
+  ['swift', 'kotlin'],
+] as const)('%s stores a key and backs up with marks, and %s gets both back', async (first, second) => {
+  const phone = backend.newDevice(first);
+  writeData(phone, 1);
+  const { key, ...report } = await runApp(apps[first], 'nights', phone);
+  expect(report).toEqual({ gone: 3, holdsFirst: true, hasRepacked: true, removed: 2 });
+
+  const newPhone = backend.newDevice(first);
+  expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
+  expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
 });
-
-describeSwiftPackage();
-describeKotlinLibrary();

@@ -15,10 +15,8 @@ export const JAVA = join(JAVA_HOME, 'bin/java');
 /** In a run of a minute, the optimising compiler costs more than it gains. */
 export const SHORT_RUN = ['-XX:TieredStopAtLevel=1', '-XX:ReservedCodeCacheSize=200m', '-XX:+UseSerialGC'];
 
-/** Leaves no daemon running. */
-export async function gradle(project: string, ...args: string[]): Promise<void> {
+async function run(project: string, ...args: string[]): Promise<void> {
   const options = [
-    '--no-daemon',
     `-Dorg.gradle.jvmargs=-Xms1g -Xmx2g -XX:MetaspaceSize=512m ${SHORT_RUN.join(' ')}`,
     '-Pkotlin.compiler.execution.strategy=in-process',
     '-Pkotlin.incremental=false',
@@ -29,12 +27,31 @@ export async function gradle(project: string, ...args: string[]): Promise<void> 
   }).catch(({ stdout, message }) => Promise.reject(new Error(`${message}${stdout}`)));
 }
 
+/** Leaves no daemon running. */
+export const gradle = (project: string, ...args: string[]): Promise<void> =>
+  run(project, '--no-daemon', ...args);
+
 /** Fills the project's `build/jvm` with its class path, and `build/android` with what an Android app would get. */
 export async function buildWithLibrary(project: string, ...moreTasks: string[]): Promise<void> {
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
   const properties = [`-PholdfastRepository=${LIBRARY}/build/repository`, `-PholdfastVersion=${version}`];
-  await gradle(LIBRARY, 'publish');
-  await gradle(project, ...properties, 'jvmLibraries', 'androidLibraries', ...moreTasks);
+  // With one daemon, Gradle and the compiler start once. Its own registry keeps `--stop` from ending any other.
+  const registry = join(project, 'build/daemons');
+  const daemon = [`-Dorg.gradle.daemon.registry.base=${registry}`, '-Dorg.gradle.daemon.idletimeout=120000'];
+  try {
+    await run(LIBRARY, ...daemon, '--daemon', 'publish');
+    await run(
+      project,
+      ...daemon,
+      '--daemon',
+      ...properties,
+      'jvmLibraries',
+      'androidLibraries',
+      ...moreTasks,
+    );
+  } finally {
+    await run(project, ...daemon, '--stop');
+  }
 }
 
 /** The content of these entries of an archive, one after another. */

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { codeBlocks } from '../docs/pages.ts';
 import type { Command } from './backend.ts';
+import { buildOnce } from './build-once.ts';
 import { buildWithLibrary, gradle, JAVA, LIBRARY, SHORT_RUN, unzip } from './gradle.ts';
 
 const APP = join(import.meta.dirname, 'kotlin');
@@ -15,9 +16,13 @@ export async function buildKotlinApp(): Promise<Command> {
   const samples = codeBlocks('docs/integrate/android.md', 'kotlin').filter(
     (code) => !code.startsWith('// Not compiled'),
   );
-  mkdirSync(join(BUILT, 'samples'), { recursive: true });
-  writeFileSync(join(BUILT, 'samples/Samples.kt'), ['package samples', ...samples].join('\n'));
-  await buildWithLibrary(APP);
+  const recipe = codeBlocks('docs/integrate/history-databases.md', 'kotlin');
+  await buildOnce(BUILT, () => {
+    mkdirSync(join(BUILT, 'samples'), { recursive: true });
+    writeFileSync(join(BUILT, 'samples/Samples.kt'), ['package samples', ...samples].join('\n'));
+    writeFileSync(join(BUILT, 'samples/Recipe.kt'), ['package recipe', ...recipe].join('\n'));
+    return buildWithLibrary(APP);
+  });
   return [JAVA, ...SHORT_RUN, '-Xmx128m', '-cp', join(BUILT, 'jvm/*'), 'app.MainKt'];
 }
 

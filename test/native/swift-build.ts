@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import type { Command } from './backend.ts';
 
-export const ROOT = join(import.meta.dirname, '../..');
+const ROOT = join(import.meta.dirname, '../..');
 export const BUILDS = join(ROOT, '.cache/swift');
 const REPOSITORY = join(BUILDS, 'holdfast');
 
@@ -49,20 +49,21 @@ export function newProject(name: string): string {
   return project;
 }
 
-export async function buildProject(
-  project: string,
-  configuration: 'debug' | 'release',
-  flags: readonly string[],
-): Promise<Command> {
+export const commandOf = (project: string): Command => [
+  join(import.meta.dirname, 'swift/run'),
+  join(project, '.build/release/App'),
+];
+
+export async function buildProject(project: string, flags: readonly string[]): Promise<Command> {
   await withSwift([
     'swift',
     'build',
     '--package-path',
     project,
     '-c',
-    configuration,
+    'release',
     '--disable-dependency-cache',
     ...flags,
   ]);
-  return [join(import.meta.dirname, 'swift/run'), join(project, '.build', configuration, 'App')];
+  return commandOf(project);
 }

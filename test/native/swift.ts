@@ -9,16 +9,46 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
+import { newFolder } from '../client/history/samples.ts';
+import { codeBlocks } from '../docs/pages.ts';
 import type { Command } from './backend.ts';
-import { BUILDS, buildProject, newProject, ROOT, withSwift } from './swift-build.ts';
+import { buildOnce } from './build-once.ts';
+import { BUILDS, buildProject, commandOf, newProject, withSwift } from './swift-build.ts';
 
 /** Optimising the Swift would take longer than it saves, unlike the C of Argon2id. */
 const QUICK = ['-Xcc', '-O2', '-debug-info-format', 'none'];
-const APP_FLAGS = [...QUICK, '--disable-index-store'];
+/** A release build compiles each module in one process, which loads Foundation only once. */
+const APP_FLAGS = [...QUICK, '-Xswiftc', '-Onone', '--disable-index-store'];
 
-export const buildSwiftApp = (): Promise<Command> => buildProject(newProject('app'), 'debug', APP_FLAGS);
+/** It compiles the samples of the manual along with the app. */
+export async function buildSwiftApp(): Promise<Command> {
+  await buildOnce(BUILDS, () => {
+    const project = newProject('app');
+    const samples = codeBlocks('docs/integrate/ios.md', 'swift');
+    expect(samples).not.toEqual([]);
+    writeFileSync(join(project, 'Sources/Samples.swift'), samples.join('\n'));
+    return buildProject(project, APP_FLAGS);
+  });
+  return commandOf(join(BUILDS, 'app'));
+}
+
+/** @returns a program that copies the database of its first argument to its second, and prints the marks */
+async function buildRecipe(folder: string): Promise<string> {
+  const main = `let files = CommandLine.arguments.map { URL(fileURLWithPath: $0) }
+    do { print(try copyDatabase(files[1], to: files[2])) } catch { print(error) }`;
+  const recipe = codeBlocks('docs/integrate/history-databases.md', 'swift');
+  writeFileSync(join(folder, 'main.swift'), [...recipe, main].join('\n'));
+  writeFileSync(
+    join(folder, 'module.modulemap'),
+    'module SQLite3 [system] { header "/usr/include/sqlite3.h" link "sqlite3" }',
+  );
+  const flags = ['-swift-version', '6', '-module-cache-path', join(BUILDS, 'modules'), '-I', folder];
+  await withSwift(['swiftc', ...flags, join(folder, 'main.swift'), '-o', join(folder, 'recipe')]);
+  return join(folder, 'recipe');
+}
 
 function argon2idOf(json: string): Buffer {
   const { password, salt, memoryKiB: memory, passes, parallelism } = JSON.parse(json);
@@ -81,12 +111,16 @@ export function describeSwiftPackage(): void {
       expect(output).not.toContain('skipped');
     });
 
-    it('compiles the samples of its manual', async () => {
-      const page = readFileSync(join(ROOT, 'docs/integrate/ios.md'), 'utf8');
-      const samples = [...page.matchAll(/^```swift\n(.*?)^```/gms)].map(([, code]) => code);
-      expect(samples).not.toEqual([]);
-      writeFileSync(join(BUILDS, 'app/Sources/Samples.swift'), samples.join('\n'));
-      await buildProject(join(BUILDS, 'app'), 'debug', APP_FLAGS);
+    it("marks, copies and checks a database by the manual's recipe", async () => {
+      const folder = newFolder();
+      const command = [await buildRecipe(folder), join(folder, 'live.db'), join(folder, 'copy.db')];
+      using live = new DatabaseSync(join(folder, 'live.db'));
+      live.exec("PRAGMA journal_mode = WAL; CREATE TABLE messages AS SELECT 'hello' AS text");
+      const first = JSON.parse(await withSwift(command));
+      expect(JSON.parse(await withSwift(command))).toEqual([...first, expect.stringMatching(/^\w{24}$/)]);
+      expect(readFileSync(join(folder, 'copy.db')).includes('hello')).toBe(true);
+      writeFileSync(join(folder, 'live.db'), readFileSync(join(folder, 'live.db')).fill(0, 4096, 8192));
+      expect(await withSwift(command)).toMatch(/corrupt|malformed/);
     });
   });
 }

@@ -19,6 +19,6 @@ export async function swiftBench(): Promise<{ command: Command; addedBytes: numb
   rmSync(join(project, 'Sources/Steps.swift'));
   cpSync(join(import.meta.dirname, 'swift'), join(project, 'Sources'), { recursive: true });
   // The benchmark reaches the engine and Argon2id, which are internal.
-  const command = await buildProject(project, 'release', ['-Xswiftc', '-enable-testing']);
+  const command = await buildProject(project, ['-Xswiftc', '-enable-testing']);
   return { command, addedBytes: await addedBytesIn(join(project, '.build/release')) };
 }

@@ -40,6 +40,22 @@ private struct LeftTheScreen: Error {}
     return ["key": key.hex, "uploadedBytes": result.uploadedBytes, "done": screen.done]
   }
 
+  /// The media vanish for one backup.
+  func nights() async throws -> Report {
+    let (key, history) = try await openHistory()
+    let marks = (1...3).map { _ in UUID().uuidString }
+    let first = try await history.backup(items: items, marks: [marks[0]])
+    let loss = try await history.backup(items: [items[0]], marks: [marks[0], marks[1]])
+    let last = try await history.backup(items: items, replaces: loss.held, marks: marks, repack: true)
+    let pruned = try await history.prune(keep: 1, keepDays: 1)
+    let gone: [GoneItem] = loss.gone ?? []
+    var seen: Report = ["key": key.hex, "removed": pruned.removed.count]
+    seen["gone"] = gone.filter(\.isAbsent).count
+    seen["holdsFirst"] = loss.held == [first.id]
+    seen["hasRepacked"] = 2 * last.uploadedBytes > first.uploadedBytes
+    return seen
+  }
+
   func restore() async throws -> Report {
     let (key, history) = try await openHistory()
     let restored = try await history.restore(folder: URL(fileURLWithPath: data))

@@ -4,6 +4,7 @@ let device: Device = try readSettings()
 switch CommandLine.arguments[1] {
 case "tour": try await show(device.tour())
 case "backup": try await show(device.backup())
+case "nights": try await show(device.nights())
 case "restore": try await show(device.restore())
 case "cancel": try await show(device.cancel())
 default: fatalError("there is no such step")

@@ -7,6 +7,7 @@ import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.cancelAndJoin
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.launch
+import java.util.UUID
 
 private suspend fun Phone.openHistory(): Pair<BackupKey, History> {
     val vault = connect()
@@ -19,8 +20,24 @@ suspend fun Phone.backup(): Report {
     val (key, history) = openHistory()
     var done = 0L
     val result = history.backup(items) { done = it.done }
-    history.prune(keep = 7)
+    history.prune(7, null, null, null) // by position, as an app of release 0.6 may
     return mapOf("key" to key.toHex(), "uploadedBytes" to result.uploadedBytes, "done" to done)
+}
+
+/** The media vanish for one backup. */
+suspend fun Phone.nights(): Report {
+    val (key, history) = openHistory()
+    val marks = List(3) { UUID.randomUUID().toString() }
+    val first = history.backup(items, marks = marks.take(1))
+    val loss = history.backup(items.take(1), marks = marks.take(2))
+    val last = history.backup(items, replaces = loss.held, marks = marks, repack = true)
+    return mapOf(
+        "key" to key.toHex(),
+        "gone" to loss.gone?.count { it.isAbsent },
+        "holdsFirst" to (loss.held == listOf(first.id)),
+        "hasRepacked" to (2 * last.uploadedBytes > first.uploadedBytes),
+        "removed" to history.prune(keep = 1, keepDays = 1).removed.size,
+    )
 }
 
 suspend fun Phone.restore(): Report {

@@ -12,6 +12,7 @@ typealias Report = Map<String, Any?>
 val scenarioSteps = mapOf<String, suspend Phone.() -> Report>(
     "tour" to Phone::tour,
     "backup" to Phone::backup,
+    "nights" to Phone::nights,
     "restore" to Phone::restore,
     "cancel" to Phone::cancelBackup,
 )

@@ -1,0 +1,14 @@
+/** The packages for phones: the long job in an app of each, and their linters and unit tests. */
+import { join } from 'node:path';
+import { buildKotlinApp, describeKotlinLibrary } from './kotlin.ts';
+import { describeApps } from './scenario.ts';
+import { buildSwiftApp, describeSwiftPackage } from './swift.ts';
+
+describeApps({
+  'react-native': async () => [process.execPath, join(import.meta.dirname, 'react-native/node-program.ts')],
+  kotlin: buildKotlinApp,
+  swift: buildSwiftApp,
+});
+
+describeSwiftPackage();
+describeKotlinLibrary();
