@@ -45,19 +45,15 @@ export function claimsWithin(token: Named, made: Claims): Claims {
   return { class: objectsOnHost ? 'host' : made.class, simulated: software || made.simulated };
 }
 
-const withoutNumbers = (model: string): string => model.replace(/[\d.\s]/g, '');
-
 /**
  * Returns the model under which a fleet entry may list this token. Keys identify a token, and an update can change
  * its model, so that is the recorded one. But only the model shows that keys have moved from hardware into
- * unknown software, or between a partition and an HA group. There, nothing but its numbers may change.
+ * unknown software, or between a partition and an HA group. There it must stay the same.
  */
 export function listedModel(token: Named, recorded: Claims & Pick<Named, 'model'>): string {
-  const mayBeWeaker =
-    (isUnknown(token) && !recorded.simulated) ||
-    ([token, recorded].some(isHaGroup) && recorded.class === 'device');
-  const isOtherProduct = withoutNumbers(token.model) !== withoutNumbers(recorded.model);
-  return mayBeWeaker && isOtherProduct ? token.model : recorded.model;
+  const mayBeSoftware = !recorded.simulated && isUnknown(token);
+  const mayRollBack = recorded.class === 'device' && [token, recorded].some(isHaGroup);
+  return mayBeSoftware || mayRollBack ? token.model : recorded.model;
 }
 
 /** @throws `configuration` if a new ceremony must not record these claims */
