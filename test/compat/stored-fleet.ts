@@ -219,7 +219,9 @@ export class StoredFleet {
   adapt(patterns: readonly string[]): void {
     this.edit(patterns, (text) => {
       const moved = text.replace(PORT, this.#movedPort).replace(/"intervalMs": 500\b/, '"intervalMs": 5000');
-      return JSON.stringify(economical(JSON.parse(moved)), null, 2);
+      const config = JSON.parse(moved);
+      const isNode = 'peers' in config;
+      return isNode ? JSON.stringify(economical(config), null, 2) : moved;
     });
   }
 

@@ -70,7 +70,7 @@ function checkOwnFiles(
 
 function checkNewPins({ configured: { adopt, pins }, slot, findings }: NewToken): void {
   if (adopt?.keepPin) return;
-  if (adopt && isHaGroup({ manufacturer: String(slot['manufacturer']), model: String(slot['model']) }))
+  if (adopt && isHaGroup({ model: String(slot['model']) }))
     findings.add('incomplete', 'an HA group may refuse to change its PIN: "adopt.keepPin" keeps that');
   try {
     fitPinFormat(pins, slot['pinLengths'] as [number, number]);
