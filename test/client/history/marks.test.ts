@@ -200,6 +200,27 @@ describe('calls that overlap or are repeated', () => {
     expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));
   });
 
+  it('report what has vanished before the first try, and since', async () => {
+    const { phone } = await usedPhone();
+    await phone.backUp([...FEWER, photo(77)]);
+    const { gone = [] } = await phone.history.backup(FEWER, { marks: phone.marks });
+    expect(gone.map(({ name }) => name)).toEqual([photo(77).name, ALL.at(-1)!.name]);
+  });
+
+  it('take a cursor that rewinds itself', async () => {
+    const { history, site } = new Phone();
+    let rows = ALL.values();
+    const cursor = { next: () => rows.next() };
+    const items = {
+      [Symbol.iterator]() {
+        rows = ALL.values();
+        return cursor;
+      },
+    };
+    for (const _ of [1, 2]) await history.backup(items);
+    expect(await site.restored()).toEqual(contentOf(ALL));
+  });
+
   it('refuse an iterator or a stream that is used up', async () => {
     const phone = new Phone();
     const halfRead = [{ ...photo(1), name: '..' }, photo(2)].values();

@@ -60,6 +60,16 @@ describe("the parent's copy", () => {
     expect((await phone.history.backup(items(), { marks })).skipped).toHaveLength(1);
   });
 
+  it('stays if the app begins a second restore from a snapshot that it has kept open', async () => {
+    const { phone } = await usedPhone();
+    const snapshot = await phone.history.open();
+    await restored(snapshot);
+    await phone.backUp();
+    await restored(snapshot, isDatabase);
+    phone.marks.pop();
+    expect((await phone.backUp(FEWER)).skipped).toMatchObject([{ name: 'media/5', kept: true }]);
+  });
+
   it('stays if the restored snapshot is pruned', async () => {
     const { phone, site } = await usedPhone();
     await restored(await phone.history.open(), isDatabase);

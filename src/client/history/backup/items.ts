@@ -13,7 +13,11 @@ export async function collect(
   format: 1 | 2,
 ): Promise<ReadonlyMap<string, Item>> {
   const items = new Map<string, Item>();
-  for await (const item of claimed(given, 'the items')) {
+  let mayBeUsedUp = isSingleUse(given);
+  const source = claimed(given, 'the items', () => {
+    mayBeUsedUp = true;
+  });
+  for await (const item of source) {
     const { name, version, data } = item;
     checkLabels(name, version);
     if (items.has(name)) fail('malformed', `two items have the name ${JSON.stringify(name)}`);
@@ -24,7 +28,7 @@ export async function collect(
       );
     withinLimit(format === 1 ? 'items' : 'items in format 2', items.set(name, item).size);
   }
-  if (items.size === 0 && isSingleUse(given))
+  if (items.size === 0 && mayBeUsedUp)
     fail(
       'malformed',
       'the iterator of the items gives none, and may be used up: for an empty snapshot, pass []',

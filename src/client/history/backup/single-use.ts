@@ -20,20 +20,22 @@ export function claim(source: unknown, what: string): void {
   begun.add(source);
 }
 
-/** A cursor may give the same iterator each time, so that is claimed too. */
+/** @param onReuse called if a cursor gives the same iterator as before. That is no fault, because it may have rewound it. */
 export function claimed<T>(
   given: Iterable<T> | AsyncIterable<T>,
   what: string,
+  onReuse: () => void,
 ): Iterable<T> | AsyncIterable<T> {
-  function fresh<I>(iterator: I): I {
-    if (!Object.is(iterator, given)) claim(iterator, what);
+  function noted<I extends object>(iterator: I): I {
+    if (!Object.is(iterator, given) && begun.has(iterator)) onReuse();
+    begun.add(iterator);
     return iterator;
   }
   claim(given, what);
   if (Symbol.asyncIterator in given)
-    return { [Symbol.asyncIterator]: () => fresh(given[Symbol.asyncIterator]()) };
+    return { [Symbol.asyncIterator]: () => noted(given[Symbol.asyncIterator]()) };
   // Hermes lacks that symbol, so an asynchronous iterable has neither there.
-  return Symbol.iterator in given ? { [Symbol.iterator]: () => fresh(given[Symbol.iterator]()) } : given;
+  return Symbol.iterator in given ? { [Symbol.iterator]: () => noted(given[Symbol.iterator]()) } : given;
 }
 
 /** For an iterator that the SDK has just made. It may give nothing, as for an empty folder. */

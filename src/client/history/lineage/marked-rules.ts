@@ -130,9 +130,11 @@ export class MarkedRules implements LineageRules {
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
+    const goneBefore = past.beforeRepeats ? goneFrom(past.beforeRepeats, manifest) : [];
+    const goneByName = new Map([...gone, ...goneBefore].map((item) => [item.name, item]));
     return {
       lineage,
-      gone: past.beforeRepeats ? goneFrom(past.beforeRepeats, manifest) : gone,
+      gone: [...goneByName.values()],
       beforeRecord: unmarked.beforeRecord,
       afterRecord: async (id) => {
         await unmarked.afterRecord(id);

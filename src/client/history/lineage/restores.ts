@@ -54,7 +54,7 @@ export class PendingItems {
   readonly #id: string;
   readonly #manifest: Manifest;
   readonly #count: number;
-  /** A backup between two restores may drop this snapshot from the state. */
+  /** Of an unfinished restore. A backup between its steps may drop this snapshot from the state. */
   #lastPending: Ranges | undefined;
 
   /** @param count how many items the snapshot's record names */
@@ -86,7 +86,7 @@ export class PendingItems {
     await this.#setup.activity.update(({ restores = [] }) => {
       const before = restores.find((restore) => restore.id === id)?.pending ?? this.#lastPending ?? all;
       const pending = isWhole ? combine(before, positionsOf(this.#manifest, names)) : all;
-      this.#lastPending = pending;
+      this.#lastPending = pending.length > 0 ? pending : undefined;
       return { restores: withRestore(restores, { id, pending }) };
     });
   }
