@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { builtRelease } from '../built-release.ts';
 import { commitOf } from '../compat/releases.ts';
+import { isLong } from '../sweep.ts';
 import { Cluster, whyNoCluster } from './cluster.ts';
 import { ContainerFleet, SLOWLY } from './container-fleet.ts';
 import { earlierRelease, imageName, imageOf } from './images.ts';
@@ -139,15 +140,16 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
     expect((await fleet.operator.try(copy)).screen).toContain('is it another node?');
   });
 
-  test('they lose all their pods at once, and come back with their custodians', async () => {
-    await fleet.type('kubectl delete pods -A -l app=holdfast --now');
-    await unlock('node-1');
-    const askFromOutside = () =>
-      fleet.type(`curl -sS --noproxy '*' -m 10 --cacert ca.pem https://${addressOf('node-1')}/ready`);
-    await expect.poll(askFromOutside, SLOWLY).toContain('"ready":false');
-    for (const node of NODES.slice(1)) await unlock(node);
-    await allReady();
-  });
+  if (isLong)
+    test('they lose all their pods at once, and come back with their custodians', async () => {
+      await fleet.type('kubectl delete pods -A -l app=holdfast --now');
+      await unlock('node-1');
+      const askFromOutside = () =>
+        fleet.type(`curl -sS --noproxy '*' -m 10 --cacert ca.pem https://${addressOf('node-1')}/ready`);
+      await expect.poll(askFromOutside, SLOWLY).toContain('"ready":false');
+      for (const node of NODES.slice(1)) await unlock(node);
+      await allReady();
+    });
 
   test('they are upgraded one by one, and restore the backup while each is away', async () => {
     Object.assign(fleet.file, { release: 'new.tar', image: imageName(release) });

@@ -1,4 +1,4 @@
-/** Types docs/operate/new-fleet.md and address.md, for fleets whose nodes are processes. --long repeats it with a log. */
+/** Types docs/operate/new-fleet.md and address.md, for fleets whose nodes are processes. --long adds a third fleet, and a log. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
-import { sample } from '../sweep.ts';
+import { isLong, sample } from '../sweep.ts';
 import { Machine, pathWithCommand, user } from './machines.ts';
 import { codeBlocks } from './pages.ts';
 import { Partner } from './partner.ts';
@@ -240,17 +240,18 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     expect(second.screen).not.toContain('outdated');
   });
 
-  test('a third fleet succeeds the second', async () => {
-    await third.describeAfter(second, { succeeds: '../vault-2/holdfast.yaml' });
-    await third.type('holdfast deploy ceremony', third.room.person);
-    await third.install();
-    await third.untilReady();
-    expect((await third.try(BEGIN.command)).code, third.screen).toBe(6);
-    await (isPinned ? second.install() : publish(third));
-    await third.type(SUCCEED.command);
-    if (isPinned) await alice.take(third);
-    await alice.type('holdfast move');
-    await alice.restore();
-    expect(await first.type(REMAINING.command)).toContain('3 yet to move, 1 moved');
-  });
+  if (isLong)
+    test('a third fleet succeeds the second', async () => {
+      await third.describeAfter(second, { succeeds: '../vault-2/holdfast.yaml' });
+      await third.type('holdfast deploy ceremony', third.room.person);
+      await third.install();
+      await third.untilReady();
+      expect((await third.try(BEGIN.command)).code, third.screen).toBe(6);
+      await (isPinned ? second.install() : publish(third));
+      await third.type(SUCCEED.command);
+      if (isPinned) await alice.take(third);
+      await alice.type('holdfast move');
+      await alice.restore();
+      expect(await first.type(REMAINING.command)).toContain('3 yet to move, 1 moved');
+    });
 });

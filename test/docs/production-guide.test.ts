@@ -95,7 +95,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await expect.poll(twice, PATIENT).toMatch(/exported [1-9].*exported [1-9]/s);
   });
 
-  test('after a reboot a node starts by itself, and waits for its custodians', async () => {
+  test('after a reboot a node starts by itself, and waits for its custodians', { tags: 'long' }, async () => {
     await fleet.host(2).reboot();
     await fleet.unlock(2);
     await fleet.allVote();
@@ -118,7 +118,9 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     expect(await host.invocations()).toBe(before);
   });
 
-  test("SIGHUP ends nothing, and a change of the server's settings calls no custodian", async () => {
+  test("SIGHUP ends nothing, and a change of the server's settings calls no custodian", {
+    tags: 'long',
+  }, async () => {
     const host = fleet.host(0);
     const before = await host.invocations();
     await host.type(`systemctl reload holdfast-server && systemctl kill --signal=HUP ${UNITS}`);
@@ -364,7 +366,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
-  test('a refused PIN is not tried again, whoever starts the core', async () => {
+  test('a refused PIN is not tried again, whoever starts the core', { tags: 'long' }, async () => {
     const host = fleet.host(0);
     const config = join(host.root, 'etc/holdfast/node.json');
     const node = JSON.parse(readFileSync(config, 'utf8'));

@@ -9,6 +9,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { DAY_MS } from '../../src/operator/report.ts';
 import { startStore } from '../backup/s3/object-store.ts';
+import { isLong } from '../sweep.ts';
 import { Host } from './host.ts';
 import type { Machine } from './machines.ts';
 import { codeBlocks, commandsUnder, indentedCommand } from './pages.ts';
@@ -124,34 +125,37 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     await expect.poll(() => stored(), PATIENT).toEqual([expect.stringContaining('/000002-')]);
   });
 
-  test("all stores are lost, and the job's snapshot brings the key back", async () => {
-    for (const node of fleet.hosts)
-      await node.type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast-server');
-    await fetchSnapshot();
-    const [begin, finish] = ['1.', '3.'].map((step) => commandsUnder(PAGE, step)[0]);
-    const begun = await operator.try(begin!, fleet.room.person);
-    expect(begun).toMatchObject({ code: 6 });
-    for (const site of SITES) await fleet.install(site);
-    await operator.type(`${finish} --metrics ${SITES.map((site) => fleet.metricsUrl(site)).join(' ')}`);
-    await fleet.useNewDevice();
-    await fleet.expectBackupOpens();
-  });
+  // The production guide restores a snapshot too.
+  if (isLong) {
+    test("all stores are lost, and the job's snapshot brings the key back", async () => {
+      for (const node of fleet.hosts)
+        await node.type('systemctl stop holdfast-server holdfast-core && rm -r /var/lib/holdfast-server');
+      await fetchSnapshot();
+      const [begin, finish] = ['1.', '3.'].map((step) => commandsUnder(PAGE, step)[0]);
+      const begun = await operator.try(begin!, fleet.room.person);
+      expect(begun).toMatchObject({ code: 6 });
+      for (const site of SITES) await fleet.install(site);
+      await operator.type(`${finish} --metrics ${SITES.map((site) => fleet.metricsUrl(site)).join(' ')}`);
+      await fleet.useNewDevice();
+      await fleet.expectBackupOpens();
+    });
 
-  test('the last snapshot before that readmission outlives the retention, until a person deletes it', async () => {
-    for (const site of SITES)
-      await fleet.typeAt(site, [`holdfast deploy spare node-1 ${fleet.softHsmOption(site)}`]);
-    await fleet.installAll();
-    await untilSparesAreCurrent();
-    ageSnapshots(31);
-    expect(await host.type(INSTALL)).toContain(
-      'outlives the retention: the last whole one before readmission',
-    );
-    expect(await doctor()).toMatch(/warning +snapshots past their retention: 1/);
-    const remove = `holdfast snapshots delete ${basename(stored()[0]!)}`;
-    expect((await host.try(remove)).screen).toContain('give --force');
-    await host.type(`${remove} --force && ${INSTALL}`);
-    expect(await curl('/operator/metrics')).toContain('holdfast_snapshots_overdue 0');
-  });
+    test('the last snapshot before that readmission outlives the retention, until a person deletes it', async () => {
+      for (const site of SITES)
+        await fleet.typeAt(site, [`holdfast deploy spare node-1 ${fleet.softHsmOption(site)}`]);
+      await fleet.installAll();
+      await untilSparesAreCurrent();
+      ageSnapshots(31);
+      expect(await host.type(INSTALL)).toContain(
+        'outlives the retention: the last whole one before readmission',
+      );
+      expect(await doctor()).toMatch(/warning +snapshots past their retention: 1/);
+      const remove = `holdfast snapshots delete ${basename(stored()[0]!)}`;
+      expect((await host.try(remove)).screen).toContain('give --force');
+      await host.type(`${remove} --force && ${INSTALL}`);
+      expect(await curl('/operator/metrics')).toContain('holdfast_snapshots_overdue 0');
+    });
+  }
 
   test('it stores in S3 while a node is down, and the operator gets the snapshot from there', async () => {
     await using store = await startStore();

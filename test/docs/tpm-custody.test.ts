@@ -1,11 +1,16 @@
-/** With real agents, TPMs and nodes. Hosts that are not in QEMU are processes. */
+/**
+ * With real agents, TPMs and nodes. Hosts that are not in QEMU are processes. Without --long all are, and
+ * e2e/appliance-seals.test.ts tries this custody in a real image.
+ */
 import { describe } from 'vitest';
 import { isLong } from '../sweep.ts';
 import { typeTpmCustody } from './tpm-custody.ts';
-import { VIRTUAL_MACHINES, withOneVirtualMachine } from './tpm-hosts.ts';
+import { PROCESSES, VIRTUAL_MACHINES, withOneVirtualMachine } from './tpm-hosts.ts';
 
 /** This host makes its token, takes over, certifies the next spare and is upgraded. */
 const FIRST_SPARE = 3;
 
-describe('with one host in QEMU', () => typeTpmCustody(withOneVirtualMachine(FIRST_SPARE)));
-if (isLong) describe('with all five hosts in QEMU', () => typeTpmCustody(VIRTUAL_MACHINES));
+if (isLong) {
+  describe('with one host in QEMU', () => typeTpmCustody(withOneVirtualMachine(FIRST_SPARE)));
+  describe('with all five hosts in QEMU', () => typeTpmCustody(VIRTUAL_MACHINES));
+} else describe('with simulated hosts', () => typeTpmCustody(PROCESSES));

@@ -25,6 +25,7 @@ import { freePorts } from '../../src/operator/local/ports.ts';
 import { vendorCertificatesIn } from '../appliance/software-host.ts';
 import { builtRelease } from '../built-release.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { isLong } from '../sweep.ts';
 import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts';
 import { codeBlocks, commandsUnder, readPage } from './pages.ts';
 import { type Host, PROCESSES, useImage } from './tpm-hosts.ts';
@@ -192,53 +193,55 @@ test("the observer takes no package from the operator's list", LONG, async () =>
   expect((await observer.try(typed('3.'))).screen).toMatch(/other packages.*planted\.deb/s);
 });
 
-test('an upgrade of all sites and spares takes three commands, and survives cuts', LONG, async () => {
-  const [key, cert] = ['tls-key.pem', 'tls.pem'].map((name) => readFileSync(at(third, name)));
-  images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
-  const before = total('commands');
-  const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
-  const command = `NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')} ${typed('Upgrade')}`;
-  const upgrade = begin(operator, command, (shown) =>
-    operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
-  );
+// It builds two more images. tpm-custody.test.ts upgrades a fleet host by host.
+if (isLong)
+  test('an upgrade of all sites and spares takes three commands, and survives cuts', LONG, async () => {
+    const [key, cert] = ['tls-key.pem', 'tls.pem'].map((name) => readFileSync(at(third, name)));
+    images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
+    const before = total('commands');
+    const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
+    const command = `NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')} ${typed('Upgrade')}`;
+    const upgrade = begin(operator, command, (shown) =>
+      operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
+    );
 
-  await upgrade.shows('Waiting: the server of logged.imagesUrl');
-  const { measurement } = useImage(at(operator, 'images/image-2'));
-  send(operator, 'images/image-2', observer);
-  expect(await observer.type(typed('Upgrade', 1))).toContain(measurement);
-  await once(images.listen(imagesPort, '127.0.0.1'), 'listening');
+    await upgrade.shows('Waiting: the server of logged.imagesUrl');
+    const { measurement } = useImage(at(operator, 'images/image-2'));
+    send(operator, 'images/image-2', observer);
+    expect(await observer.type(typed('Upgrade', 1))).toContain(measurement);
+    await once(images.listen(imagesPort, '127.0.0.1'), 'listening');
 
-  await upgrade.shows('Waiting: Send proposals.json');
-  send(operator, 'proposals.json', witness);
-  await witness.type(typed('Upgrade', 2), agrees);
-  await upgrade.shows('Waiting: Switch on node-1-spare-1, node-2-spare-1, node-3-spare-1');
-  expect(total('commands') - before).toBe(3);
+    await upgrade.shows('Waiting: Send proposals.json');
+    send(operator, 'proposals.json', witness);
+    await witness.type(typed('Upgrade', 2), agrees);
+    await upgrade.shows('Waiting: Switch on node-1-spare-1, node-2-spare-1, node-3-spare-1');
+    expect(total('commands') - before).toBe(3);
 
-  await operator.interrupt();
-  expect(await operator.try(`${command} --no-wait`)).toMatchObject({
-    code: 6,
-    screen: expect.stringContaining('Switch on node-1-spare-1'),
-  });
-  for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
-  // Cut it while a site restarts, and among the spares.
-  for (const isReached of [
-    () =>
-      fetchStatus(agents[1]!).then(
-        () => false,
-        () => true,
-      ),
-    async () => operator.screen.includes('node-1-spare-1 has image 2'),
-  ]) {
-    const again = begin(operator, command, () => undefined);
-    await again.shows('Handed out again');
-    await expect.poll(isReached, { timeout: 600_000, interval: 200 }).toBe(true);
     await operator.interrupt();
-  }
-  await operator.type(command, custodians);
-  for (const agent of agents)
-    expect(await fetchStatus(agent)).toMatchObject({ image: measurement, settled: true });
-  expect(await operator.type(typed('Upgrade'))).toContain('Handed out again: entry 3 of 3');
-});
+    expect(await operator.try(`${command} --no-wait`)).toMatchObject({
+      code: 6,
+      screen: expect.stringContaining('Switch on node-1-spare-1'),
+    });
+    for (const spare of hosts.slice(3)) await spare.powerOn(undefined, []);
+    // Cut it while a site restarts, and among the spares.
+    for (const isReached of [
+      () =>
+        fetchStatus(agents[1]!).then(
+          () => false,
+          () => true,
+        ),
+      async () => operator.screen.includes('node-1-spare-1 has image 2'),
+    ]) {
+      const again = begin(operator, command, () => undefined);
+      await again.shows('Handed out again');
+      await expect.poll(isReached, { timeout: 600_000, interval: 200 }).toBe(true);
+      await operator.interrupt();
+    }
+    await operator.type(command, custodians);
+    for (const agent of agents)
+      expect(await fetchStatus(agent)).toMatchObject({ image: measurement, settled: true });
+    expect(await operator.type(typed('Upgrade'))).toContain('Handed out again: entry 3 of 3');
+  });
 
 test('a new device restores the backup', LONG, async () => {
   await device.type(`${typed('7.')} --home ~/new`, user());

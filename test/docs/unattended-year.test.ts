@@ -1,12 +1,14 @@
 /**
  * The logged fleet of the production guide runs for over 400 days under systemd, and nobody types. Its hosts store their
  * PINs, and their certificates last 90 days. The clocks stop at two days of every thirteen, and the timers start by themselves.
+ * Without --long it runs for 104 days, which outlast the first certificates.
  * @needs build
  */
 import { createPrivateKey } from 'node:crypto';
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { isLong } from '../sweep.ts';
 import { startAcmeServer } from './acme-server.ts';
 import { expectAlerts } from './alerts.ts';
 import { Calendar, DAY_MS } from './calendar.ts';
@@ -18,6 +20,7 @@ import { whyNoSandbox } from './sandbox.ts';
 
 /** Cosignatures last 14 days. */
 const STEP_DAYS = 13;
+const DAYS = isLong ? 365 : 8 * STEP_DAYS;
 const obstacle = await whyNoSandbox();
 
 describe('a year without a person', { timeout: 3_600_000 }, () => {
@@ -125,7 +128,7 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     await fleet.host(0).type('mv stage /etc/holdfast');
   });
 
-  test('a year passes, and only what needs a person raises an alert', () => liveUntil(365));
+  test(`${DAYS} days pass, and only what needs a person raises an alert`, () => liveUntil(DAYS));
 
   test('the key of the first day opens on a new device, and a new user registers', async () => {
     await fleet.useNewDevice();
@@ -156,13 +159,14 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     }
   });
 
-  test('after day 400 recovery goes on, also after a reboot, and custodians can still renew the entry', async () => {
-    await skipTo(402);
-    await Promise.all(fleet.hosts.map((host) => host.reboot()));
-    await fleet.allVote();
-    await fleet.useNewDevice();
-    await fleet.expectBackupOpens();
-    await fleet.publish(`${commandsOf('10.')[0]} --renew`);
-    await register('carol');
-  });
+  if (isLong)
+    test('after day 400 recovery goes on, also after a reboot, and custodians can still renew the entry', async () => {
+      await skipTo(402);
+      await Promise.all(fleet.hosts.map((host) => host.reboot()));
+      await fleet.allVote();
+      await fleet.useNewDevice();
+      await fleet.expectBackupOpens();
+      await fleet.publish(`${commandsOf('10.')[0]} --renew`);
+      await register('carol');
+    });
 });

@@ -240,46 +240,46 @@ it(
   BUSY_MS,
 );
 
-it(
-  'several backups to one folder are all kept, each with a record',
-  async () => {
-    await protectedKey('frank');
-    const page = await newDevice(true);
-    await signIn(page, url, 'frank');
-    await press(page, texts.overview.backUp);
-    await open(page, PIN);
-    for (const _ of ['once', 'again']) {
-      await page.getByLabel(texts.backUp.folder).setInputFiles(join(PROJECT, 'softhsm'));
-      await press(page, texts.backUp.start);
-      await heading(page, texts.backUp.done);
-      await press(page, texts.backUp.again);
-    }
-    expect((await ownDisk(page)).map(parseVersionName)).toEqual([expect.anything(), expect.anything()]);
+it('several backups to one folder are all kept, each with a record', {
+  tags: 'long',
+  timeout: BUSY_MS,
+}, async () => {
+  await protectedKey('frank');
+  const page = await newDevice(true);
+  await signIn(page, url, 'frank');
+  await press(page, texts.overview.backUp);
+  await open(page, PIN);
+  for (const _ of ['once', 'again']) {
+    await page.getByLabel(texts.backUp.folder).setInputFiles(join(PROJECT, 'softhsm'));
+    await press(page, texts.backUp.start);
+    await heading(page, texts.backUp.done);
+    await press(page, texts.backUp.again);
+  }
+  expect((await ownDisk(page)).map(parseVersionName)).toEqual([expect.anything(), expect.anything()]);
 
-    // The command finds that the page vouches for them.
-    const stored = await page.evaluate(async () => {
-      const files: [version: string, name: string, bytes: number[]][] = [];
-      for await (const [version, folder] of await navigator.storage.getDirectory())
-        for await (const [name, file] of folder as FileSystemDirectoryHandle) {
-          const bytes = await (await (file as FileSystemFileHandle).getFile()).arrayBuffer();
-          files.push([version, name, [...new Uint8Array(bytes)]]);
-        }
-      return files;
-    });
-    for (const [version, name, bytes] of stored) {
-      mkdirSync(join(root, 'frank-usb', version), { recursive: true });
-      writeFileSync(join(root, 'frank-usb', version, name), Uint8Array.from(bytes));
-    }
-    const terminal = await commandLine('frank');
-    expect(await terminal.json(['check', join(root, 'frank-usb')], { passcode: PIN })).toMatchObject({
-      genuine: true,
-    });
-  },
-  BUSY_MS,
-);
+  // The command finds that the page vouches for them.
+  const stored = await page.evaluate(async () => {
+    const files: [version: string, name: string, bytes: number[]][] = [];
+    for await (const [version, folder] of await navigator.storage.getDirectory())
+      for await (const [name, file] of folder as FileSystemDirectoryHandle) {
+        const bytes = await (await (file as FileSystemFileHandle).getFile()).arrayBuffer();
+        files.push([version, name, [...new Uint8Array(bytes)]]);
+      }
+    return files;
+  });
+  for (const [version, name, bytes] of stored) {
+    mkdirSync(join(root, 'frank-usb', version), { recursive: true });
+    writeFileSync(join(root, 'frank-usb', version, name), Uint8Array.from(bytes));
+  }
+  const terminal = await commandLine('frank');
+  expect(await terminal.json(['check', join(root, 'frank-usb')], { passcode: PIN })).toMatchObject({
+    genuine: true,
+  });
+});
 
 it.skipIf(!storeInstalled)(
   'a backup to an S3-compatible store is restored on a new device, and the page says why a store refuses a backup',
+  { tags: 'long' },
   async () => {
     await using store = await startStore();
     const [{ endpoint, accessKeyId: keyId }, right] = [
@@ -461,32 +461,28 @@ it('an invalid URL or port does not crash the development server', async () => {
   expect((await fetch(url)).status).toBe(200);
 });
 
-it(
-  'axe finds no accessibility violations on the pages',
-  async () => {
-    const page = await newDevice();
-    await page.goto(url);
-    await heading(page, texts.welcome.title);
-    expect((await page.locator('body').allInnerTexts()).join().split(/\s+/).length).toBeLessThan(50);
-    expect(await faultsOf(page), 'welcome').toEqual([]);
-    await signIn(page, url, 'dora');
-    await heading(page, texts.protect.passcode.title);
-    expect(await page.locator('input[inputmode=numeric]').count()).toBe(2);
-    expect(await faultsOf(page), 'passcode').toEqual([]);
-    await choosePasscode(page, PIN);
-    await page.locator('.code').waitFor();
-    expect(await faultsOf(page), 'recovery code').toEqual([]);
-    await press(page, texts.signOut);
-    await protectedKey('lena');
-    await signIn(page, url, 'lena');
-    await heading(page, texts.overview.title);
-    await page.locator('.keys > summary').click();
-    for (const place of ['overview', 'back-up', 'account', 'anew', 'restore']) {
-      await page.goto(`${url}/#${place}`);
-      expect(await faultsOf(page), place).toEqual([]);
-    }
-    await press(page, texts.store.from);
-    expect(await faultsOf(page), 'store').toEqual([]);
-  },
-  BUSY_MS,
-);
+it('axe finds no accessibility violations on the pages', { tags: 'long', timeout: BUSY_MS }, async () => {
+  const page = await newDevice();
+  await page.goto(url);
+  await heading(page, texts.welcome.title);
+  expect((await page.locator('body').allInnerTexts()).join().split(/\s+/).length).toBeLessThan(50);
+  expect(await faultsOf(page), 'welcome').toEqual([]);
+  await signIn(page, url, 'dora');
+  await heading(page, texts.protect.passcode.title);
+  expect(await page.locator('input[inputmode=numeric]').count()).toBe(2);
+  expect(await faultsOf(page), 'passcode').toEqual([]);
+  await choosePasscode(page, PIN);
+  await page.locator('.code').waitFor();
+  expect(await faultsOf(page), 'recovery code').toEqual([]);
+  await press(page, texts.signOut);
+  await protectedKey('lena');
+  await signIn(page, url, 'lena');
+  await heading(page, texts.overview.title);
+  await page.locator('.keys > summary').click();
+  for (const place of ['overview', 'back-up', 'account', 'anew', 'restore']) {
+    await page.goto(`${url}/#${place}`);
+    expect(await faultsOf(page), place).toEqual([]);
+  }
+  await press(page, texts.store.from);
+  expect(await faultsOf(page), 'store').toEqual([]);
+});

@@ -32,7 +32,7 @@ vi.mock('../../../src/client/transport/abort.ts', async (original) => ({
   sleep: async () => {},
 }));
 
-const RUNS = sample([2], [30]).at(-1)!;
+const RUNS = sample([1], [30]).at(-1)!;
 const [OLD, NEW, UNKNOWN] = [generateKey(), generateKey(), generateKey()];
 const BY_OLD = { kdf: { kind: 'none' }, owner: ownerOf(secret(OLD)) } as const;
 

@@ -36,6 +36,7 @@ import { DAY_MS } from '../../../src/operator/report.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { moveToLoopback } from '../../docs/trial-deployment.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
+import { runs } from '../../sweep.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';
 import { example, save } from './example.ts';
 
@@ -251,7 +252,7 @@ test('after any commands, the restore still has every spare of the snapshot', {
     await restore();
     expect([installedTokens(), NODES.map(approvalAt)]).toEqual([SPARES, NODES.map(() => approval)]);
   });
-  await fc.assert(law, { numRuns: process.env['HOLDFAST_LONG'] === '1' ? 25 : 2, endOnFailure: true });
+  await fc.assert(law, { numRuns: runs(1, 25), endOnFailure: true });
 });
 
 /** Answers as the metrics listener of a node whose token has recorded this readmission. */
