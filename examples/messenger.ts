@@ -17,22 +17,24 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
 /**
  * Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos.
  * @param marks those in this copy of the database, to which the app has just added one
+ * @param restoring whether a new phone has yet to fetch some photos, which would otherwise count as deleted
  */
 export async function backUp(
   history: History,
   database: Uint8Array,
   photos: ReadonlyMap<string, Blob>,
   marks: readonly string[],
+  restoring: boolean,
 ) {
   const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
   for (const [id, photo] of photos)
     items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
-  const result = await history.backup(items, { marks, skipUnreadable: true });
+  const result = await history.backup(items, { marks, restoring, skipUnreadable: true });
   await history.prune({ keep: 7, keepDays: 30 });
   return result;
 }
 
-/** On a new phone, the chats come first. A photo is fetched when the person scrolls to it. */
+/** On a new phone, the chats come first. A photo is fetched when the person scrolls to it, or in the background. */
 export async function restore(history: History) {
   const snapshot = await history.open();
   return {

@@ -22,7 +22,7 @@ it.each([
   const phone = backend.newDevice(first);
   writeData(phone, 1);
   const { key, ...report } = await runApp(apps[first], 'nights', phone);
-  expect(report).toEqual({ gone: 3, holdsFirst: true, hasRepacked: true, removed: 2 });
+  expect(report).toEqual({ kept: 3, gone: 3, holdsParent: true, hasRepacked: true, removed: 3 });
 
   const newPhone = backend.newDevice(first);
   expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });

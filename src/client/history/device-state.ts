@@ -3,7 +3,6 @@ import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
 import { inTurn } from '../vault/call-queue.ts';
-import type { Ranges } from './lineage/ranges.ts';
 
 export interface Remembered {
   /** The snapshots that it has seen, and that no prune has removed. */
@@ -15,6 +14,9 @@ export interface Remembered {
   /** Pairs of key ids, `OWN/OTHER`: the other key was in the storage while its own was still current. */
   readonly foreign: readonly string[];
 }
+
+/** Positions in a manifest: pairs of a first one and an end, in ascending order. */
+export type Ranges = readonly number[];
 
 /** A snapshot whose data this device has had, for the rules without marks. */
 export interface Source {
@@ -39,20 +41,13 @@ export interface Source {
   readonly isAfterRestores?: boolean;
 }
 
-/** A restore of a snapshot with marks. */
-export interface Restore {
-  readonly id: string;
-  /** The items that it has not brought. */
-  readonly pending: Ranges;
-}
-
 /** Release 0.5 would refuse more members in `Remembered`, so these have a text of their own. */
 export interface Activity {
   /** Its random name, or empty before its first backup. */
   readonly device: string;
   readonly sources: readonly Source[];
-  /** The latest first. */
-  readonly restores?: readonly Restore[];
+  /** The parent of a backup that found items gone, and was cut before it could say so. Otherwise absent or empty. */
+  readonly unreported?: string;
   /** Packs of unfinished backups that its last, failed backup did not need. */
   readonly abandoned: readonly string[];
   /** Whether a backup that compacts packs has begun, and none has finished since. */
@@ -82,7 +77,7 @@ const activity: v.Schema<Activity> = v.object({
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),
-  restores: v.exactOptional(v.array(v.object({ id: v.string(), pending: v.array(v.int(0)) }))),
+  unreported: v.exactOptional(v.string()),
   abandoned: texts,
   isCompacting: v.boolean(),
 });

@@ -10,7 +10,6 @@ import { openState } from './device-state.ts';
 import { Epoch, Keyring } from './format/epoch.ts';
 import { DEVICE_LENGTH_MAX } from './format/record.ts';
 import { refuseUnknownKey } from './key-check.ts';
-import { markOf } from './lineage/marks.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
@@ -187,7 +186,6 @@ async function openSnapshot(
     manifest,
     describeEntry(catalogue, entry),
     rivals.map((rival) => describeEntry(catalogue, rival)),
-    markOf(entry) !== undefined,
   );
 }
 

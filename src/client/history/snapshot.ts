@@ -2,7 +2,6 @@
 import { fail } from '#protocol/base';
 import type { Keyring } from './format/epoch.ts';
 import { chunkBytesOf, chunksOf, type Manifest } from './format/manifest.ts';
-import { PendingItems } from './lineage/restores.ts';
 import { free } from './memory.ts';
 import { isContentOf, readChunks } from './read-chunks.ts';
 import { describeItem, ItemReader, type ItemWriter, restoreItems, type Wanted } from './restore.ts';
@@ -94,14 +93,11 @@ export function snapshotOf(
   manifest: Manifest,
   info: SnapshotInfo,
   rivals: readonly SnapshotInfo[],
-  hasMarks: boolean,
 ): Snapshot {
   const items = [...manifest.items.values()].map(describeItem);
   // Attack: a thief's manifest names chunks of the current key, whose tags are valid, as its own items.
   const hashesAll = info.earlierKey;
-  const count = info.items ?? items.length;
-  const restored = new RestoredItems(setup, info.id, manifest, count);
-  const pending = hasMarks ? new PendingItems(setup, info.id, manifest, count) : undefined;
+  const restored = new RestoredItems(setup, info.id, manifest, info.items ?? items.length);
   /** How many bytes of an item `compare` has found on the device. */
   const compared = new Map<string, number>();
 
@@ -152,7 +148,6 @@ export function snapshotOf(
       const brought = [...present, ...given].filter((name) => saved?.has(name) ?? true);
       forgetComparisons(brought);
       await restored.add(brought);
-      await pending?.remove(brought);
     }
   }
 
@@ -178,7 +173,6 @@ export function snapshotOf(
       const names = chosen.map(({ name }) => name);
       try {
         const failed = await restored.whileRestoring(names, async () => {
-          await pending?.add(names);
           const wanted = plan
             ? Array.from(await plan(chosen), ([name, from]) => find(name, from))
             : chosen.map((item) => find(item.name, offset?.(item)));

@@ -103,6 +103,11 @@ export interface BackupOptions extends HistoryCallOptions {
    * They tell which snapshots the data has grown from. Without them, the SDK must judge that by the contents.
    */
   readonly marks?: readonly string[];
+  /**
+   * With `marks`: set it from before a restore begins until it has brought all items. Those that the device lacks
+   * then keep their copies, and do not count as deleted.
+   */
+  readonly restoring?: boolean;
   /** Uploads everything anew, so that the snapshot shares no pack with deleted data. Such a backup does not resume. */
   readonly repack?: boolean;
   /** An item that cannot be read keeps its last copy, and does not fail the backup. */

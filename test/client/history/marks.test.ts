@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { runs } from '../../sweep.ts';
 import { ALL, ALONE, databaseAfter, FEWER, idsOf, PHOTOS, Phone, usedPhone } from './marked.ts';
 import { absent, contentOf, database, KEY, NEW_KEY, photo, restored } from './site.ts';
+import { cutAfter, deviceWithCuts } from './stories.ts';
 
 it('keeps exactly the snapshots from which no other has grown, whatever their contents', () => {
   const step = fc.tuple(fc.constantFrom('stay', 'move', 'go back', 'log out'), fc.nat(), fc.boolean());
@@ -103,10 +104,26 @@ describe('a loss', () => {
     ]);
   });
 
-  it('is reported again by a repeat', async () => {
-    const { phone } = await usedPhone();
-    await phone.backUp(FEWER);
-    expect((await phone.history.backup(FEWER, { marks: phone.marks })).gone).toHaveLength(1);
+  it('is reported until a backup has returned, wherever those before were cut', () => {
+    const step = fc.record({ loses: fc.boolean(), requests: fc.nat(45), isRepeat: fc.boolean() });
+    const law = fc.asyncProperty(fc.array(step, { maxLength: 3 }), async (steps) => {
+      const { phone, site } = await usedPhone();
+      const items = [...ALL];
+      const lost: string[] = [];
+      const reported: string[] = [];
+      for (const { loses, requests, isRepeat } of [
+        ...steps,
+        { loses: false, requests: 999, isRepeat: false },
+      ]) {
+        if (loses) lost.push(items.pop()!.name);
+        if (!isRepeat) phone.marks.push(crypto.randomUUID());
+        const history = site.device({ ...phone.options, storage: cutAfter(site.storage, requests) });
+        const result = await history.backup(items, { marks: phone.marks }).catch(() => undefined);
+        reported.push(...(result?.gone ?? []).map(({ name }) => name));
+      }
+      expect(reported.sort()).toEqual(lost.sort());
+    });
+    return fc.assert(law, { numRuns: runs(25, 500) });
   });
 
   it('is reported beside a snapshot without marks', async () => {
@@ -200,11 +217,14 @@ describe('calls that overlap or are repeated', () => {
     expect(await site.restored()).toEqual(contentOf([database(3), ...PHOTOS]));
   });
 
-  it('report what has vanished before the first try, and since', async () => {
-    const { phone } = await usedPhone();
-    await phone.backUp([...FEWER, photo(77)]);
-    const { gone = [] } = await phone.history.backup(FEWER, { marks: phone.marks });
+  it('report what has vanished before the tries that were cut, and since', async () => {
+    const { phone, site } = await usedPhone();
+    const { cutBackup } = deviceWithCuts(site, true, phone.options.state);
+    await cutBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });
+    await cutBackup([...FEWER, photo(77)], { marks: phone.marks });
+    const { gone = [] } = await phone.backUp(FEWER);
     expect(gone.map(({ name }) => name)).toEqual([photo(77).name, ALL.at(-1)!.name]);
+    expect((await phone.backUp(FEWER)).gone).toEqual([]);
   });
 
   it('take a cursor that rewinds itself', async () => {

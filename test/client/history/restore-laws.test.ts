@@ -14,7 +14,7 @@ import {
   supersetOf,
   unionOf,
   without,
-} from '../../../src/client/history/lineage/ranges.ts';
+} from '../../../src/client/history/unmarked/ranges.ts';
 import { runs } from '../../sweep.ts';
 import { twoNights } from './nights.ts';
 import { database, type Given, MIB, noise, photo, photos, Site } from './site.ts';

@@ -1,7 +1,8 @@
 /** Parts of the stories about which snapshot a backup continues. */
 import { expect } from 'vitest';
 import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
-import type { BackupOptions, Item } from '../../../src/client/history/index.ts';
+import type { BackupOptions, HistoryStorage, Item } from '../../../src/client/history/index.ts';
+import { fail } from '../../../src/protocol/base/errors.ts';
 import { digestOf, type Given, noise, type Site } from './site.ts';
 
 export const NO_RIVAL = { isDefault: true, rivals: 0 };
@@ -40,4 +41,16 @@ export function deviceWithCuts(site: Site, recordArrives = true, state = memoryT
     cut = undefined;
   }
   return { history, cutBackup };
+}
+
+/** After so many requests, the system ends the app. The next one takes effect, but the app never learns it. */
+export function cutAfter(inner: HistoryStorage, requestsMax: number): HistoryStorage {
+  let requests = 0;
+  const cut =
+    <A extends unknown[], R>(call: (...given: A) => Promise<R>) =>
+    async (...given: A) => {
+      const result = requests++ <= requestsMax ? await call(...given) : undefined;
+      return requests > requestsMax ? fail('aborted', 'cut') : (result as R);
+    };
+  return { put: cut(inner.put), get: cut(inner.get), list: cut(inner.list), delete: cut(inner.delete) };
 }

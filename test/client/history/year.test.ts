@@ -3,19 +3,20 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, write
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, it, vi } from 'vitest';
-import type { BackedUp, History, HistoryStorage } from '../../../src/client/history/index.ts';
-import { fail } from '../../../src/protocol/base/errors.ts';
+import type { BackedUp, History } from '../../../src/client/history/index.ts';
 import { runs } from '../../sweep.ts';
 import { DAY_MS, idsOf } from './marked.ts';
 import { Dice } from './network.ts';
 import { importPage, newFolder } from './samples.ts';
 import { digestOf, noise, restored, Site } from './site.ts';
+import { cutAfter } from './stories.ts';
 
 const SEEDS = process.env['HOLDFAST_LONG'] === '1' ? [1, 2, 3, 4, 5, 6, 7, 8] : [1];
 /** The short run has each mishap once, and outlasts the days that are kept. */
 const DAYS = runs(48, 364);
 const DAYS_BETWEEN_MISHAPS = runs(4, 9);
 const KEPT_DAYS = 30;
+const HOUR_MS = DAY_MS / 24;
 
 function query(path: string, sql: string): string[] {
   using database = new DatabaseSync(path);
@@ -118,6 +119,7 @@ class Year {
         () => this.#replacePhone('left on'),
         () => this.#transfer('without state'),
         () => this.#transfer('with state'),
+        () => this.#transferDuringRestore(),
         () => this.#emptyDatabase(),
         () => this.#corruptDatabase(),
         () => this.#rollBack(),
@@ -144,12 +146,34 @@ class Year {
     await this.#night();
   }
 
+  /** The restore has brought only the database, and the next phone gets none of the SDK's state. */
+  async #transferDuringRestore(): Promise<void> {
+    this.#phone.add('photo', `${this.#day}c.jpg`);
+    this.#phone.write(`${this.#day}c.jpg`, noise(this.#day, 3000));
+    await this.#night();
+    const phone = new Phone(true);
+    const { storage, vault, keys } = this.#site;
+    const get: typeof storage.get = (...given) =>
+      existsSync(phone.database) ? cutAfter(storage, -1).get(...given) : storage.get(...given);
+    const history = this.#app.historyOf(vault, keys[0], { ...storage, get }, phone.home);
+    await expect(this.#app.restore(history, phone.home)).rejects.toMatchObject({ code: 'aborted' });
+    this.#phone = phone;
+    await this.#transfer('without state');
+    this.#leftOn = undefined;
+    this.#phone.restoreStage = 'cut';
+    expect(await this.#night()).toMatchObject({ gone: [] });
+    expect(await this.#site.restored()).toHaveProperty([`media/${this.#day}c.jpg`]);
+  }
+
   /** A faulty migration, and then hourly backups. Only the earlier days have the messages. */
   async #emptyDatabase(): Promise<void> {
     const lost = query(this.#phone.database, "DELETE FROM rows WHERE kind = 'message' RETURNING name");
     const owed = lost.filter((name) => this.#owed.has(name));
     for (const name of lost) this.#forget(name);
-    for (let hour = 1; hour <= 8; hour += 1) await this.#night();
+    for (let hour = 1; hour <= 8; hour += 1) {
+      vi.setSystemTime(this.#day * DAY_MS + hour * HOUR_MS);
+      await this.#night();
+    }
     const found = await this.#contentsOf(await this.#site.device().list());
     expect(owed.filter((name) => !found.has(`${name},`))).toEqual([]);
   }
@@ -268,7 +292,6 @@ class Year {
     using database = new DatabaseSync(phone.database);
     await this.#app.copySqlite(database, join(phone.home, 'copy.db'));
     const result = await this.#app.backUp(this.#historyOf(phone, requestsMax), phone.home, phone.photos());
-    if (result.pruneOrCheckError) throw result.pruneOrCheckError;
     expect(result.missing).toEqual([]);
     for (const [name, digest] of phone.unsaved) this.#owed.set(name, digest);
     phone.unsaved.clear();
@@ -278,20 +301,7 @@ class Year {
   /** The app starts anew. @param requestsMax after so many, the system ends it */
   #historyOf({ home }: Phone, requestsMax = Number.POSITIVE_INFINITY): History {
     const site = this.#site;
-    const inner = site.withQuota(this.#quotaBytes);
-    let requests = 0;
-    const cut =
-      <A extends unknown[], R>(call: (...given: A) => Promise<R>) =>
-      async (...given: A) => {
-        const result = requests++ <= requestsMax ? await call(...given) : undefined;
-        return requests > requestsMax ? fail('aborted', 'cut') : (result as R);
-      };
-    const storage: HistoryStorage = {
-      put: cut(inner.put),
-      get: cut(inner.get),
-      list: cut(inner.list),
-      delete: cut(inner.delete),
-    };
+    const storage = cutAfter(site.withQuota(this.#quotaBytes), requestsMax);
     return this.#app.historyOf(site.vault, site.keys[0], storage, home);
   }
 

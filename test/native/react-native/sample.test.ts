@@ -40,10 +40,24 @@ it('restores on a new phone what the old one has backed up', async () => {
   const before = { data: newFolder() };
   const after = { data: newFolder() };
   writeData(before, 1);
-  await app.backUp(await unlock(), `${before.data}/messages.db`, `${before.data}/media`, [
-    crypto.randomUUID(),
-  ]);
-  await app.restore(await unlock(), `file://${after.data}/`);
+  const host = {
+    isRestoring: vi.fn(async () => false),
+    setRestoring: async (isSet: boolean) => void host.isRestoring.mockResolvedValue(isSet),
+    tell: vi.fn(),
+  };
+  const marks: string[] = [];
+  const backUp = (history: unknown, media: string) => {
+    marks.push(crypto.randomUUID());
+    return app.backUp(history, `${before.data}/messages.db`, media, marks, host);
+  };
+  await backUp(await unlock(), `${before.data}/media`);
+
+  const history = await unlock();
+  await expect(app.restore(history, `${before.data}/messages.db/folder`, host)).rejects.toThrow();
+  await backUp(history, newFolder());
+  expect(host.tell).toHaveBeenLastCalledWith(expect.objectContaining({ isDefault: true, gone: [] }));
+  await app.restore(history, `file://${after.data}/`, host);
+  expect(await host.isRestoring()).toBe(false);
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });
 

@@ -93,6 +93,10 @@ export const historyMethods = {
         added(boolean),
         'Uploads everything anew, to share no pack with deleted data. It does not resume.',
       ],
+      restoring: [
+        added(boolean),
+        'Set it until a restore has brought all files. Those that are missing then keep their copies.',
+      ],
       onProgress,
     },
     result: record('BackedUp', 'The result of a backup.', {
@@ -100,7 +104,7 @@ export const historyMethods = {
       isDefault: [boolean, 'If false, a restore still takes an earlier snapshot.'],
       rivals,
       skipped: list(
-        record('SkippedItem', 'A file that could not be read.', {
+        record('SkippedItem', 'A file that could not be read, or is not restored yet.', {
           name: string,
           why: string,
           kept: [boolean, 'The snapshot has its last copy.'],

@@ -28,20 +28,18 @@ type Items = Iterable<Item> | AsyncIterable<Item>;
 /** Waits for the earlier backups of this process. One that ended after a later one would put older data in its place. */
 export async function backUp(session: Session, given: Items, options: BackupOptions = {}): Promise<BackedUp> {
   const { setup, signal } = session;
-  const { replaces = [] } = options;
+  const { replaces = [], restoring = false } = options;
   if (!Array.isArray(replaces) || !replaces.every(isObjectId))
     fail('malformed', '"replaces" must be a list of ids of snapshots');
   const marks = options.marks === undefined ? undefined : parseMarks(options.marks);
+  if (typeof restoring !== 'boolean' || (restoring && marks === undefined))
+    fail('malformed', '"restoring" must be true or false, and needs "marks"');
   const { keyId } = setup.keys.current;
   // In turn too, so that a slow state cannot change the order of the calls.
-  const {
-    device,
-    sources,
-    restores = [],
-  } = await inTurn(`start of a backup ${keyId}`, () => readActivity(setup), signal);
+  const { device, sources } = await inTurn(`start of a backup ${keyId}`, () => readActivity(setup), signal);
   const unmarked = new UnmarkedRules(session, sources, replaces);
   const rules = marks
-    ? new MarkedRules(setup, { marks, replaces, restores, device: setup.device ?? device }, unmarked)
+    ? new MarkedRules(setup, { marks, replaces, restoring, device: setup.device ?? device }, unmarked)
     : unmarked;
   // An app may open a history for each call, so only the state tells that two are the same.
   return inTurn(
@@ -98,6 +96,8 @@ async function run(
         published.catalogue,
         (id) => id === published.id || published.catalogue.manifests.has(id),
       );
+      // Last of all, because the app must get this result.
+      if (published.gone) await session.setup.activity.update(() => ({ unreported: '' }));
       const { uploadedBytes } = session.progress;
       return {
         ...describe(published, uploaded),

@@ -1,9 +1,9 @@
 /** Records which items a device has asked for and restored. Only then is their absence from its backups a deletion. */
 import type { Source } from '../device-state.ts';
 import type { Manifest, StoredItem } from '../format/manifest.ts';
-import { type Ranges, rangesOf, supersetOf, unionOf, without } from '../lineage/ranges.ts';
 import type { Setup } from '../session.ts';
 import { isMutable } from './difference.ts';
+import { type Ranges, rangesOf, supersetOf, unionOf, without } from './ranges.ts';
 import { LIMITS, withSource } from './sources.ts';
 
 /** An app may have deleted its data to make room for a restore, which is then cut before it knows its snapshot. */

@@ -1,15 +1,7 @@
 /** A device's list of sources: the snapshots whose items it has had or awaits (docs/reference/history-without-marks.md, "Lineage"). */
 import type { Source } from '../device-state.ts';
 import type { Manifest } from '../format/manifest.ts';
-import {
-  elementsIn,
-  type Ranges,
-  rangesOf,
-  subsetOf,
-  supersetOf,
-  unionOf,
-  without,
-} from '../lineage/ranges.ts';
+import { elementsIn, type Ranges, rangesOf, subsetOf, supersetOf, unionOf, without } from './ranges.ts';
 
 /** What is forgotten beyond these makes a rival, and loses nothing. */
 export const LIMITS = { ranges: 2000, sources: 8 };

@@ -40,18 +40,20 @@ private struct LeftTheScreen: Error {}
     return ["key": key.hex, "uploadedBytes": result.uploadedBytes, "done": screen.done]
   }
 
-  /// The media vanish for one backup.
+  /// The media are absent during a restore, and then vanish for one backup.
   func nights() async throws -> Report {
     let (key, history) = try await openHistory()
-    let marks = (1...3).map { _ in UUID().uuidString }
+    let marks = (1...4).map { _ in UUID().uuidString }
     let first = try await history.backup(items: items, marks: [marks[0]])
-    let loss = try await history.backup(items: [items[0]], marks: [marks[0], marks[1]])
+    let during = try await history.backup(items: [items[0]], marks: Array(marks[...1]), restoring: true)
+    let loss = try await history.backup(items: [items[0]], marks: Array(marks[...2]))
     let last = try await history.backup(items: items, replaces: loss.held, marks: marks, repack: true)
     let pruned = try await history.prune(keep: 1, keepDays: 1)
     let gone: [GoneItem] = loss.gone ?? []
     var seen: Report = ["key": key.hex, "removed": pruned.removed.count]
     seen["gone"] = gone.filter(\.isAbsent).count
-    seen["holdsFirst"] = loss.held == [first.id]
+    seen["kept"] = during.skipped.filter(\.kept).count
+    seen["holdsParent"] = loss.held == [during.id]
     seen["hasRepacked"] = 2 * last.uploadedBytes > first.uploadedBytes
     return seen
   }

@@ -10,6 +10,7 @@ extension History {
   ///   - replaces: Rivals that the person has agreed to give up.
   ///   - marks: All marks in the copy of the database, the oldest first. The last one is new.
   ///   - repack: Uploads everything anew, to share no pack with deleted data. It does not resume.
+  ///   - restoring: Set it until a restore has brought all files. Those that are missing then keep their copies.
   ///   - onProgress: Called up to ten times a second.
   public func backup(
     items: [BackupItem],
@@ -17,6 +18,7 @@ extension History {
     replaces: [String]? = nil,
     marks: [String]? = nil,
     repack: Bool? = nil,
+    restoring: Bool? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> BackedUp {
     var call = Call(method: "history.backup", target: handle)
@@ -26,6 +28,7 @@ extension History {
       "replaces": replaces,
       "marks": marks,
       "repack": repack,
+      "restoring": restoring,
     ]
     if let onProgress {
       call.callbacks["onProgress"] = { value in

@@ -671,7 +671,7 @@ public enum RotationState: String, Sendable, CaseIterable {
   case rotated
 }
 
-/// A file that could not be read.
+/// A file that could not be read, or is not restored yet.
 public struct SkippedItem: Sendable, Equatable {
   public var name: String
   public var why: String

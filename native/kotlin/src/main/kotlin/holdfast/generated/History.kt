@@ -14,6 +14,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
      * @param replaces Rivals that the person has agreed to give up.
      * @param marks All marks in the copy of the database, the oldest first. The last one is new.
      * @param repack Uploads everything anew, to share no pack with deleted data. It does not resume.
+     * @param restoring Set it until a restore has brought all files. Those that are missing then keep their copies.
      * @param onProgress Called up to ten times a second.
      */
     public suspend fun backup(
@@ -22,6 +23,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
         replaces: List<String>? = null,
         marks: List<String>? = null,
         repack: Boolean? = null,
+        restoring: Boolean? = null,
         onProgress: (suspend (HistoryProgress) -> Unit)? = null,
     ): BackedUp {
         return remote.call(
@@ -31,6 +33,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
             "replaces" to replaces,
             "marks" to marks,
             "repack" to repack,
+            "restoring" to restoring,
             "onProgress" to onProgress?.let { _ -> Callback.of(onProgress) { it.asHistoryProgress() } },
         ) { it.asBackedUp() }
     }
@@ -42,7 +45,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
         replaces: List<String>?,
         onProgress: (suspend (HistoryProgress) -> Unit)?,
     ): BackedUp {
-        return backup(items, skipUnreadable, replaces, null, null, onProgress)
+        return backup(items, skipUnreadable, replaces, null, null, null, onProgress)
     }
 
     /** Takes the parameters of release 0.6. */
@@ -52,7 +55,7 @@ public class History internal constructor(private val remote: Remote) : SuspendC
         replaces: List<String>?,
         onProgress: Nothing?,
     ): BackedUp {
-        return backup(items, skipUnreadable, replaces, null, null, onProgress)
+        return backup(items, skipUnreadable, replaces, null, null, null, onProgress)
     }
 
     /**

@@ -255,7 +255,7 @@ public data class Rotated(
     public val unfinished: List<FleetError>,
 )
 
-/** A file that could not be read. */
+/** A file that could not be read, or is not restored yet. */
 public data class SkippedItem(
     public val name: String,
     public val why: String,

@@ -24,17 +24,19 @@ suspend fun Phone.backup(): Report {
     return mapOf("key" to key.toHex(), "uploadedBytes" to result.uploadedBytes, "done" to done)
 }
 
-/** The media vanish for one backup. */
+/** The media are absent during a restore, and then vanish for one backup. */
 suspend fun Phone.nights(): Report {
     val (key, history) = openHistory()
-    val marks = List(3) { UUID.randomUUID().toString() }
+    val marks = List(4) { UUID.randomUUID().toString() }
     val first = history.backup(items, marks = marks.take(1))
-    val loss = history.backup(items.take(1), marks = marks.take(2))
+    val during = history.backup(items.take(1), marks = marks.take(2), restoring = true)
+    val loss = history.backup(items.take(1), marks = marks.take(3))
     val last = history.backup(items, replaces = loss.held, marks = marks, repack = true)
     return mapOf(
         "key" to key.toHex(),
         "gone" to loss.gone?.count { it.isAbsent },
-        "holdsFirst" to (loss.held == listOf(first.id)),
+        "kept" to during.skipped.count { it.kept },
+        "holdsParent" to (loss.held == listOf(during.id)),
         "hasRepacked" to (2 * last.uploadedBytes > first.uploadedBytes),
         "removed" to history.prune(keep = 1, keepDays = 1).removed.size,
     )

@@ -1,7 +1,7 @@
 /** Sets of positions in a manifest, small enough for a device's state. */
+import type { Ranges } from '../device-state.ts';
 
-/** Pairs of a first position and an end, in ascending order. */
-export type Ranges = readonly number[];
+export type { Ranges };
 
 type Pair = [start: number, end: number];
 
