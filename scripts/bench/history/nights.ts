@@ -17,7 +17,8 @@ import { bytesIn, megabytes, RESTIC } from './main.ts';
 const run = promisify(execFile);
 const ITEM_BYTES = 2000;
 const NEW_ITEMS = 20;
-const KEEP = 7;
+const RETENTION = { keep: 7, keepDays: 30 };
+const DAY_MS = 86_400_000;
 
 type Night = Traffic & Record<'seconds' | 'resticSeconds' | 'resticBytes', number>;
 
@@ -68,23 +69,32 @@ async function measure(bench: string, count: number, measuredNights: number, has
     const before = bytesIn(join(folder, 'restic'));
     let resticSeconds = await secondsOf(() => restic('backup', 'data'));
     const resticBytes = bytesIn(join(folder, 'restic')) - before;
-    resticSeconds += await secondsOf(() => restic('forget', '--keep-last', String(KEEP), '--prune'));
+    resticSeconds += await secondsOf(() =>
+      restic('forget', '--keep-last', String(RETENTION.keep), '--prune'),
+    );
     return { resticSeconds, resticBytes };
   }
   await restic('init');
 
   const items: Item[] = [];
   const nights: Night[] = [];
-  for (let night = 0; night < KEEP + measuredNights; night += 1) {
-    logProgress(`night ${night} with ${count} items`);
+  const marks: string[] = [];
+  // From then on, each night's prune removes a day.
+  const firstMeasured = RETENTION.keepDays + 1;
+  for (let night = 0; night < firstMeasured + measuredNights; night += 1) {
     while (items.length < count + night * NEW_ITEMS)
       items.push(hasFiles ? addFile(join(folder, 'data')) : itemInMemory());
     items.sort((first, second) => (first.name < second.name ? -1 : 1));
     const { storage, traffic } = meteredStorage(handler, 'dana');
-    const history = openHistory({ ...device, storage, format: 2 });
-    const seconds = await secondsOf(() => history.backup(items).then(() => history.prune({ keep: KEEP })));
-    const beside = hasFiles ? await nightOfRestic() : { resticSeconds: 0, resticBytes: 0 };
-    if (night >= KEEP) nights.push({ ...traffic, seconds, ...beside });
+    const history = openHistory({ ...device, storage, format: 2, clock: () => night * DAY_MS });
+    marks.push(randomUUID());
+    const seconds = await secondsOf(() =>
+      history.backup(items, { marks }).then(() => history.prune(RETENTION)),
+    );
+    logProgress(`night ${night} with ${count} items: ${JSON.stringify(traffic)}`);
+    const hasRestic = hasFiles && night >= firstMeasured - RETENTION.keep;
+    const beside = hasRestic ? await nightOfRestic() : { resticSeconds: 0, resticBytes: 0 };
+    if (night >= firstMeasured) nights.push({ ...traffic, seconds, ...beside });
   }
 
   const mean = (what: keyof Night): number =>
@@ -95,7 +105,7 @@ async function measure(bench: string, count: number, measuredNights: number, has
   report(bench, {
     items: count,
     upMB: megabytes(mean('upBytes') - NEW_ITEMS * ITEM_BYTES),
-    downMB: megabytes(mean('downBytes')),
+    downMB: megabytes(mean('downBytes') + mean('listingBytes')),
     serverCalls: Math.max(...nights.map(({ serverCalls }) => serverCalls)),
     listingsMB: megabytes(mean('listingBytes')),
     listedBytesEach: Math.round(listedBytesEach),

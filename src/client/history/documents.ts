@@ -23,6 +23,8 @@ export const MANIFEST = {
   // A smaller one costs little to download, which also shows that it is intact.
   cachedFromBytes: 32 << 10,
 } as const;
+/** Of a snapshot with marks that another continues. A night would otherwise download `keep` of them. */
+export const CONTINUED_MANIFEST = { ...MANIFEST, cachedFromBytes: 8 << 10 } as const;
 export const CHECKPOINT = {
   ...MANIFEST,
   folder: 'checkpoints',

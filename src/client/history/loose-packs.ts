@@ -9,6 +9,7 @@ import { PACK_BYTES, readPackIndex } from './format/pack.ts';
 import { free } from './memory.ts';
 import { alignDown } from './read-chunks.ts';
 import type { Session } from './session.ts';
+import type { ByteRange } from './storage/storage.ts';
 
 /** Never gives packs of an earlier key: a thief can have written them. @param named the packs of some manifests */
 export const loosePacks = ({ keys, inventory }: Catalogue, named: ReadonlySet<string>): string[] =>
@@ -26,21 +27,25 @@ export async function chunksInPack(session: Session, catalogue: Catalogue, id: s
   const sealed = await cache.get('indexes', id, { offset: 0, length });
   const rows = sealed && (await cipher.open(0, sealed));
   if (rows !== undefined) return chunksIn(ChunkTable.over(rows, [id]));
-  const index = await downloadIndex(session, catalogue, id);
+  // The cache has the parts of this device's earlier manifests.
+  const index =
+    (await readIndex(session, catalogue, id, (range) => cache.get('packs', id, range))) ??
+    (await readIndex(session, catalogue, id));
   if (index !== undefined)
     await cache.put('indexes', id, await cipher.seal(0, concatBytes(...index.encode())));
   return chunksIn(index);
 }
 
-function downloadIndex(
+function readIndex(
   session: Session,
   { keys, inventory }: Catalogue,
   id: string,
+  get = (range: ByteRange) => session.get('packs', id, range),
 ): Promise<ChunkTable | undefined> {
   const bytes = inventory.packs.get(id) ?? 0;
   const readFrom = async (from: number): Promise<Uint8Array> => {
     const offset = alignDown(from);
-    const tail = await session.get('packs', id, { offset, length: bytes - offset });
+    const tail = await get({ offset, length: bytes - offset });
     return tail?.subarray(from - offset) ?? new Uint8Array();
   };
   return readPackIndex({ id, bytes }, session.cipher(keys.current, 'packs', id), readFrom);
@@ -53,7 +58,7 @@ export async function offersDamage(
   id: string,
   isVerified: (chunk: Chunk) => boolean,
 ): Promise<boolean> {
-  const chunks = chunksIn(await downloadIndex(session, catalogue, id));
+  const chunks = chunksIn(await readIndex(session, catalogue, id));
   // Even without an index, a checkpoint may name its chunks.
   if (chunks.length === 0) return true;
   if (chunks.every(isVerified)) return false;

@@ -1,7 +1,7 @@
 /** Reads the manifests of either format for one call. */
 import { concatBytes, fail, HoldfastError } from '#protocol/base';
 import type { Catalogue, Entry } from './catalogue.ts';
-import { alwaysCached, MANIFEST, readDocument } from './documents.ts';
+import { alwaysCached, CONTINUED_MANIFEST, MANIFEST, readDocument } from './documents.ts';
 import type { ChunkTable } from './format/chunk-table.ts';
 import {
   chunksOf,
@@ -14,6 +14,7 @@ import {
 } from './format/manifest.ts';
 import { PACK_BYTES } from './format/pack.ts';
 import { JoinedManifest, type Root } from './format/parts.ts';
+import { markOf } from './lineage/marks.ts';
 import { type ReadChunk, readChunks } from './read-chunks.ts';
 import { type Listing, type Session, unlessDamaged } from './session.ts';
 import type { ByteRange } from './storage/storage.ts';
@@ -78,8 +79,15 @@ export class ManifestReader {
   }
 
   #open(listing: Listing, id: string) {
-    const kind = this.#catalogue.isCached(id) ? alwaysCached(MANIFEST) : MANIFEST;
-    return readDocument(this.#session, this.#catalogue.keys, kind, listing, id, this.#mayUseCache(id));
+    const { keys } = this.#catalogue;
+    return readDocument(this.#session, keys, this.#kindOf(id), listing, id, this.#mayUseCache(id));
+  }
+
+  #kindOf(id: string) {
+    const { entries, ancestry, isCached } = this.#catalogue;
+    if (isCached(id)) return alwaysCached(MANIFEST);
+    const hasMarks = markOf(entries.find((entry) => entry.id === id)) !== undefined;
+    return hasMarks && !ancestry.heads.includes(id) ? CONTINUED_MANIFEST : MANIFEST;
   }
 
   async #rootOf({ id, status, record }: Entry): Promise<Root> {

@@ -1,10 +1,10 @@
 /** The rules of docs/spec/history.md, "Retention". */
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
-import { memoryStorage } from '../../../src/client/history/index.ts';
+import { expect, it, vi } from 'vitest';
+import { type Item, memoryStorage } from '../../../src/client/history/index.ts';
 import { runs } from '../../sweep.ts';
 import { idsOf, Phone } from './marked.ts';
-import { database, NEW_KEY, photo, Site } from './site.ts';
+import { database, NEW_KEY, photo, photos, Site } from './site.ts';
 
 /** @returns the ids, the newest first */
 async function backUpOn(phone: Phone, days: readonly number[], hasMarks = true): Promise<string[]> {
@@ -86,6 +86,31 @@ it('downloads no earlier day in a night, but a check does', async () => {
   site.flip(`snapshots/${first}`);
   site.flip(`manifests/${second}`);
   expect((await phone.history.check()).damage).toMatchObject([{ snapshot: second }, { snapshot: first }]);
+});
+
+it('downloads a long manifest only while it is a head, and no pack of parts that it has written', async () => {
+  const site = new Site();
+  const get = vi.fn(site.storage.get);
+  const downloads = (folder: string) =>
+    get.mock.calls.map(([name]) => name).filter((name) => name.startsWith(folder));
+  const options = { storage: { ...site.storage, get }, cache: memoryStorage() };
+  const night = async (phone: Phone, items: readonly Item[]) => {
+    get.mockClear();
+    phone.day += 1;
+    const { id } = await phone.backUp(items);
+    await phone.prune(30, 7);
+    return `manifests/${id}`;
+  };
+  const phone = new Phone(site, options);
+  const made: string[] = [];
+  for (const _ of [1, 2, 3, 4]) made.unshift(await night(phone, photos(200, 1)));
+  expect(new Set(downloads('manifests/'))).toEqual(new Set(made.slice(0, 2)));
+  site.flip(made[2]!);
+  expect((await phone.history.check()).damage).toHaveLength(1);
+
+  const withParts = new Phone(site, { ...options, format: 2 });
+  for (const count of [1, 2, 3]) await night(withParts, photos(count, 60_000));
+  expect(downloads('packs/')).toEqual([]);
 });
 
 it.each([-1, 1.5, Number.NaN])('refuses %d days', async (keepDays) => {

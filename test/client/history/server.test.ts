@@ -5,10 +5,10 @@ import { readFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { memoryTexts } from '../../../src/client/device-state/versioned-json.ts';
 import { memoryStorage, testStorage } from '../../../src/client/history/index.ts';
 import { type HistoryHandler, historyHandler } from '../../../src/client/history/server/index.ts';
 import { garageInstalled, type ObjectStore, startStore } from '../../backup/s3/object-store.ts';
+import { Phone } from './marked.ts';
 import { handlerFor, meteredStorage } from './metered.ts';
 import { importPage, importSample } from './samples.ts';
 import { contentOf, database, MIB, photo, photos, restored, Site } from './site.ts';
@@ -127,16 +127,18 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     }
   });
 
-  it('is called at most ten times in a night', async () => {
-    const device = { state: memoryTexts(), cache: memoryStorage(), format: 2 } as const;
-    for (let night = 1; night < 10; night += 1) {
+  it('is called at most ten times in a night, also with 30 days kept', async () => {
+    const nights = kind === 'minio' ? 33 : 9;
+    const phone = new Phone(undefined, { cache: memoryStorage(), format: 2 });
+    for (phone.day = 1; phone.day <= nights; phone.day += 1) {
       const { storage, traffic } = meteredStorage(handler, 'hana');
-      const history = new Site().device({ ...device, storage });
-      const items = [database(night), ...photos(night, 100)];
-      await history.backup(items);
-      await history.prune({ keep: 7 });
+      const history = phone.site.device({ ...phone.options, storage });
+      const items = [database(phone.day), ...photos(phone.day, 100)];
+      phone.marks.push(crypto.randomUUID());
+      await history.backup(items, { marks: phone.marks });
+      await history.prune({ keep: 7, keepDays: kind === 'minio' ? 30 : 0 });
       expect(traffic.serverCalls).toBeLessThanOrEqual(10);
-      if (night === 9) expect(await restored(await history.open())).toEqual(contentOf(items));
+      if (phone.day === nights) expect(await restored(await history.open())).toEqual(contentOf(items));
     }
   });
 
