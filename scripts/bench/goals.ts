@@ -111,6 +111,13 @@ const GOALS: readonly Goal[] = [
     goal: '<= 1000',
   },
   { measure: 'history, a day: bytes / restic', bench: 'history', figure: 'dayBytesOfRestic', goal: '<= 0.1' },
+  {
+    measure: 'history, the first backup: time / restic',
+    bench: 'history',
+    figure: 'firstOfRestic',
+    goal: '<= 1',
+  },
+  { measure: 'history, a restore: time / restic', bench: 'history', figure: 'restoreOfRestic', goal: '<= 1' },
   { measure: 'history, a day: time / restic', bench: 'history', figure: 'dayOfRestic', goal: '<= 1' },
   {
     measure: 'history, a night with 50,000 items: MB of overhead up',

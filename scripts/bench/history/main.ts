@@ -1,5 +1,6 @@
 /** Measures the history of a messenger beside restic, over 60 days, in Chromium, and at ten times the size. */
 import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -51,6 +52,9 @@ function bundle(file: string, platform: 'node' | 'browser'): string {
   );
 }
 
+/** Targets stay until the end. Just after many files were deleted, ext4 without a journal is slow to make new ones. */
+const newTarget = (): string => `restored-${randomUUID()}`;
+
 /** A folder with the data, and a storage for each of the two programs. */
 class Site {
   readonly #temporary = temporaryFolder();
@@ -81,9 +85,9 @@ class Site {
 
   /** @throws unless the result equals the data */
   async restore(): Promise<Usage & Timed> {
-    const used = await this.holdfast('restore', 'restored');
-    await run('diff', ['-rq', this.path('data'), this.path('restored')]);
-    this.clear('restored');
+    const target = newTarget();
+    const used = await this.holdfast('restore', target);
+    await run('diff', ['-rq', this.path('data'), this.path(target)]);
     return used;
   }
 
@@ -132,8 +136,7 @@ async function besideRestic(site: Site): Promise<void> {
   });
   const restore = await inTurns('restore', async () => {
     const ours = await site.restore();
-    const theirs = await site.restic('restore', 'latest', '--target', 'restored');
-    site.clear('restored');
+    const theirs = await site.restic('restore', 'latest', '--target', newTarget());
     return [ours, theirs];
   });
   const dayBytes = day.ours.reduce((sum, { uploadedBytes }) => sum + uploadedBytes, 0) / TURNS;

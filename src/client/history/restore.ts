@@ -7,7 +7,7 @@ import { type ReadChunk, readChunks, WINDOW_BYTES } from './read-chunks.ts';
 import type { Session } from './session.ts';
 import type { FailedItem, ItemInfo } from './types.ts';
 
-const BATCHES_AT_ONCE = 3;
+const BATCHES_AT_ONCE = 4;
 
 /** Takes the content of an item. The pieces throw where it is damaged, so keep it only once they have ended. */
 export type ItemWriter = (item: ItemInfo, pieces: AsyncIterable<Uint8Array>) => Promise<unknown>;

@@ -37,7 +37,9 @@ export async function replaceFile(
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   const file = await open(temporary, 'w', 0o600);
   try {
-    await file.writeFile(content);
+    const bytes = typeof content === 'string' ? Buffer.from(content) : content;
+    // `writeFile` would wait for the event loop after every 512 KiB.
+    for (let at = 0; at < bytes.length; ) at += (await file.write(bytes, at)).bytesWritten;
     await file.sync();
   } catch (error) {
     // The system does not say which disk is full.

@@ -4,7 +4,7 @@ import { PACK_BYTES, PackBuilder } from '../format/pack.ts';
 import { free } from '../memory.ts';
 import { type Session, unlessFailed } from '../session.ts';
 
-const UPLOADS_AT_ONCE = 2;
+const UPLOADS_AT_ONCE = 3;
 /** It takes under ten seconds at 500 kbit/s, and is a padded size. */
 export const FIRST_PACK_BYTES = 576 << 10;
 

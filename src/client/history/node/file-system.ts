@@ -1,4 +1,4 @@
-/** The files of Node. Only reads, writes and syncs are worth the wait for a thread. */
+/** The files of Node. Only new files, writes, syncs and the reading of pipes are worth the wait for a thread. */
 import { hash } from 'node:crypto';
 import {
   closeSync,
@@ -7,9 +7,11 @@ import {
   fsync,
   lstatSync,
   mkdirSync,
+  open,
   openSync,
   read,
   readdirSync,
+  readSync,
   renameSync,
   rmdirSync,
   rmSync,
@@ -27,6 +29,7 @@ import { free } from '../memory.ts';
 
 const PIECE_BYTES = 1 << 20;
 const WRITE_BYTES = 256 << 10;
+const openAsync = promisify(open);
 const readAsync = promisify(read);
 const writevAsync = promisify(writev);
 const fsyncAsync = promisify(fsync);
@@ -57,13 +60,23 @@ async function syncFile(path: string): Promise<void> {
   await fsyncAsync(fd).finally(() => closeSync(fd));
 }
 
+/** A backup has nothing else to do meanwhile, but its uploads need turns of the event loop. */
+async function readFromFile(fd: number, buffer: Uint8Array): Promise<number> {
+  await setImmediate();
+  return readSync(fd, buffer);
+}
+
+async function readFromPipe(fd: number, buffer: Uint8Array): Promise<number> {
+  return (await readAsync(fd, buffer, 0, buffer.length, null)).bytesRead;
+}
+
 async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
   const fd = openSync(path, 'r');
   try {
     const { size } = fstatSync(fd);
     const buffer = Buffer.allocUnsafeSlow(Math.min(size || PIECE_BYTES, PIECE_BYTES));
     for (let at = 0; size === 0 || at < size; ) {
-      const { bytesRead } = await readAsync(fd, buffer, 0, buffer.length, null);
+      const bytesRead = await (size > 0 ? readFromFile : readFromPipe)(fd, buffer);
       if (bytesRead === 0) break;
       at += bytesRead;
       yield buffer.subarray(0, bytesRead);
@@ -77,7 +90,7 @@ async function* readPieces(path: string): AsyncGenerator<Uint8Array> {
 /** Joins small pieces, because each write waits for a thread. */
 async function writeFrom(path: string, offset: number, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const { O_WRONLY, O_CREAT, O_NOFOLLOW } = constants;
-  const fd = openSync(path, O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0), 0o600);
+  const fd = await openAsync(path, O_WRONLY | O_NOFOLLOW | (offset === 0 ? O_CREAT : 0), 0o600);
   const waiting: Uint8Array[] = [];
   let position = offset;
   let bytes = 0;
