@@ -11,6 +11,7 @@ import type { FileSystem } from './file-system.ts';
 export const STAGING = '.holdfast-partial';
 /** So many files wait for the disk while the download goes on. */
 const SYNCS_AT_ONCE = 32;
+const BUFFERED_BYTES_MAX = 512 << 10;
 /** SQLite applies these to whatever database has their name. */
 export const LOG_SUFFIXES = ['-wal', '-journal'];
 /** With these, a file system refuses one name or file, and may take the others. */
@@ -27,6 +28,16 @@ function unlessFailing<T>(work: () => T, codes?: readonly string[]): T | undefin
     if (codes !== undefined && !codes.includes((error as { code?: string }).code ?? '')) throw error;
     return undefined;
   }
+}
+
+/** Reads all pieces now, and gives them again. */
+async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterable<Uint8Array>> {
+  const all: Uint8Array[] = [];
+  for await (const piece of pieces) all.push(piece);
+  async function* again(): AsyncGenerator<Uint8Array> {
+    yield* all;
+  }
+  return again();
 }
 
 /** @param root an absolute path */
@@ -144,8 +155,14 @@ class FolderRestore {
   }
 
   async #write(item: ItemInfo, pieces: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#files.write(this.#partOf(item.name), this.#offsets.get(item.name) ?? 0, pieces);
-    this.#placing.push(inBackground(this.#place(item).catch((error) => this.#noteRefusal(item, error))));
+    const write = (content: AsyncIterable<Uint8Array>) =>
+      this.#files.write(this.#partOf(item.name), this.#offsets.get(item.name) ?? 0, content);
+    // The next item can begin once these pieces are read, so a small one waits for the disk in memory.
+    const isSmall = item.bytes <= BUFFERED_BYTES_MAX;
+    const written = write(isSmall ? await buffered(pieces) : pieces);
+    if (!isSmall) await written;
+    const placed = written.then(() => this.#place(item));
+    this.#placing.push(inBackground(placed.catch((error) => this.#noteRefusal(item, error))));
     if (this.#placing.length > SYNCS_AT_ONCE) await this.#placing.shift();
   }
 
