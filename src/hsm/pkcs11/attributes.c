@@ -1,7 +1,8 @@
 /*
- * C_GetAttributeValue into the caller's buffer, for library.ts. pkcs11js loads the module and makes all other calls.
+ * What library.ts needs and pkcs11js lacks: C_GetAttributeValue into the caller's buffer, and RTLD_DEEPBIND.
  * scripts/build-provider compiles this file.
  */
+#define _GNU_SOURCE
 #include <dlfcn.h>
 #include <node_api.h>
 #include <string.h>
@@ -48,14 +49,26 @@ static napi_value read_attributes(napi_env env, napi_callback_info info) {
   return returned;
 }
 
-/* readerOf(path) returns `read` for a module that is loaded. Use it only while the module stays loaded. */
-static napi_value reader_of(napi_env env, napi_callback_info info) {
-  napi_value given, reader;
+/* Calls dlopen with the function's only argument. */
+static void *open_module(napi_env env, napi_callback_info info, int flags) {
+  napi_value given;
   size_t count = 1;
   char path[4096] = "";
   napi_get_cb_info(env, info, &count, &given, 0, 0);
   napi_get_value_string_utf8(env, given, path, sizeof path, 0);
-  void *module = dlopen(path, RTLD_LAZY | RTLD_NOLOAD);
+  return dlopen(path, RTLD_LAZY | flags);
+}
+
+/* loadDeeply(path) loads a module for good, so that it finds each symbol in its own libraries before Node's. */
+static napi_value load_deeply(napi_env env, napi_callback_info info) {
+  if (!open_module(env, info, RTLD_LOCAL | RTLD_DEEPBIND)) napi_throw_error(env, 0, dlerror());
+  return 0;
+}
+
+/* readerOf(path) returns `read` for a module that is loaded. Use it only while the module stays loaded. */
+static napi_value reader_of(napi_env env, napi_callback_info info) {
+  napi_value reader;
+  void *module = open_module(env, info, RTLD_NOLOAD);
   if (!module) return refuse(env, "the module is not loaded");
   CK_ULONG (*get_list)(CK_FUNCTION_LIST **) = dlsym(module, "C_GetFunctionList");
   CK_FUNCTION_LIST *list = 0;
@@ -70,5 +83,7 @@ NAPI_MODULE_INIT() {
   napi_value function;
   napi_create_function(env, "readerOf", NAPI_AUTO_LENGTH, reader_of, 0, &function);
   napi_set_named_property(env, exports, "readerOf", function);
+  napi_create_function(env, "loadDeeply", NAPI_AUTO_LENGTH, load_deeply, 0, &function);
+  napi_set_named_property(env, exports, "loadDeeply", function);
   return exports;
 }

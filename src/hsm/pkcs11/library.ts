@@ -1,20 +1,43 @@
 /**
- * pkcs11js, with one change: it reads a value of a known length in one call to the HSM (attributes.c).
- * pkcs11js itself always asks for the length first, which would be a sixth of all calls of a recovery.
+ * pkcs11js, with two changes (attributes.c). It can give a module its own libraries. And it reads a value of a known
+ * length in one call to the HSM: pkcs11js itself always asks for the length first, which would be a sixth of all
+ * calls of a recovery.
  */
 import { createRequire } from 'node:module';
 import pkcs11js, { type Template, type TemplateResult } from 'pkcs11js';
+import { fail } from '#protocol/base';
 import { constantName, type Handle, P11 } from './binding/constants.ts';
 
 type Wanted = { readonly type: number; readonly length: number };
 type Read = (session: Handle, object: Handle, template: Buffer, values: Buffer) => number;
 
+interface Addon {
+  readerOf(path: string): Read;
+  loadDeeply(path: string): void;
+}
+
+/**
+ * Node exports its OpenSSL, so a module that is linked with another gets a mixture of both. RTLD_DEEPBIND prevents
+ * that, but cannot be the default: it hides the `environ` and `std::cerr` that Node has initialised, and any
+ * allocator that replaces the C library's.
+ */
+const OWN_LIBRARIES_VARIABLE = 'HOLDFAST_HSM_OWN_LIBRARIES';
+
+function wantsOwnLibraries(): boolean {
+  const value = process.env[OWN_LIBRARIES_VARIABLE] || '0';
+  if (value !== '0' && value !== '1') fail('configuration', `${OWN_LIBRARIES_VARIABLE}: expected 0 or 1`);
+  return value === '1';
+}
+
 export class Library extends pkcs11js.PKCS11 {
   /** Not loaded with this file, because commands that open no token must work without it. */
-  readonly #addon = createRequire(import.meta.url)('./attributes.node') as { readerOf(path: string): Read };
+  readonly #addon = createRequire(import.meta.url)('./attributes.node') as Addon;
+  readonly #hasOwnLibraries = wantsOwnLibraries();
   #read!: Read;
 
   override load(path: string): void {
+    // Only the first load decides how symbols are bound.
+    if (this.#hasOwnLibraries) this.#addon.loadDeeply(path);
     super.load(path);
     this.#read = this.#addon.readerOf(path);
   }

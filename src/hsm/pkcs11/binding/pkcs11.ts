@@ -62,7 +62,10 @@ export class Module {
     try {
       watched('C_GetFunctionList', () => this.#library.load(path));
     } catch (cause) {
-      fail('configuration', 'the PKCS#11 module does not load', { module: path }, cause);
+      // In the message, because causes do not reach the process that prints it.
+      fail('configuration', `the PKCS#11 module does not load: ${(cause as Error).message}`, {
+        module: path,
+      });
     }
     const flags = P11.CKF_OS_LOCKING_OK;
     const options = initString === undefined ? { flags } : { flags, libraryParameters: initString };
