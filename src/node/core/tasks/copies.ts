@@ -1,7 +1,8 @@
 /**
  * Copies this member's shares for its spare. It follows the store's change feed with two cursors: one from the
  * head, so that new registrations are copied within seconds, and one from the start, for all older ones. A
- * restart reads the feed again, and calls the token only for shares that have no copy yet.
+ * restart reads the feed again, and calls the token only for shares that have no copy yet. A share that the token
+ * refused is tried again from time to time, because the HSM may have been at fault.
  */
 
 import { equalBytes, type Id } from '#protocol/base';
@@ -19,6 +20,8 @@ import type { Turn } from './tasks.ts';
 const PAGE = 100;
 /** After pages that needed no copy, as at most starts. */
 const SCAN_PAUSE_MS = 20;
+/** How often up to one page of refused shares is tried again. Any depositor can add to them. */
+const RETRY_MS = 60_000;
 
 interface CopiesOptions {
   /** How often to look for new registrations. */
@@ -35,28 +38,41 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
   let made = 0;
   /** Of the spare that the cursors are for. A replacement needs all copies again. */
   let withdrawals: number | undefined;
+  /** Slots whose share did not open, in the order of their last try. */
+  const refused = new Set<Id>();
+  let retriedMs = performance.now();
 
   /** The succession file may be from before the withdrawal, and that spare may be stolen. */
   const isGivenUp = ({ incarnation, spareSealingKey }: Spare): boolean =>
     dependencies.fleet.successors.isWithdrawn(dependencies.self, incarnation + 1, spareSealingKey);
 
+  /** @returns whether a copy was made */
+  const copySlot = async (spare: Spare, slot: Id, proof: Proof | undefined, stop: AbortSignal) => {
+    stop.throwIfAborted();
+    if (isGivenUp(spare)) return false;
+    const outcome =
+      proof && needsCopy(proof, spare) ? await copy(dependencies, driver, spare, slot) : 'nothing';
+    if (outcome === 'made') made += 1;
+    if (proof && outcome === 'lost')
+      driver.lostShares.set(slot, isLostByFleet(dependencies, driver, proof) ? 'lost-by-fleet' : 'lost-here');
+    else driver.lostShares.delete(slot);
+    refused.delete(slot);
+    if (outcome === 'lost' || outcome === 'refused') refused.add(slot);
+    return outcome === 'made';
+  };
+
   /** If it throws, the cursor stays, and the page is read again. */
   const copyPage = async (spare: Spare, after: number, stop: AbortSignal) => {
     const { changes, next, head } = await store.changesAfter(after, PAGE);
-    await pacer.each(changes, async ({ slot, proof }) => {
-      stop.throwIfAborted();
-      if (isGivenUp(spare)) return false;
-      const outcome = needsCopy(proof, spare) ? await copy(dependencies, driver, spare, slot) : 'nothing';
-      if (outcome === 'made') made += 1;
-      if (outcome === 'lost')
-        driver.lostShares.set(
-          slot,
-          isLostByFleet(dependencies, driver, proof) ? 'lost-by-fleet' : 'lost-here',
-        );
-      else driver.lostShares.delete(slot);
-      return outcome === 'made';
-    });
+    await pacer.each(changes, ({ slot, proof }) => copySlot(spare, slot, proof, stop));
     return { next, hasMore: next > after && next < head };
+  };
+
+  const retryRefused = async (spare: Spare, stop: AbortSignal): Promise<void> => {
+    if (performance.now() - retriedMs < RETRY_MS) return;
+    retriedMs = performance.now();
+    const slots = [...refused].slice(0, PAGE);
+    await pacer.each(slots, async (slot) => copySlot(spare, slot, await driver.load(slot), stop));
   };
 
   return async (stop) => {
@@ -80,6 +96,7 @@ export function copiesTask(dependencies: MemberDependencies, driver: Driver, opt
       progress.update(backlog === undefined ? 0 : backlog.end - backlog.cursor);
       if (backlog === undefined) logEvent('copies-current', { made });
     }
+    await retryRefused(spare, stop);
     if (!hasMore && backlog === undefined) return intervalMs;
     return Math.max(pauseMs(), made > before ? 0 : SCAN_PAUSE_MS);
   };
@@ -107,13 +124,13 @@ function needsCopy({ activeRegistration, copies }: Proof, { signer, spareSealing
   );
 }
 
-/** @returns `lost` if the share does not open here, although it did in an earlier token of this member */
+/** @returns `refused` if the share does not open here; `lost` if it also did in an earlier token of this member */
 async function copy(
   dependencies: MemberDependencies,
   driver: Driver,
   spare: Spare,
   slot: Id,
-): Promise<'made' | 'lost' | 'nothing'> {
+): Promise<'made' | 'lost' | 'refused' | 'nothing'> {
   const record = await driver.load(slot);
   if (record?.activeRegistration === undefined || !needsCopy(record, spare)) return 'nothing';
   const registration = registrationOf(record.activeRegistration, dependencies.fleet);
@@ -122,7 +139,7 @@ async function copy(
   const held = { registration, copies: record.copies };
   const wrapped = await copyOwnShare(dependencies, held, { ...keys, node: dependencies.self, digest });
   const { incarnation } = spare;
-  if (wrapped === undefined) return wasHeldBefore(dependencies, record, registration) ? 'lost' : 'nothing';
+  if (wrapped === undefined) return wasHeldBefore(dependencies, record, registration) ? 'lost' : 'refused';
   const isKept = await driver.run([slot], (member) =>
     keepOwnCopy(member, { slot, generation, digest, incarnation, ...keys, wrapped }, spare.withdrawals),
   );

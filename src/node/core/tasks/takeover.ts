@@ -3,6 +3,7 @@
  * none does the replaced host destroy its keys (docs/spec/custody.md).
  */
 import type { Id } from '#protocol/base';
+import type { Proof } from '#protocol/member';
 import { LACKING_UNKNOWN } from '#protocol/spares';
 import { registrationOf } from '#protocol/votes';
 import { totalOf } from '../counters/missing-records.ts';
@@ -19,7 +20,7 @@ export interface TakeoverPort {
 
 const PAGE = 48;
 const PAGE_PAUSE_MS = 20;
-/** A copy may still arrive from a node that was down. */
+/** A copy may still arrive from a node that was down, and the HSM may have refused a good share. */
 const RETRY_MS = 10 * 60_000;
 
 export function takeoverTask(
@@ -30,6 +31,13 @@ export function takeoverTask(
 ): Turn {
   const lost = new Set<Id>();
   let cursor = 0;
+  const tryShare = async (slot: Id, proof: Proof): Promise<void> => {
+    const registration =
+      proof.activeRegistration && registrationOf(proof.activeRegistration, dependencies.fleet);
+    const isNeeded = registration !== undefined && wasHeldBefore(dependencies, proof, registration);
+    if (isNeeded && !(await openShare(dependencies, { registration, copies: proof.copies }))) lost.add(slot);
+    else lost.delete(slot);
+  };
   return async (stop) => {
     if (driver.membership !== 'full' || driver.isHealing) return intervalMs;
     if (cursor === 0 && isFinal((await agent.lastTakeover()).lacking)) return undefined;
@@ -39,17 +47,15 @@ export function takeoverTask(
     }
     // A slot that changes, as by a new copy, comes again in the feed.
     const { changes, next, head } = await dependencies.store.changesAfter(cursor, PAGE);
-    for (const { slot, proof } of changes) {
-      const registration =
-        proof.activeRegistration && registrationOf(proof.activeRegistration, dependencies.fleet);
-      const isNeeded = registration !== undefined && wasHeldBefore(dependencies, proof, registration);
-      if (isNeeded && !(await openShare(dependencies, { registration, copies: proof.copies })))
-        lost.add(slot);
-      else lost.delete(slot);
-    }
+    for (const { slot, proof } of changes) await tryShare(slot, proof);
     const hasMore = next > cursor && next < head;
     cursor = next;
     if (hasMore) return PAGE_PAUSE_MS;
+    for (const slot of [...lost]) {
+      stop.throwIfAborted();
+      const record = await driver.load(slot);
+      if (record?.activeRegistration !== undefined) await tryShare(slot, record);
+    }
     const lacking = lost.size + totalOf(await driver.missing.count(dependencies.fleet.id, stop));
     await agent.tookOver(`${lacking}`);
     return lacking === 0 ? undefined : RETRY_MS;
