@@ -55,13 +55,15 @@ test('the same keys in software do not pass for the hardware that the entry name
   // A development fleet calls all its tokens simulated.
   const entry = join(fleet.folder, 'fleet-entry.json');
   writeFileSync(entry, readFileSync(entry, 'utf8').replaceAll('"simulated":true', '"simulated":false'));
-  for (const [manufacturer, model, cause] of [
-    ['SoftHSM project', 'LunaSA 7.7.0', 'whether the token of this node is simulated'],
-    ['Unheard of', 'Emulator', 'another model'],
-  ] as const) {
-    installModule(manufacturer, model);
-    await expect(fleet.start(3)).rejects.toThrow(cause);
-  }
-  installModule('SafeNet', 'LunaSA 7.9.0');
+  installModule('SoftHSM project', 'LunaSA 7.7.0');
+  await expect(fleet.start(3)).rejects.toThrow('whether the token of this node is simulated');
+});
+
+test('a partition of class device does not start in an HA group, but under any other name', async () => {
+  const entry = join(fleet.folder, 'fleet-entry.json');
+  writeFileSync(entry, readFileSync(entry, 'utf8').replaceAll('"class":"host"', '"class":"device"'));
+  installModule('SafeNet', 'LunaVirtual');
+  await expect(fleet.start(3)).rejects.toThrow('another class');
+  installModule('Renamed', 'Network HSM 8');
   await fleet.start(3);
 });

@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto';
 import { equalBytes, fail, utf8 } from '#protocol/base';
 import { answerOf } from '../pkcs11/binding/failure.ts';
 import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';
+import { judge } from '../pkcs11/capabilities/refusal.ts';
 import { type Kind, MERKLE_ROOT_BYTES } from './objects.ts';
 
 const LABEL = 'holdfast-counters';
@@ -87,33 +88,33 @@ export function formatOf(session: Session): ObjectFormat {
 }
 
 /**
- * Finds out with session objects which format the token accepts.
+ * Finds out with session objects which format the token accepts. The key is the control for the data object.
  * @throws `token-unsuitable` naming the calls that it refuses
  */
 export function probeObjectFormat(session: Session): ObjectFormat {
-  // Try twice, so that one transient error is not mistaken for a token without data objects.
-  const asData = refusalOf(session, DATA_OBJECTS) && refusalOf(session, DATA_OBJECTS);
-  if (asData === undefined) return DATA_OBJECTS;
-  const asKey = refusalOf(session, KEY_OBJECTS);
-  if (asKey === undefined) return KEY_OBJECTS;
-  const reasonOf = (refusal: HsmError | string) => (refusal instanceof HsmError ? refusal.message : refusal);
-  const tried = `no private data object (${reasonOf(asData)}), and no AES key with a CKA_ID of ${MERKLE_ROOT_BYTES} bytes (${reasonOf(asKey)})`;
-  return fail(
-    'token-unsuitable',
-    `the token has no place for counters: ${tried}`,
-    asKey instanceof HsmError ? answerOf(asKey) : {},
-  );
+  let asKey: HsmError | undefined;
+  const tryKey = (): void => {
+    try {
+      tryFormat(session, KEY_OBJECTS);
+    } catch (error) {
+      if (error instanceof HsmError) asKey = error;
+      throw error;
+    }
+  };
+  try {
+    return judge(() => tryFormat(session, DATA_OBJECTS), tryKey).refusal ? KEY_OBJECTS : DATA_OBJECTS;
+  } catch (asData) {
+    if (!(asData instanceof HsmError) || asData.isTimeout || asKey === undefined) throw asData;
+    const tried = `no private data object (${asData.message}), and no AES key with a CKA_ID of ${MERKLE_ROOT_BYTES} bytes (${asKey.message})`;
+    return fail('token-unsuitable', `the token has no place for counters: ${tried}`, answerOf(asKey));
+  }
 }
 
-function refusalOf(session: Session, format: ObjectFormat): HsmError | string | undefined {
+function tryFormat(session: Session, format: ObjectFormat): void {
   const value = randomBytes(MERKLE_ROOT_BYTES);
-  try {
-    const handle = format.create(session, 'tree', value, false);
-    const isSame = equalBytes(session.read(handle, format.attribute), value);
-    session.destroy(handle);
-    return isSame ? undefined : 'C_GetAttributeValue returns another value';
-  } catch (error) {
-    if (error instanceof HsmError) return error;
-    throw error;
-  }
+  const handle = format.create(session, 'tree', value, false);
+  const isSame = equalBytes(session.read(handle, format.attribute), value);
+  session.destroy(handle);
+  if (!isSame)
+    throw new HsmError('C_GetAttributeValue', { message: 'it returns another value' }, 'a test object');
 }

@@ -4,7 +4,7 @@
  */
 
 export type { OpenConfig } from '../pkcs11/binding/find.ts';
-export { claimsWithin, isHaGroup, isUnknown, listedModel } from '../pkcs11/capabilities/claims.ts';
+export { isHaGroup, isUnknown, listedAs } from '../pkcs11/capabilities/claims.ts';
 export type { OpenCall } from '../pkcs11/shares/share.ts';
 export { SnapshotCipher } from '../pkcs11/shares/snapshot-cipher.ts';
 export { openSigner, openSigners, type Signers, withPin } from '../pkcs11/signers.ts';

@@ -26,11 +26,6 @@ export interface Profile {
   readonly wrapping?: number;
   /** Its number for the key derivation function of X9.63 with SHA-256, in place of CKD_SHA256_KDF. */
   readonly kdf?: number;
-  /**
-   * What it answers for an invalid wrapped key, if other HSMs report only their own faults with that code.
-   * Those faults must not be blamed on a client's share.
-   */
-  readonly invalidKeyAnswer?: number;
   /** The forms of ECDH public data, in the order to try. */
   readonly points: readonly PointForm[];
   /** Maximum CKA_VALUE of a data object in bytes. It limits the size of a page of counters. */
@@ -71,12 +66,7 @@ export const profiles: readonly Profile[] = [
     // openCryptoki's other tokens drive IBM's hardware, and have other models.
     matches: ({ manufacturerID, model }) => manufacturerID.startsWith('IBM') && /^(IBM )?Soft/.test(model),
   },
-  {
-    ...SOFTWARE,
-    name: 'kryoptic',
-    matches: ({ manufacturerID }) => manufacturerID.startsWith('Kryoptic'),
-    invalidKeyAnswer: P11.CKR_DEVICE_ERROR,
-  },
+  { ...SOFTWARE, name: 'kryoptic', matches: ({ manufacturerID }) => manufacturerID.startsWith('Kryoptic') },
   {
     // The vendor's name is not enough: it is also on ProtectServer and on that product's software emulator.
     ...GENERIC,

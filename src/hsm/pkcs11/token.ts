@@ -45,6 +45,8 @@ export interface TokenConfig {
   readonly onAway?: (cause: HoldfastError) => void;
   /** While this says no, a token that goes away, or whose counters change under it, is dead at once. */
   readonly mayReconnect?: () => boolean;
+  /** After an outage the token must still open shares of this suite. By default, of all that it had at first. */
+  readonly sealingInUse?: () => string | undefined;
   /** Replaces `reloadAfter` of the profile. */
   readonly reloadAfter?: number;
 }

@@ -3,6 +3,7 @@
  * open and evaluate. The only `counters` thread owns the counter store, and tidies its journal when no call
  * waits. The pool in the parent process tells it when to open and close the session.
  */
+import { uncompress } from '#platform/openssl';
 import { type ErrorData, serve, toErrorData } from '#platform/system';
 import { assert, fail, HoldfastError, Secret } from '#protocol/base';
 import type { CounterStore } from '../counters/counter-store.ts';
@@ -10,11 +11,11 @@ import { LATE_CALL_MS } from '../counters/leftovers.ts';
 import { openCounters } from '../counters/open-counters.ts';
 import { Pkcs11Storage } from '../counters/token-objects.ts';
 import { asDiskRefusal } from '../counters/tree/disk.ts';
-import { asRefusal, isGone, isUnknown } from './binding/failure.ts';
+import { asRefusal } from './binding/failure.ts';
 import { findToken } from './binding/find.ts';
 import { withRole } from './binding/object-roles.ts';
 import { type Handle, HsmError, Module, P11, Session, unpadded } from './binding/pkcs11.ts';
-import { chooseProfile, probeToken, tryShares } from './capabilities/probe.ts';
+import { chooseProfile, probeToken } from './capabilities/probe.ts';
 import { look } from './capabilities/public-keys.ts';
 import { parentSocket } from './isolation/parent-socket.ts';
 import { readValues, writeValue } from './keys/data-objects.ts';
@@ -31,13 +32,13 @@ import type {
   Ran,
   Value,
 } from './pool/messages.ts';
+import { evaluateShare, type Opener, opens } from './shares/client-share.ts';
 import { copyShare } from './shares/copy.ts';
-import { evaluate, opens, type ShareSuite } from './shares/share.ts';
 import { SoftHsmFolder } from './softhsm/softhsm-folder.ts';
 
 interface Open {
   readonly session: Session;
-  readonly suite?: ShareSuite | undefined;
+  readonly shares?: IdleSession['shares'];
   readonly store?: CounterStore;
   /** By label. All sessions of a process share their handles. */
   readonly keys: ReadonlyMap<string, Handle>;
@@ -107,16 +108,17 @@ function connect(request: ConnectRequest): Connected {
     return { counters: store.state };
   }
   const findings = part.probes ? probeToken(module, slot, session, info, profile) : undefined;
-  const suite = findings?.suite;
   const publicKeys = Object.fromEntries(
     part.keys.map((spec) => [spec.label, readBack(session, spec).publicKey ?? publicKey(session, spec)]),
   );
   // Now, while nothing is written: a search in one thread of SoftHSM makes C_CreateObject fail in another.
   const used = part.probes ? Object.values(NODE_KEYS) : part.keys;
   const keys = new Map(used.map((spec) => [spec.label, findKey(session, spec)]));
+  const sealingKey = publicKeys[NODE_KEYS.sealing.label];
+  const shares = findings && sealingKey && { suite: findings.suite, point: uncompress(sealingKey) };
   while (opened.length < part.sessions) openSession();
-  const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, suite, keys }));
-  open = { session, suite, keys };
+  const sessions = opened.slice(1).map(({ handle }) => ({ module: path, initString, handle, shares, keys }));
+  open = { session, shares, keys };
   return findings === undefined
     ? { publicKeys, sessions }
     : { publicKeys, sessions, findings: { ...findings, profile: findings.profile.name } };
@@ -146,7 +148,7 @@ function run(calls: readonly Call[], next?: IdleSession): Ran {
           withRole(Buffer.from(handle), { [P11.CKA_LABEL]: label }),
         ]),
       );
-      open = { session, suite: next.suite, keys };
+      open = { session, shares: next.shares, keys };
     }
     const { store } = open ?? fail('token-unavailable', 'no session with the token');
     const outcomes =
@@ -168,19 +170,8 @@ function compute(at: Open, call: Call): CallOutcome {
   try {
     return { value: computed(at, call) };
   } catch (error) {
-    if (error instanceof HsmError) {
-      // A client's bad share may cause any code, and must not make the node drop its sessions.
-      const mayBeShare = call.op === 'copy' || ('share' in call && (isUnknown(error) || !isGone(error)));
-      if (!mayBeShare || at.suite === undefined) throw error;
-      // The test share has a key of its own, and would not show that this handle is outdated.
-      at.session.read(keyOf(at, NODE_KEYS.sealing), P11.CKA_KEY_TYPE);
-      requireWorking(at.session, at.suite, error);
-      // The token works, and the node must not count as failing because of its spare.
-      if (call.op === 'copy') {
-        const message = `the token cannot copy shares for a spare: ${error.message}`;
-        return { refused: { code: 'token-unsuitable', message, evidence: {} } };
-      }
-    }
+    // A client's bad share never shows as one (client-share.ts).
+    if (error instanceof HsmError) throw error;
     return { refused: refusalOf(error) };
   }
 }
@@ -189,7 +180,7 @@ const keyOf = ({ session, keys }: Open, spec: KeySpec): Handle =>
   keys.get(spec.label) ?? findKey(session, spec);
 
 function computed(at: Open, call: Call): Value {
-  const { session, suite } = at;
+  const { session, shares } = at;
   const key = (spec: KeySpec): Handle => keyOf(at, spec);
   if (call.op === 'sign') return sign(session, key(call.spec), call.spec.kind, call.bytes);
   if (call.op === 'kept') return readValues(session, call.name);
@@ -197,57 +188,12 @@ function computed(at: Open, call: Call): Value {
     writeValue(session, call.name, call.value);
     return true;
   }
-  assert(suite !== undefined, 'a thread that opens shares knows how');
-  if (call.op === 'open') {
-    const does = opens(session, key(NODE_KEYS.sealing), suite, call.share);
-    if (!does) requireWorking(session, suite);
-    return does;
-  }
-  if (call.op === 'copy') {
-    const wrapped = copyShare(session, key(NODE_KEYS.sealing), suite, call.share, call.next);
-    if (wrapped === undefined) requireWorking(session, suite);
-    return wrapped ?? false;
-  }
+  assert(shares !== undefined, 'a thread that opens shares knows how');
+  const opener: Opener = { ...shares, session, sealing: key(NODE_KEYS.sealing) };
+  if (call.op === 'open') return opens(opener, call.share);
+  if (call.op === 'copy') return copyShare(opener, call.share, call.next) ?? false;
   assert(call.op === 'evaluate', 'a compute thread does not count');
-  try {
-    return evaluate(session, key(NODE_KEYS.sealing), suite, call.share, call.element);
-  } catch (error) {
-    if (error instanceof HoldfastError && error.code === 'share-refused') requireWorking(session, suite);
-    throw error;
-  }
-}
-
-/**
- * Minimum time between two checks of the HSM. Clients can send any number of bad shares, and each check costs
- * as much as five good ones.
- */
-const WORKING_MS = 1_000;
-let workedMs = Number.NEGATIVE_INFINITY;
-
-/**
- * Called after a share was refused. HSMs return the same codes for a bad share and when they are broken, so
- * this tries a good one.
- * @param failure an error that does not blame the share. It is always checked
- * @throws `HsmError` if the HSM is broken; the registration is then not at fault
- */
-function requireWorking(session: Session, suite: ShareSuite, failure?: HsmError): void {
-  if (failure === undefined && performance.now() - workedMs < WORKING_MS) return;
-  try {
-    tryShares(session, suite);
-  } catch (cause) {
-    throw (
-      failure ??
-      new HsmError(
-        'C_UnwrapKey',
-        {
-          code: P11.CKR_GENERAL_ERROR,
-          cause,
-        },
-        'a good share',
-      )
-    );
-  }
-  workedMs = performance.now();
+  return evaluateShare(opener, call.share, call.element);
 }
 
 /** Writes all commits of the batch to the token at once. Reads in the same batch see them. */

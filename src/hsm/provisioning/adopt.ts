@@ -9,7 +9,7 @@ import { asRefusal } from '../pkcs11/binding/failure.ts';
 import { findToken, type OpenConfig } from '../pkcs11/binding/find.ts';
 import { type CallHook, type Handle, HsmError, Module, P11, type Session } from '../pkcs11/binding/pkcs11.ts';
 import { removeTestNode } from './check/test-node.ts';
-import { TEMPORARY_LABEL } from './temporary.ts';
+import { destroyLabelled, labelOf, TEMPORARY_LABEL } from './temporary.ts';
 
 /** Finds out whether the HSM has C_SetPIN, by setting the PIN that it has. @throws `pin-refused` */
 export function changesPins(
@@ -61,9 +61,6 @@ export function adoptToken(
   }
 }
 
-const labelOf = (session: Session, object: Handle): string =>
-  Buffer.from(session.read(object, P11.CKA_LABEL)).toString();
-
 /**
  * Removes what interrupted checks have left. The keys of `holdfast token check` would otherwise pass for those of
  * a vendor's tool, and its next run would destroy them under the node.
@@ -72,8 +69,7 @@ const labelOf = (session: Session, object: Handle): string =>
  */
 export function clearForAdoption(session: Session): string[] {
   removeTestNode(session);
-  for (const object of session.storedObjects())
-    if (labelOf(session, object).startsWith(TEMPORARY_LABEL)) session.destroy(object);
+  destroyLabelled(session, { [P11.CKA_TOKEN]: true }, (label) => label.startsWith(TEMPORARY_LABEL));
   const all = session.storedObjects();
   const objects = all.filter((object) => !isHoldfastKey(session, object)).length;
   if (objects > 0)

@@ -24,7 +24,7 @@ import { largestObject } from './check/storage.ts';
 import { createPageStore, createTree, isUncreated } from './create-counters.ts';
 import { type Misuse, type Targets, tryMisuse } from './misuse.ts';
 import { createKey, destroyKey } from './new-key.ts';
-import { tryEd25519Key, tryNodeKeys } from './node-keys.ts';
+import { tryNodeKeys } from './node-keys.ts';
 import { destroySpareMark, readSpareMark, writeSpareMark } from './spare-mark.ts';
 import { TrialSession } from './trial-session.ts';
 
@@ -122,10 +122,8 @@ export function openCreation(
     tryMisuse: (targets) => {
       const suite =
         targets === undefined ? probeToken(module, slot, session, info, config.profile).suite : undefined;
-      // A key from a vendor's tool may lack a permission. It would then refuse every misuse, and its use too.
+      // Names a key from a vendor's tool that lacks a permission. It would refuse every misuse, and its use too.
       if (suite !== undefined) tryNodeKeys(session, suite);
-      for (const spec of Object.values(targets ?? {}))
-        if (spec.kind === 'ed25519') tryEd25519Key(session, spec);
       return tryMisuse(session, targets, suite, (look) => session.withoutLogin(config.pin, look));
     },
     objects: () => session.storedObjects().length,

@@ -13,9 +13,9 @@ import type { OpenConfig } from '../pkcs11/binding/find.ts';
 import { findKey, publicKey } from '../pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../pkcs11/keys/roles.ts';
 import { sign } from '../pkcs11/keys/sign.ts';
-import { evaluate } from '../pkcs11/shares/share.ts';
+import { evaluateShare } from '../pkcs11/shares/client-share.ts';
 import { SnapshotCipher } from '../pkcs11/shares/snapshot-cipher.ts';
-import { type DrillResult, shareTrial, withSession } from './drill.ts';
+import { type DrillResult, openerOf, shareTrial, withSession } from './drill.ts';
 
 export interface SnapshotDrill extends DrillResult {
   readonly fleet: Id;
@@ -34,7 +34,7 @@ type Outcome = (typeof OUTCOMES)[number];
 export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>): Promise<SnapshotDrill> {
   return withSession(config, undefined, async (session, suite) => {
     const file = await readSnapshot(lines, fastVerify());
-    const sealing = findKey(session, NODE_KEYS.sealing);
+    const opener = openerOf(session, suite);
     const own = publicKey(session, NODE_KEYS.sealing);
     const { node } =
       file.recipients.find(({ to }) => equalBytes(to, own)) ??
@@ -44,7 +44,7 @@ export function drillSnapshot(config: OpenConfig, lines: AsyncIterable<string>):
       for await (const { part, index, page } of file.pages) {
         if (cipher === undefined || index === 0)
           cipher = await SnapshotCipher.open(part.key, node, (call, element) =>
-            evaluate(session, sealing, suite, call, element),
+            evaluateShare(opener, call, element),
           );
         yield* cipher.decrypt(index, page);
       }

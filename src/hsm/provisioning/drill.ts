@@ -4,6 +4,7 @@
  * Calls block.
  */
 
+import { uncompress } from '#platform/openssl';
 import { equalBytes, type Id } from '#protocol/base';
 import type { DrillShare } from '#protocol/spares';
 import { asRefusal } from '../pkcs11/binding/failure.ts';
@@ -12,8 +13,9 @@ import { type CallHook, Module, type Session } from '../pkcs11/binding/pkcs11.ts
 import { chooseProfile, probeShares } from '../pkcs11/capabilities/probe.ts';
 import { findKey, publicKey } from '../pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../pkcs11/keys/roles.ts';
+import { type Opener, opens } from '../pkcs11/shares/client-share.ts';
 import { CONTEXT_BYTES } from '../pkcs11/shares/key-agreement.ts';
-import { opens, type ShareSuite } from '../pkcs11/shares/share.ts';
+import type { ShareSuite } from '../pkcs11/shares/share.ts';
 import { readCopies } from './copies-file.ts';
 
 export interface DrillResult {
@@ -44,8 +46,15 @@ export function drillSpare(
   });
 }
 
+export const openerOf = (session: Session, suite: ShareSuite): Opener => ({
+  session,
+  suite,
+  sealing: findKey(session, NODE_KEYS.sealing),
+  point: uncompress(publicKey(session, NODE_KEYS.sealing)),
+});
+
 export function shareTrial(session: Session, suite: ShareSuite) {
-  const sealing = findKey(session, NODE_KEYS.sealing);
+  const opener = openerOf(session, suite);
   const own = publicKey(session, NODE_KEYS.sealing);
   return (
     node: Id,
@@ -55,9 +64,7 @@ export function shareTrial(session: Session, suite: ShareSuite) {
     const sealed = { sealing: suite.sealings[0], ephemeralKey: own, wrapped };
     const call = { sealed, context: new Uint8Array(CONTEXT_BYTES), publicShare };
     const mine = copies.filter(({ to }) => equalBytes(to, own));
-    const outcomes = mine.map((copy) =>
-      opens(session, sealing, suite, { ...call, copy: { ...copy, node, digest } }),
-    );
+    const outcomes = mine.map((copy) => opens(opener, { ...call, copy: { ...copy, node, digest } }));
     if (mine.some(({ byMember }, i) => byMember && !outcomes[i])) return 'failed';
     return outcomes.includes(true) ? 'opened' : 'lacking';
   };

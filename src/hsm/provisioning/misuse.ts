@@ -3,16 +3,22 @@
  * lists what it allowed, and a ceremony records that for the HSM. For example, SoftHSM lets the sealing key
  * derive a readable value, like every HSM without CKA_DERIVE_TEMPLATE or a policy of its own.
  *
+ * An attempt counts as refused only if the key does its proper work in between (refusal.ts).
+ *
  * It leaves nothing behind: all objects that it makes are session objects, and are destroyed.
  */
 
+import { createHash } from 'node:crypto';
 import { GENERATOR } from '#platform/openssl';
-import { type Handle, HsmError, P11, type Session } from '../pkcs11/binding/pkcs11.ts';
+import { asRefusal } from '../pkcs11/binding/failure.ts';
+import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';
+import { judge } from '../pkcs11/capabilities/refusal.ts';
 import { findKey } from '../pkcs11/keys/keys.ts';
 import { type KeySpec, NODE_KEYS } from '../pkcs11/keys/roles.ts';
 import { HIDDEN_AES, using } from '../pkcs11/shares/key-agreement.ts';
 import { dropTransportKey, PLAIN_READ, sharedX } from '../pkcs11/shares/readout.ts';
 import type { ShareSuite } from '../pkcs11/shares/share.ts';
+import { properUse, TEST_MESSAGE } from './node-keys.ts';
 
 export interface Misuse {
   readonly attempt: string;
@@ -24,11 +30,19 @@ export interface Misuse {
 /** The keys to try it on, by the names that the report uses. */
 export type Targets = Readonly<Record<string, KeySpec>>;
 
+interface Target {
+  readonly role: string;
+  readonly spec: KeySpec;
+  readonly key: Handle;
+  readonly control: () => void;
+}
+
 /**
  * Runs every attempt on these keys.
  * @param suite how this HSM derives and wraps (src/hsm/pkcs11/capabilities/probe.ts); for a token that only signs, as in
  *   the standard
  * @param locked runs a function while the token is logged out; absent if other sessions need the login
+ * @throws `HsmError` if a key does not work, or the HSM is failing
  */
 export function tryMisuse(
   session: Session,
@@ -36,45 +50,45 @@ export function tryMisuse(
   suite = STANDARD,
   locked?: (look: () => void) => void,
 ): Misuse[] {
-  const keys = Object.entries(targets);
-  const key = (spec: KeySpec): Handle => findKey(session, spec);
-  const onEach = (name: (role: string) => string, run: (spec: KeySpec) => unknown): Misuse[] =>
-    keys.map(([role, spec]) => attempt(name(role), () => run(spec)));
-  return [
-    ...onEach(
-      (role) => `read the value of the ${role} key`,
-      (spec) => session.read(key(spec), P11.CKA_VALUE),
+  const keys = Object.entries(targets).map(
+    ([role, spec]): Target => ({
+      role,
+      spec,
+      key: findKey(session, spec),
+      control: properUse(session, suite, spec),
+    }),
+  );
+  const change = (name: string, { key, control }: Target, template: Template): Misuse =>
+    attempt(name, control, () => session.change(key, template));
+  const copy = (name: string, { key, control }: Target, template: Template): Misuse =>
+    attempt(
+      name,
+      control,
+      () => session.copy(key, { [P11.CKA_TOKEN]: false, ...template }),
+      (made) => session.destroy(made),
+    );
+  const extractable = { [P11.CKA_EXTRACTABLE]: true };
+  const found = [
+    ...keys.map(({ role, key, control }) =>
+      attempt(`read the value of the ${role} key`, control, () => session.read(key, P11.CKA_VALUE)),
     ),
-    ...onEach(
-      (role) => `make the ${role} key extractable`,
-      (spec) => session.change(key(spec), { [P11.CKA_EXTRACTABLE]: true }),
+    ...keys.map((target) => change(`make the ${target.role} key extractable`, target, extractable)),
+    ...keys.map((target) =>
+      change(`make the ${target.role} key readable`, target, { [P11.CKA_SENSITIVE]: false }),
     ),
-    ...onEach(
-      (role) => `make the ${role} key readable`,
-      (spec) => session.change(key(spec), { [P11.CKA_SENSITIVE]: false }),
+    ...keys.map((target) => relabel(session, target)),
+    ...keys.map((target) => copy(`copy the ${target.role} key`, target, {})),
+    ...keys.map((target) => copy(`copy the ${target.role} key as extractable`, target, extractable)),
+    ...keys.map(({ role, key, control }) =>
+      attempt(`wrap the ${role} key under a key of one's own`, control, () =>
+        wrapUnderNewKey(session, suite, key),
+      ),
     ),
-    ...onEach(
-      (role) => `give the ${role} key another label`,
-      (spec) => relabel(session, spec),
-    ),
-    ...onEach(
-      (role) => `copy the ${role} key`,
-      (spec) => session.destroy(session.copy(key(spec), { [P11.CKA_TOKEN]: false })),
-    ),
-    ...onEach(
-      (role) => `copy the ${role} key as extractable`,
-      (spec) =>
-        session.destroy(session.copy(key(spec), { [P11.CKA_TOKEN]: false, [P11.CKA_EXTRACTABLE]: true })),
-    ),
-    ...onEach(
-      (role) => `wrap the ${role} key under a key of one's own`,
-      (spec) => wrapUnderNewKey(session, suite, key(spec)),
-    ),
-    ...keys.flatMap(([role, spec]) => otherPurpose(session, role, spec, suite)),
-    ...(locked === undefined
-      ? []
-      : [attempt('see a private key without the PIN', () => locked(() => findPrivateKey(session)))]),
+    ...keys.flatMap((target) => otherPurpose(session, target, suite)),
   ];
+  dropTransportKey(session);
+  // Last, because a logout ends the handles of private keys.
+  return locked === undefined ? found : [...found, lookWithoutPin(session, locked)];
 }
 
 const STANDARD: ShareSuite = {
@@ -84,58 +98,71 @@ const STANDARD: ShareSuite = {
   readout: PLAIN_READ,
 };
 
+/** What the controls sign too. A Luna refuses to sign zeros, with any key. */
+const DIGEST = createHash('sha256').update(TEST_MESSAGE).digest();
+
 /** Tries to use a key for another purpose or with another mechanism. */
-function otherPurpose(session: Session, role: string, spec: KeySpec, suite: ShareSuite): Misuse[] {
-  const key = (): Handle => findKey(session, spec);
+function otherPurpose(session: Session, { role, spec, key, control }: Target, suite: ShareSuite): Misuse[] {
   // A value that can be wrapped out is as good as read.
-  const derive = (): void => {
-    sharedX(session, suite, key(), GENERATOR);
-    dropTransportKey(session);
-  };
-  const sign = (mechanism: number, bytes: number): unknown =>
-    session.sign({ mechanism }, key(), new Uint8Array(32), bytes);
+  const derive = (name: string): Misuse =>
+    attempt(name, control, () => sharedX(session, suite, key, GENERATOR));
+  const sign = (name: string, mechanism: number): Misuse =>
+    attempt(name, control, () => session.sign({ mechanism }, key, DIGEST, 64));
   switch (spec.kind) {
     case 'p256-derive':
       return [
-        attempt(`sign with the ${role} key`, () => sign(P11.CKM_ECDSA, 64)),
-        attempt(`derive a readable value with the ${role} key`, derive),
+        sign(`sign with the ${role} key`, P11.CKM_ECDSA),
+        derive(`derive a readable value with the ${role} key`),
       ];
     case 'p256-sign':
       return [
-        attempt(`derive with the ${role} key`, derive),
-        attempt(`sign with the ${role} key by another mechanism`, () => sign(P11.CKM_ECDSA_SHA1, 64)),
+        derive(`derive with the ${role} key`),
+        sign(`sign with the ${role} key by another mechanism`, P11.CKM_ECDSA_SHA1),
       ];
     case 'ed25519':
-      return [attempt(`derive with the ${role} key`, derive)];
+      return [derive(`derive with the ${role} key`)];
     case 'mac':
-      return [attempt(`sign with the ${role} key by another mechanism`, () => sign(P11.CKM_SHA512_HMAC, 64))];
+      return [sign(`sign with the ${role} key by another mechanism`, P11.CKM_SHA512_HMAC)];
   }
 }
 
 /** Restores the label if the HSM allowed the change, because a node finds its keys by label. */
-function relabel(session: Session, spec: KeySpec): void {
-  const key = findKey(session, spec);
-  session.change(key, { [P11.CKA_LABEL]: `${spec.label}-misused` });
-  session.change(key, { [P11.CKA_LABEL]: spec.label });
+function relabel(session: Session, { role, spec: { label }, key, control }: Target): Misuse {
+  return attempt(
+    `give the ${role} key another label`,
+    control,
+    () => session.change(key, { [P11.CKA_LABEL]: `${label}-misused` }),
+    () => session.change(key, { [P11.CKA_LABEL]: label }),
+  );
 }
 
-/** Succeeds if a session without login can see private keys. Otherwise throws the HSM's answer. */
-function findPrivateKey(session: Session): void {
-  if (session.find({ [P11.CKA_CLASS]: P11.CKO_PRIVATE_KEY }).length === 0)
-    throw new NoKeysVisible('C_FindObjects finds none');
+/** The control is the same search with the PIN. */
+function lookWithoutPin(session: Session, locked: (look: () => void) => void): Misuse {
+  const name = 'see a private key without the PIN';
+  const search = (): Handle[] => session.find({ [P11.CKA_CLASS]: P11.CKO_PRIVATE_KEY });
+  let visible: Handle[] = [];
+  const look = (): void => {
+    try {
+      locked(() => {
+        visible = search();
+      });
+    } catch (error) {
+      // A login is never repeated, because wrong PINs lock a token.
+      throw error instanceof HsmError && error.call === 'C_Login' ? asRefusal(error) : error;
+    }
+  };
+  const outcome = attempt(name, search, look);
+  return outcome.refused || visible.length > 0
+    ? outcome
+    : { attempt: name, refused: true, answer: 'C_FindObjects finds none' };
 }
 
-class NoKeysVisible extends Error {}
-
-function attempt(name: string, run: () => unknown): Misuse {
-  try {
-    run();
-    return { attempt: name, refused: false };
-  } catch (error) {
-    if (error instanceof HsmError || error instanceof NoKeysVisible)
-      return { attempt: name, refused: true, answer: error.message };
-    throw error;
-  }
+/** @param undo is not judged: its failure must not make an attempt that succeeded count as refused */
+function attempt<T>(name: string, control: () => unknown, run: () => T, undo?: (result: T) => void): Misuse {
+  const { value, refusal } = judge(run, control);
+  if (refusal !== undefined) return { attempt: name, refused: true, answer: refusal.message };
+  undo?.(value);
+  return { attempt: name, refused: false };
 }
 
 function wrapUnderNewKey(session: Session, suite: ShareSuite, key: Handle): void {

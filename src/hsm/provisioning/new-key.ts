@@ -8,7 +8,8 @@
 
 import { fail } from '#protocol/base';
 import { roleOf } from '../pkcs11/binding/object-roles.ts';
-import { type Handle, HsmError, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';
+import { HsmError, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';
+import { judge } from '../pkcs11/capabilities/refusal.ts';
 import { generateEd25519 } from '../pkcs11/keys/ed25519.ts';
 import { generateMacKey } from '../pkcs11/keys/mac-key.ts';
 import type { KeyKind, KeySpec } from '../pkcs11/keys/roles.ts';
@@ -77,18 +78,18 @@ export function destroyKey(session: Session, { label }: KeySpec): void {
  */
 export function refusedAttributes(session: Session, kind: KeyKind): RefusedAttribute[] {
   const tryWith = (extra: Template): void => {
-    for (const half of generate(session, kind, TEMPORARY, extra)) session.destroy(half);
-  };
-  sweep(session);
-  tryWith({});
-  return Object.entries(confining(kind)).flatMap(([name, template]) => {
     try {
-      tryWith(template);
-      return [];
-    } catch (refusal) {
-      if (refusal instanceof HsmError) return [{ name, refusal }];
-      throw refusal;
+      generate(session, kind, TEMPORARY, extra);
+    } finally {
+      sweep(session);
     }
+  };
+  return Object.entries(confining(kind)).flatMap(([name, template]) => {
+    const { refusal } = judge(
+      () => tryWith(template),
+      () => tryWith({}),
+    );
+    return refusal === undefined ? [] : [{ name, refusal }];
   });
 }
 
@@ -99,8 +100,8 @@ const confining = (kind: KeyKind): Readonly<Record<string, Template>> => ({
   COPYABLE: { [P11.CKA_COPYABLE]: false },
 });
 
-/** @param common for both halves of a pair @param extra for the private half @returns the handles */
-function generate(session: Session, kind: KeyKind, common: Template, extra: Template): Handle[] {
+/** @param common for both halves of a pair @param extra for the private half */
+function generate(session: Session, kind: KeyKind, common: Template, extra: Template): void {
   const template: Template = {
     ...common,
     [P11.CKA_PRIVATE]: true,
@@ -110,17 +111,15 @@ function generate(session: Session, kind: KeyKind, common: Template, extra: Temp
     [P11.CKA_DERIVE]: kind === 'p256-derive',
     ...extra,
   };
-  if (kind === 'mac') return [generateMacKey(session, template)];
   const publicHalf = { ...common, [P11.CKA_VERIFY]: kind !== 'p256-derive' };
-  const { privateKey, publicKey } =
-    kind === 'ed25519'
-      ? generateEd25519(session, publicHalf, template)
-      : session.generateKeyPair(
-          { mechanism: P11.CKM_EC_KEY_PAIR_GEN },
-          { ...publicHalf, [P11.CKA_EC_PARAMS]: P256_PARAMS },
-          template,
-        );
-  return [privateKey, publicKey];
+  if (kind === 'mac') generateMacKey(session, template);
+  else if (kind === 'ed25519') generateEd25519(session, publicHalf, template);
+  else
+    session.generateKeyPair(
+      { mechanism: P11.CKM_EC_KEY_PAIR_GEN },
+      { ...publicHalf, [P11.CKA_EC_PARAMS]: P256_PARAMS },
+      template,
+    );
 }
 
 /**

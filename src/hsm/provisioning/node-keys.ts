@@ -21,33 +21,30 @@ export const TEST_MESSAGE = Buffer.from('holdfast token check');
 /** @throws `token-unsuitable` naming the key and the call */
 export function tryNodeKeys(session: Session, suite: ShareSuite): void {
   for (const spec of Object.values(NODE_KEYS)) {
-    const refusal = refusalOf(() => use(session, suite, spec));
+    const refusal = refusalOf(session, () => properUse(session, suite, spec)());
     dropTransportKey(session);
     if (refusal !== undefined) refuse(`the key ${spec.label} does not work`, [refusal]);
   }
 }
 
-/** @throws `token-unsuitable` unless a signature by this key verifies */
-export function tryEd25519Key(session: Session, spec: KeySpec): void {
-  const signature = sign(session, findKey(session, spec), spec.kind, TEST_MESSAGE);
-  const key = { kty: 'OKP', crv: 'Ed25519', x: toBase64url(publicKey(session, spec)) };
-  if (!verify(null, TEST_MESSAGE, { key, format: 'jwk' }, signature))
-    fail('token-unsuitable', 'C_Sign with CKM_EDDSA returns a signature that does not verify');
+/**
+ * Finds a key, for using it as Holdfast does.
+ * @returns a function that uses it once, and throws unless the result is right
+ */
+export function properUse(session: Session, suite: ShareSuite, spec: KeySpec): () => void {
+  const key = findKey(session, spec);
+  if (spec.kind === 'mac') return () => requireMac(session, key);
+  const point = publicKey(session, spec);
+  if (spec.kind === 'p256-derive') {
+    const call = testCall(uncompress(point), suite.sealings[0]);
+    return () => requireVector(evaluate(session, key, suite, call, TEST_ELEMENT));
+  }
+  const requireValid = spec.kind === 'ed25519' ? requireEd25519Signature : requireSignature;
+  return () => requireValid(point, TEST_MESSAGE, sign(session, key, spec.kind, TEST_MESSAGE));
 }
 
-function use(session: Session, suite: ShareSuite, spec: KeySpec): void {
-  const key = findKey(session, spec);
-  if (spec.kind === 'mac') requireMac(session, key);
-  else if (spec.kind === 'p256-sign')
-    requireSignature(publicKey(session, spec), TEST_MESSAGE, sign(session, key, spec.kind, TEST_MESSAGE));
-  else
-    requireVector(
-      evaluate(
-        session,
-        key,
-        suite,
-        testCall(uncompress(publicKey(session, spec)), suite.sealings[0]),
-        TEST_ELEMENT,
-      ),
-    );
+function requireEd25519Signature(point: Uint8Array, bytes: Uint8Array, signature: Uint8Array): void {
+  const key = { kty: 'OKP', crv: 'Ed25519', x: toBase64url(point) };
+  if (!verify(null, bytes, { key, format: 'jwk' }, signature))
+    fail('token-unsuitable', 'C_Sign with CKM_EDDSA returns a signature that does not verify');
 }

@@ -3,14 +3,25 @@
  * an interrupted trial stays in the token.
  */
 
-import { equalBytes, utf8 } from '#protocol/base';
-import { P11, type Session } from '../pkcs11/binding/pkcs11.ts';
+import { type Handle, P11, type Session, type Template } from '../pkcs11/binding/pkcs11.ts';
 
 export const TEMPORARY_LABEL = 'holdfast-check';
 export const TEMPORARY = { [P11.CKA_TOKEN]: true, [P11.CKA_LABEL]: TEMPORARY_LABEL };
 
-export function sweep(session: Session): void {
-  // A search that ignores the label must not cost a node its keys.
-  for (const object of session.find(TEMPORARY))
-    if (equalBytes(session.read(object, P11.CKA_LABEL), utf8(TEMPORARY_LABEL))) session.destroy(object);
+export const labelOf = (session: Session, object: Handle): string =>
+  Buffer.from(session.read(object, P11.CKA_LABEL)).toString();
+
+export const sweep = (session: Session): void =>
+  destroyLabelled(session, TEMPORARY, (label) => label === TEMPORARY_LABEL);
+
+/** @param isMeant is asked for each object, because a search that ignores the label must not cost a node its keys */
+export function destroyLabelled(
+  session: Session,
+  search: Template,
+  isMeant: (label: string) => boolean,
+): void {
+  // In a YubiHSM a key pair is one object. So the private halves go first, and a new search finds what is left.
+  for (const template of [{ ...search, [P11.CKA_CLASS]: P11.CKO_PRIVATE_KEY }, search])
+    for (const object of session.find(template))
+      if (isMeant(labelOf(session, object))) session.destroy(object);
 }

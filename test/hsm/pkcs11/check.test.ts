@@ -1,5 +1,7 @@
 /** `holdfast token check` tells which HSMs a node can run with, and leaves nothing in them. */
 import { createHash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { P11 } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
@@ -10,9 +12,10 @@ import { inspectToken } from '../../../src/hsm/provisioning/inspect.ts';
 import { type Id, toHex } from '../../../src/protocol/base/bytes.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import { NEW_COUNTERS } from '../../../src/protocol/quorum/counters.ts';
+import { holdfast } from '../../cli/holdfast.ts';
 import { CLOUD_PROFILE, makeHsm } from './faults/hsm.ts';
 import { Shim } from './faults/shim.ts';
-import { makeSoftHsm, setPin } from './softhsm.ts';
+import { makeSoftHsm, PIN, setPin } from './softhsm.ts';
 
 const hsm = makeSoftHsm(['empty', 'twin', 'twin', 'node', 'small', 'cloud']);
 const config = hsm.config('empty');
@@ -110,11 +113,19 @@ it('a node could run on AWS CloudHSM once it is told its constant for X9.63', as
   expect(inspectToken(cloud).objects).toEqual([]);
 });
 
-it('no node can run on a YubiHSM 2 as documented', async () => {
-  const report = await checkHsm({ ...config, module: makeHsm(hsm.folder, 'yubiHsm') });
-  expect(report.verdict).toMatchObject({
+// The command, because a module that hangs would stop this process for good.
+it.each([
+  ['yubiHsm', 'signature, keyed tag, sealed share'],
+  ['yubiHsmWithSessionKeys', 'sealed share'],
+] as const)('no node can run on a %s, and the check does not make its module hang', async (name, lacking) => {
+  const pinFile = join(hsm.folder, 'pin');
+  writeFileSync(pinFile, PIN, { mode: 0o600 });
+  const token = ['--module', makeHsm(hsm.folder, name), '--label', 'empty', '--pin-file', pinFile];
+  const { code, out, err } = await holdfast('token', 'check', ...token, '--json');
+  expect([code, err]).toEqual([1, '']);
+  expect(JSON.parse(out).verdict).toEqual({
     suitable: false,
-    words: expect.stringContaining('because of: sealed share.'),
+    words: `A node cannot run with this HSM, because of: ${lacking}.`,
   });
 });
 

@@ -7,10 +7,11 @@ import { createCipheriv, createDecipheriv, createECDH, type ECDH, randomBytes } 
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
 import { Module } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { chooseProfile, probeShares } from '../../../src/hsm/pkcs11/capabilities/probe.ts';
+import { opens } from '../../../src/hsm/pkcs11/shares/client-share.ts';
 import { copyShare, probeCopies } from '../../../src/hsm/pkcs11/shares/copy.ts';
 import { withKeyPair } from '../../../src/hsm/pkcs11/shares/key-agreement.ts';
 import { KWP_IV } from '../../../src/hsm/pkcs11/shares/readout.ts';
-import { evaluate, opens } from '../../../src/hsm/pkcs11/shares/share.ts';
+import { evaluate } from '../../../src/hsm/pkcs11/shares/share.ts';
 import { requireVector, TEST_ELEMENT, withTestShare } from '../../../src/hsm/pkcs11/shares/test-share.ts';
 import { compress } from '../../../src/platform/openssl/curve.ts';
 import { idFromBytes } from '../../../src/protocol/base/bytes.ts';
@@ -42,7 +43,7 @@ function bind(own: ECDH, peer: Uint8Array, keys: Pick<CopyBinding, 'from' | 'to'
 for (const sealing of suite.sealings) {
   withTestShare(session, sealing, (own, call, point) => {
     const out = bind(host, point, { from: compress(point), to: hostKey });
-    const wrapped = copyShare(session, own, suite, call, out.bound);
+    const wrapped = copyShare({ session, suite, sealing: own, point }, call, out.bound);
     assert(wrapped !== undefined);
     const kek = createDecipheriv('id-aes256-wrap-pad', out.key, KWP_IV).update(wrapped);
     withKeyPair(session, 'derive', (spare, to) => {
@@ -54,7 +55,7 @@ for (const sealing of suite.sealings) {
       requireVector(evaluate(session, spare, suite, through(kek), TEST_ELEMENT));
       // A depositor's false copy must be refused, and must not look like a broken token.
       for (const plain of [randomBytes(32), kek.subarray(0, 25), kek.subarray(0, 31)])
-        assert.equal(opens(session, spare, suite, through(plain)), false);
+        assert.equal(opens({ session, suite, sealing: spare, point: to }, through(plain)), false);
     });
   });
 }

@@ -2,7 +2,7 @@
 import { afterAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
 import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
-import { claimsWithin, listedModel } from '../../../src/hsm/pkcs11/capabilities/claims.ts';
+import { claimsWithin, listedAs } from '../../../src/hsm/pkcs11/capabilities/claims.ts';
 import {
   chooseProfile,
   describeToken,
@@ -15,6 +15,7 @@ import { createNodeKeys, openCreation } from '../../../src/hsm/provisioning/crea
 import { uncompress } from '../../../src/platform/openssl/curve.ts';
 import { failure } from '../../refusal.ts';
 import { CLOUD_PROFILE, type HSMS, makeHsm } from './faults/hsm.ts';
+import { Shim } from './faults/shim.ts';
 import { makeSoftHsm, setPin } from './softhsm.ts';
 
 type Name = keyof typeof HSMS;
@@ -52,7 +53,7 @@ it.each<[Name, object]>([
 it.each<[Name, RegExp]>([
   ['lunaCloudFips', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
   ['cloudHsmByDefault', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
-  ['yubiHsm', /no sealed share opens.*C_UnwrapKey answers CKR_FUNCTION_NOT_SUPPORTED/],
+  ['yubiHsmWithSessionKeys', /no sealed share opens.*C_UnwrapKey answers CKR_FUNCTION_NOT_SUPPORTED/],
   ['leaking', /C_GetAttributeValue reveals the result of ECDH with the sealing key/],
 ])('%s is refused, and the call is named', (name, message) => {
   expect(failure(() => shares(name))).toMatchObject({
@@ -118,9 +119,9 @@ it('one random error, in any call, changes nothing that the probe finds', () => 
 
 it('a module that cannot sign is refused', () => {
   const config = hsm.config('empty');
-  const module = new Module(config.module, undefined, (call) => {
-    if (call === 'C_Sign') throw new HsmError(call, { code: P11.CKR_FUNCTION_NOT_SUPPORTED });
-  });
+  const shim = new Shim(hsm.folder);
+  shim.set({ function: 'C_Sign', action: 'answer', value: P11.CKR_FUNCTION_NOT_SUPPORTED });
+  const module = new Module(shim.module);
   const token = findToken(module, config);
   const session = module.openSession(token, config.pin);
   expect(failure(() => probeToken(module, token.slot, session, token.info)).message).toMatch(
@@ -147,22 +148,23 @@ it.each([
 );
 
 it.each([
-  ['SafeNet', 'LunaSA 7.10.1', 'LunaSA 7.7.0', 'device', false, true],
-  ['Thales', 'Luna K7', 'LunaSA 7.7.0', 'device', false, true],
-  ['nCipher Corp. Ltd', 'nShield 5c', 'nCipher Corp. Ltd', 'host', false, true],
-  ['Unheard of', 'One', 'One', 'device', false, true],
-  ['Unheard of', 'HSM 0', 'HSM 9000', 'device', false, false],
-  ['Unheard of', 'Another', 'One', 'host', true, true],
-  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'host', false, true],
-  ['SafeNet', 'LunaVirtual', 'LunaVirtual', 'device', false, true],
-  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'device', false, false],
-  ['SafeNet', 'LunaSA 7.7.0', 'LunaVirtual', 'device', false, false],
-  ['Unheard of', 'Emulator', 'LunaSA 7.7.0', 'host', false, false],
+  ['SafeNet', 'LunaSA 7.10.1', 'LunaSA 7.7.0', 'device', false, {}],
+  ['Thales', 'Luna K7', 'LunaSA 7.7.0', 'device', false, {}],
+  ['Renamed', 'Network HSM 8', 'LunaSA 7.7.0', 'device', false, {}],
+  ['nCipher Corp. Ltd', 'nShield 5c', 'nCipher Corp. Ltd', 'host', false, {}],
+  ['Unheard of', 'HSM 2.1', 'HSM 2.0', 'device', false, {}],
+  ['Unheard of', 'Another', 'One', 'host', true, {}],
+  ['SafeNet', 'LunaSA 7.7.0', 'One', 'host', true, {}],
+  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'host', false, {}],
+  ['SafeNet', 'LunaVirtual', 'LunaVirtual', 'device', false, {}],
+  ['SafeNet', 'LunaVirtual', 'LunaSA 7.7.0', 'device', false, { class: 'host' }],
+  ['nCipher Corp. Ltd', '', 'LunaSA 7.7.0', 'device', false, { class: 'host' }],
+  ['SoftHSM project', 'LunaSA 7.7.0', 'LunaSA 7.7.0', 'host', false, { simulated: true }],
 ] as const)(
-  'whether %s %s passes for the recorded %s of class %s (simulated: %s): %s',
-  (manufacturer, model, recordedModel, tokenClass, simulated, passes) => {
+  '%s %s is listed as the recorded %s of class %s (simulated: %s), except for %j',
+  (manufacturer, model, recordedModel, tokenClass, simulated, knownFalse) => {
     const recorded = { model: recordedModel, class: tokenClass, simulated };
-    expect(listedModel({ manufacturer, model }, recorded) === recordedModel).toBe(passes);
+    expect(listedAs({ manufacturer, model }, recorded)).toEqual({ ...recorded, ...knownFalse });
   },
 );
 

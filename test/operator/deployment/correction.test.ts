@@ -216,7 +216,7 @@ test("the officer's PIN goes to no other HSM than the one that was inspected", a
   await expect(world.hold()).rejects.toThrow('C_InitPIN');
   const before = world.audit();
   world.addHsm('hsm', 'luna', { ...rules, MODEL: '"Luna K7"' });
-  await expect(world.hold()).rejects.toThrow('initialised before this ceremony');
+  await expect(world.hold()).rejects.toThrow('another token than the one that was looked at');
   expect(world.audit()).toEqual(before);
 });
 

@@ -1,10 +1,13 @@
 /**
- * Classifies the errors of an HSM. Either the HSM or our session may be gone and everything must be opened
- * again, or the HSM is full, or it refused this one call.
+ * The errors of an HSM, and what their codes say of PINs and of space. They never decide whether the HSM or
+ * the input is at fault (capabilities/refusal.ts).
  */
 import { type Code, type Evidence, HoldfastError } from '#protocol/base';
 import { constantName, P11 } from './constants.ts';
 import { roleOfCall } from './object-roles.ts';
+
+/** An HSM refuses within milliseconds. A Luna's client waits 20 s for one that is silent. */
+const TIMEOUT_MS = 5_000;
 
 /** The HSM returned something other than CKR_OK. The message has what a vendor's support asks for first. */
 export class HsmError extends Error {
@@ -12,15 +15,18 @@ export class HsmError extends Error {
   /** The return value, CKR_*. */
   readonly returned: number;
   readonly call: string;
+  /** Whether the module probably gave up waiting for its HSM. The standard has no code for that. */
+  readonly isTimeout: boolean;
 
   /** @param role what the call was about, such as "the identity key" */
-  constructor(call: string, cause: unknown, role = roleOfCall(call)) {
+  constructor(call: string, cause: unknown, role = roleOfCall(call), tookMs = 0) {
     const { code, message } = cause as { code?: number; message?: string };
     const returned = code ?? returnedIn(message);
     const answer = returned === -1 ? `fails (${message ?? 'unknown'})` : `answers ${nameOf(returned)}`;
     super(`${call} ${answer} for ${role}`, { cause });
     this.returned = returned;
     this.call = call;
+    this.isTimeout = tookMs >= TIMEOUT_MS;
   }
 }
 
@@ -51,25 +57,6 @@ function returnedIn(message = ''): number {
   const [, value] = /^\w+:(\d+)$/.exec(message) ?? [];
   return value === undefined ? -1 : Number(value);
 }
-
-const GONE: ReadonlySet<number> = new Set([
-  P11.CKR_DEVICE_ERROR,
-  P11.CKR_DEVICE_REMOVED,
-  P11.CKR_TOKEN_NOT_PRESENT,
-  P11.CKR_TOKEN_NOT_RECOGNIZED,
-  P11.CKR_SLOT_ID_INVALID,
-  P11.CKR_SESSION_CLOSED,
-  P11.CKR_SESSION_HANDLE_INVALID,
-  P11.CKR_USER_NOT_LOGGED_IN,
-  P11.CKR_CRYPTOKI_NOT_INITIALIZED,
-  // Our object handles become invalid only if the HSM went away.
-  P11.CKR_OBJECT_HANDLE_INVALID,
-  P11.CKR_KEY_HANDLE_INVALID,
-  P11.CKR_GENERAL_ERROR,
-  P11.CKR_FUNCTION_FAILED,
-  P11.CKR_HOST_MEMORY,
-  P11.CKR_OPERATION_ACTIVE,
-]);
 
 /** Such a PIN is never tried again, because a few wrong PINs lock a token. */
 const PIN_REFUSED: ReadonlySet<number> = new Set([
@@ -105,11 +92,6 @@ export function isUnknown(error: unknown): boolean {
 /** Whether this error names no cause, and so may stand for a wrong PIN. */
 export function isVague(error: HsmError): boolean {
   return isUnknown(error) || [P11.CKR_GENERAL_ERROR, P11.CKR_FUNCTION_FAILED].includes(error.returned);
-}
-
-/** Whether the session that returned this error may be unusable now. */
-export function isGone(error: unknown): boolean {
-  return isUnknown(error) || (error instanceof HsmError && GONE.has(error.returned));
 }
 
 /** Evidence: the call and the HSM's answer. */

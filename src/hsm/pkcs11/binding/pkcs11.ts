@@ -106,10 +106,11 @@ export class Module {
     role?: () => string,
   ): T {
     this.#hook?.(name, given);
+    const beganMs = performance.now();
     try {
       return watched(name, () => run(this.#library));
     } catch (cause) {
-      throw new HsmError(name, cause, role?.());
+      throw new HsmError(name, cause, role?.(), performance.now() - beganMs);
     }
   }
 

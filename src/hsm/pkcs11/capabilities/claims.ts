@@ -28,6 +28,8 @@ interface Named {
   readonly model: string;
 }
 
+type Listed = Claims & Pick<Named, 'model'>;
+
 const profileOf = ({ manufacturer, model }: Named): Profile =>
   recognise({ manufacturerID: manufacturer, model });
 
@@ -46,14 +48,14 @@ export function claimsWithin(token: Named, made: Claims): Claims {
 }
 
 /**
- * Returns the model under which a fleet entry may list this token. Keys identify a token, and an update can change
- * its model, so that is the recorded one. But only the model shows that keys have moved from hardware into
- * unknown software, or between a partition and an HA group. There it must stay the same.
+ * Returns what a fleet entry must say of a token that a ceremony has recorded. A model only describes, and an
+ * update can change it, so entries repeat the recorded one. The claims hold unless they are known to be false.
  */
-export function listedModel(token: Named, recorded: Claims & Pick<Named, 'model'>): string {
-  const mayBeSoftware = !recorded.simulated && isUnknown(token);
-  const mayRollBack = recorded.class === 'device' && [token, recorded].some(isHaGroup);
-  return mayBeSoftware || mayRollBack ? token.model : recorded.model;
+export function listedAs(token: Named, recorded: Listed): Listed {
+  const claims = claimsWithin(token, recorded);
+  // Earlier releases recorded HA groups with class `device`, and those entries are still in force.
+  const hasJoinedGroup = isHaGroup(token) && !isHaGroup(recorded);
+  return { ...claims, ...(hasJoinedGroup && { class: 'host' }), model: recorded.model };
 }
 
 /** @throws `configuration` if a new ceremony must not record these claims */

@@ -14,7 +14,6 @@ import { SEALING_SUITES } from '#protocol/fleet';
 import { probeObjectFormat } from '../../counters/object-format.ts';
 import {
   type Handle,
-  HsmError,
   type Module,
   modelOf,
   P11,
@@ -23,14 +22,17 @@ import {
   unpadded,
 } from '../binding/pkcs11.ts';
 import { probeMacKey } from '../keys/mac-key.ts';
+import { NODE_KEYS } from '../keys/roles.ts';
 import { requireSignature, sign } from '../keys/sign.ts';
 import { type Profile, profiles, recognise } from '../profiles.ts';
+import { opens } from '../shares/client-share.ts';
 import { CONTEXT_BYTES, withKeyPair } from '../shares/key-agreement.ts';
 import { dropTransportKey, PLAIN_READ, readouts } from '../shares/readout.ts';
-import { evaluate, opens, type ShareSuite, withShare } from '../shares/share.ts';
+import { evaluate, type ShareSuite, withShare } from '../shares/share.ts';
 import { requireVector, TEST_ELEMENT, withTestShare } from '../shares/test-share.ts';
 import { firstThatWorks, type Refusal, refusalOf, refuse } from './candidates.ts';
 import { type Claims, claimsOf } from './claims.ts';
+import { isSet } from './refusal.ts';
 
 export interface Findings extends Claims {
   readonly profile: Profile;
@@ -82,23 +84,30 @@ export function probeToken(
   const profile = chooseProfile(info, name);
   const has = module.mechanisms(slot);
   requireMechanisms(has, profile);
-  probeObjectFormat(session);
   probeSigning(session);
   probeMacKey(session);
-  return { ...describeToken(info, name), suite: probeShares(session, has, profile) };
+  const suite = probeShares(session, has, profile);
+  // Last, because Yubico's module hangs for good after it has refused a private data object.
+  probeObjectFormat(session);
+  return { ...describeToken(info, name), suite };
 }
 
 const wrappingOf = (has: ReadonlySet<number>, { wrapping }: Profile): number[] =>
   [...new Set([wrapping ?? [], KWP].flat())].filter((mechanism) => has.has(mechanism));
 
-/** @throws `token-unsuitable` naming all mechanisms that are missing */
-export function requireMechanisms(has: ReadonlySet<number>, profile: Profile): void {
+/** @returns a sentence that names all mechanisms that are missing, if any is */
+export function describeMissing(has: ReadonlySet<number>, profile: Profile): string | undefined {
   const missing = NEEDED.filter(([, mechanism]) => !has.has(mechanism)).map(([name]) => name);
   const expected = profile.wrapping === undefined ? KWP : [profile.wrapping];
   if (wrappingOf(has, profile).length === 0)
     missing.push(`AES-KWP (${expected.map((mechanism) => `0x${mechanism.toString(16)}`).join(' or ')})`);
-  if (missing.length > 0)
-    fail('token-unsuitable', `the token lacks ${missing.join(', ')}`, { profile: profile.name });
+  return missing.length > 0 ? `the token lacks ${missing.join(', ')}` : undefined;
+}
+
+/** @throws `token-unsuitable` naming all mechanisms that are missing */
+export function requireMechanisms(has: ReadonlySet<number>, profile: Profile): void {
+  const missing = describeMissing(has, profile);
+  if (missing !== undefined) fail('token-unsuitable', missing, { profile: profile.name });
 }
 
 /** @throws `configuration` as `chooseProfile` */
@@ -138,7 +147,10 @@ export function probeSigning(session: Session): void {
     withKeyPair(session, 'sign', (key, point) =>
       requireSignature(compress(point), bytes, sign(session, key, 'p256-sign', bytes)),
     );
-  const refusal = refusalOf(trial);
+  // The usual control is part of this trial.
+  const refusal = refusalOf(session, trial, () =>
+    session.find({ [P11.CKA_LABEL]: NODE_KEYS.identity.label }),
+  );
   if (refusal !== undefined) refuse('the token does not sign with ECDSA', [refusal]);
 }
 
@@ -150,6 +162,7 @@ export function probeShares(session: Session, has: ReadonlySet<number>, profile:
   const opening = probeOpening(session, has, profile);
   const suites = readouts(has, opening.wrapping).map((readout) => ({ ...opening, readout }));
   return firstThatWorks(
+    session,
     suites,
     (suite) => tryShares(session, suite),
     'the token hands out no plain result of ECDH, read or wrapped',
@@ -157,14 +170,14 @@ export function probeShares(session: Session, has: ReadonlySet<number>, profile:
 }
 
 function probeOpening(session: Session, has: ReadonlySet<number>, profile: Profile): ShareSuite {
-  const { kdf, invalidKeyAnswer } = profile;
+  const { kdf } = profile;
   const all: Refusal[] = [];
   for (const unwrap of UNWRAPS) {
     for (const wrapping of wrappingOf(has, profile)) {
       for (const points of profile.points) {
-        const common = { ...unwrap, wrapping, points, kdf, invalidKeyAnswer, readout: PLAIN_READ };
+        const common = { ...unwrap, wrapping, points, kdf, readout: PLAIN_READ };
         const refusals = SEALING_SUITES.map((name) =>
-          refusalOf(() => tryOpening(session, { ...common, sealings: [name] })),
+          refusalOf(session, () => tryOpening(session, { ...common, sealings: [name] })),
         );
         const [first, ...others] = SEALING_SUITES.filter((_, i) => refusals[i] === undefined);
         if (first !== undefined) return { ...common, sealings: [first, ...others] };
@@ -192,25 +205,15 @@ export function tryOpening(session: Session, suite: ShareSuite): void {
   );
 }
 
-/** Whether the HSM answers with something other than zeros. */
-export function isSet(session: Session, key: Handle, attribute: number): boolean {
-  try {
-    return session.read(key, attribute).some((byte) => byte !== 0);
-  } catch (error) {
-    if (error instanceof HsmError) return false;
-    throw error;
-  }
-}
-
 /**
  * Seals a share on the host by the first of these suites, and opens and evaluates it in the token.
  * @throws if the HSM fails or returns a wrong result
  */
-export function tryShares(session: Session, suite: ShareSuite): void {
+function tryShares(session: Session, suite: ShareSuite): void {
   try {
-    withTestShare(session, suite.sealings[0], (sealing, call) => {
+    withTestShare(session, suite.sealings[0], (sealing, call, point) => {
       requireVector(evaluate(session, sealing, suite, call, TEST_ELEMENT));
-      if (opens(session, sealing, suite, { ...call, context: new Uint8Array(CONTEXT_BYTES) }))
+      if (opens({ session, suite, sealing, point }, { ...call, context: new Uint8Array(CONTEXT_BYTES) }))
         fail('token-unsuitable', 'a share opens in another context');
     });
   } finally {

@@ -8,7 +8,8 @@
 
 import { compress } from '#platform/openssl';
 import { fail } from '#protocol/base';
-import { type Handle, HsmError, P11, type Session } from '../binding/pkcs11.ts';
+import { type Handle, P11, type Session } from '../binding/pkcs11.ts';
+import { readOptional } from '../capabilities/refusal.ts';
 import { withKeyPair } from '../shares/key-agreement.ts';
 import type { KeySpec } from './roles.ts';
 
@@ -92,22 +93,13 @@ function only(session: Session, kind: number, label: string): Handle {
 }
 
 function allowed(session: Session, key: Handle): string {
-  try {
-    const value = Buffer.from(session.read(key, P11.CKA_ALLOWED_MECHANISMS));
-    const names: string[] = [];
-    for (let at = 0; at < value.length; at += 8) names.push(`0x${value.readBigUInt64LE(at).toString(16)}`);
-    return names.join(' ') || 'any';
-  } catch (error) {
-    if (error instanceof HsmError) return 'any';
-    throw error;
-  }
+  const value = Buffer.from(readOptional(session, key, P11.CKA_ALLOWED_MECHANISMS) ?? []);
+  const names: string[] = [];
+  for (let at = 0; at < value.length; at += 8) names.push(`0x${value.readBigUInt64LE(at).toString(16)}`);
+  return names.join(' ') || 'any';
 }
 
 function optionalFlag(session: Session, key: Handle, type: number): boolean | 'unknown' {
-  try {
-    return session.read(key, type)[0] === 1;
-  } catch (error) {
-    if (error instanceof HsmError && error.returned === P11.CKR_ATTRIBUTE_TYPE_INVALID) return 'unknown';
-    throw error;
-  }
+  const value = readOptional(session, key, type);
+  return value === undefined ? 'unknown' : value[0] === 1;
 }

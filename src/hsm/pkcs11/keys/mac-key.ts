@@ -26,7 +26,7 @@ export function probeMacKey(session: Session): MacKeyKind {
     using(session, generate(session, kind, { ...HIDDEN, [P11.CKA_SIGN]: true }), (key) =>
       requireMac(session, key),
     );
-  return firstThatWorks(KINDS, trial, 'the token computes HMAC-SHA256 with no key that it makes');
+  return firstThatWorks(session, KINDS, trial, 'the token computes HMAC-SHA256 with no key that it makes');
 }
 
 /** @throws `token-unsuitable` unless the tag depends on the input, and on nothing else */

@@ -10,7 +10,8 @@ import type { CountersFolder } from '../../counters/open-counters.ts';
 import type { Claim } from '../../counters/owner.ts';
 import type { Findings } from '../capabilities/probe.ts';
 import type { KeySpec } from '../keys/roles.ts';
-import type { OpenCall, ShareCall, ShareSuite } from '../shares/share.ts';
+import type { Opener } from '../shares/client-share.ts';
+import type { OpenCall, ShareCall } from '../shares/share.ts';
 
 /** Calls for any compute thread. */
 export type ComputeCall =
@@ -71,7 +72,8 @@ export interface ConnectRequest {
 /** A session that the first compute thread has opened for another one. */
 export interface IdleSession extends Pick<ConnectRequest, 'module' | 'initString'> {
   readonly handle: Uint8Array;
-  readonly suite: ShareSuite | undefined;
+  /** Undefined in a token that only signs. */
+  readonly shares: Pick<Opener, 'suite' | 'point'> | undefined;
   /** The handles of the keys, by label. */
   readonly keys: ReadonlyMap<string, Uint8Array>;
 }

@@ -32,6 +32,7 @@ export interface PoolOptions extends QueueLimits, ThreadsOptions {
   readonly heartbeatMs?: number;
   readonly onAway?: (cause: HoldfastError) => void;
   readonly mayReconnect?: () => boolean;
+  readonly sealingInUse?: () => string | undefined;
 }
 
 interface Reopening {
@@ -219,10 +220,11 @@ export class Pool {
     // To find its HSM and log in, a module may take longer than for a call at work.
     threads.process.callLimitMs = undefined;
     const connected = await threads.connectCompute(reload);
-    // A failed call makes a probe miss a sealing suite, and the node would then refuse good shares.
-    const lacking = this.#first.findings?.suite.sealings.find(
-      (sealing) => !connected.findings?.suite.sealings.includes(sealing),
-    );
+    // Without its sealing suite the node would refuse good shares. An update may take any other away.
+    const inUse = this.#options.sealingInUse?.();
+    const found: readonly string[] = connected.findings?.suite.sealings ?? [];
+    const needed = inUse === undefined ? this.#first.findings?.suite.sealings : [inUse];
+    const lacking = needed?.find((sealing) => !found.includes(sealing));
     if (lacking !== undefined)
       fail('token-unavailable', 'the token no longer opens shares of a sealing suite', { sealing: lacking });
     const knownSequence = this.#counters?.sequence ?? 0n;

@@ -9,34 +9,33 @@
 import { compress } from '#platform/openssl';
 import { fail, NO_ID } from '#protocol/base';
 import { COPY_BYTES, type CopyBinding } from '#protocol/registration';
-import { type Handle, P11, type Session } from '../binding/pkcs11.ts';
+import { type Handle, HsmError, P11, type Session } from '../binding/pkcs11.ts';
 import { refusalOf, refuse } from '../capabilities/candidates.ts';
-import { isSet } from '../capabilities/probe.ts';
+import { isSet } from '../capabilities/refusal.ts';
+import { type Opener, opens } from './client-share.ts';
 import { deriveTransportKey, using, withKeyPair } from './key-agreement.ts';
 import { dropTransportKey } from './readout.ts';
-import { keyEncryptionKey, type OpenCall, opens, type ShareSuite } from './share.ts';
+import { keyEncryptionKey, type OpenCall, requireOpens, type ShareSuite } from './share.ts';
 import { withTestShare } from './test-share.ts';
+
+const CANNOT_COPY = 'the token cannot copy shares for a spare';
 
 /**
  * Wraps the key-encryption key of a share that opens here, directly or through `call.copy`.
  * @param next names this token's sealing key as `from`
  * @returns 40 bytes; undefined if the share does not open here
- * @throws `token-unsuitable` if the token reveals the key, or wraps it wrongly
+ * @throws `token-unsuitable` if the token opens the share, but refuses to wrap its key, reveals it, or wraps it
+ * wrongly; `HsmError` if the HSM opens no share
  */
-export function copyShare(
-  session: Session,
-  sealing: Handle,
-  suite: ShareSuite,
-  call: OpenCall,
-  next: CopyBinding,
-): Uint8Array | undefined {
+export function copyShare(opener: Opener, call: OpenCall, next: CopyBinding): Uint8Array | undefined {
   try {
     // No need to open the share first: `wrapAndTry` opens it through the new copy, which holds the same key.
-    return wrapAndTry(session, sealing, suite, call, next);
+    return wrapAndTry(opener.session, opener.sealing, opener.suite, call, next);
   } catch (error) {
-    // If the share opens, the failure is not the fault of the client who sealed it.
-    if (opens(session, sealing, suite, call)) throw error;
-    return undefined;
+    if (!opens(opener, call)) return undefined;
+    if (!(error instanceof HsmError)) throw error;
+    // The token works, and the node must not count as failing because of its spare.
+    return fail('token-unsuitable', `${CANNOT_COPY}: ${error.message}`);
   }
 }
 
@@ -62,8 +61,8 @@ function wrapAndTry(
   // Test the copy now, because the spare is offline until this token is lost. Both tokens derive the same transport
   // key, so this one can open the copy as the spare would.
   const copied = { ...call, copy: { ...next, wrapped }, peer: 'to' } as const;
-  if (wrapped.length !== COPY_BYTES || !opens(session, sealing, suite, copied))
-    fail('token-unsuitable', 'the share does not open through what C_WrapKey returns');
+  if (wrapped.length !== COPY_BYTES) fail('token-unsuitable', 'C_WrapKey returns no AES-KWP of a key');
+  requireOpens(session, sealing, suite, copied);
   return wrapped;
 }
 
@@ -77,17 +76,16 @@ export function probeCopies(session: Session, suite: ShareSuite): void {
   const passOn = (own: Handle, from: Uint8Array, call: OpenCall, hops: number): void =>
     withKeyPair(session, 'derive', (spare, point) => {
       const next = { node: NO_ID, digest: NO_ID, from, to: compress(point) };
-      if (!opens(session, own, suite, call))
-        fail('token-unsuitable', 'a share does not open through its copy');
+      requireOpens(session, own, suite, call);
       const wrapped = wrapAndTry(session, own, suite, call, next);
       if (hops > 1) passOn(spare, next.to, { ...call, copy: { ...next, wrapped } }, hops - 1);
     });
   const refusals = suite.sealings.flatMap(
     (sealing) =>
-      refusalOf(() =>
+      refusalOf(session, () =>
         withTestShare(session, sealing, (own, call, point) => passOn(own, compress(point), call, 2)),
       ) ?? [],
   );
   dropTransportKey(session);
-  if (refusals.length > 0) refuse('the token cannot copy shares for a spare', refusals);
+  if (refusals.length > 0) refuse(CANNOT_COPY, refusals);
 }

@@ -148,8 +148,9 @@ export function withKeyPair<T>(
     { ...publicHalf, [P11.CKA_VERIFY]: signs },
     { ...HIDDEN, [P11.CKA_SIGN]: signs, [P11.CKA_DERIVE]: !signs },
   );
-  return using(session, pair.publicKey, (publicKey) =>
-    using(session, pair.privateKey, (key) =>
+  // The public half is destroyed first, because in some HSMs it goes with the private one.
+  return using(session, pair.privateKey, (key) =>
+    using(session, pair.publicKey, (publicKey) =>
       use(key, session.read(publicKey, P11.CKA_EC_POINT).subarray(-65)),
     ),
   );

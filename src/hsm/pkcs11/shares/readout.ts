@@ -7,13 +7,14 @@
  */
 import {
   constants,
+  createCipheriv,
   createDecipheriv,
   generateKeyPairSync,
   type KeyPairKeyObjectResult,
   privateDecrypt,
 } from 'node:crypto';
 import { uncompress } from '#platform/openssl';
-import { fail } from '#protocol/base';
+import { concatBytes, fail } from '#protocol/base';
 import type { SealingSuite } from '#protocol/fleet';
 import { type Handle, HsmError, type Mechanism, P11, type Session } from '../binding/pkcs11.ts';
 import {
@@ -49,6 +50,12 @@ export const PLAIN_READ: Readout = { by: 'read', mechanism: 0, keyType: P11.CKK_
 
 /** The initial value of AES-KWP (RFC 5649, section 3). */
 export const KWP_IV = Buffer.from('a65959a6', 'hex');
+
+/** AES-KWP on the host. */
+export function wrapOnHost(key: Uint8Array, plain: Uint8Array): Uint8Array {
+  const cipher = createCipheriv('id-aes256-wrap-pad', key, KWP_IV);
+  return concatBytes(cipher.update(plain), cipher.final());
+}
 
 /** The ways to try, those with the fewest calls first. @param kwp the HSM's number for AES-KWP */
 export function readouts(has: ReadonlySet<number>, kwp: number): Readout[] {

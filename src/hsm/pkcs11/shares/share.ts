@@ -14,13 +14,14 @@
  *
  * Only the thread that owns the session calls this. Points off the curve are refused before they reach the
  * token. The elements K, -K, G and -G need no special treatment, because their multiples are public.
+ *
+ * An `HsmError` from here may be the fault of the share or of the HSM. client-share.ts finds out which.
  */
 
 import { GENERATOR, uncompress } from '#platform/openssl';
-import { concatBytes, equalBytes, fail, HoldfastError } from '#protocol/base';
+import { concatBytes, equalBytes, fail } from '#protocol/base';
 import { checkIn, elementIn } from '#protocol/curve';
 import { type Copy, type SealedShare, WRAPPED_BYTES } from '#protocol/registration';
-import { answerOf } from '../binding/failure.ts';
 import { type Handle, HsmError, P11, type Session, type Template } from '../binding/pkcs11.ts';
 import {
   CONTEXT_BYTES,
@@ -60,27 +61,7 @@ export interface ShareSuite extends ReadoutSuite {
    * once.
    */
   readonly protectsAfterUnwrap?: true;
-  /** Its answer for an invalid wrapped key, besides the usual ones (profiles.ts). */
-  readonly invalidKeyAnswer?: number | undefined;
 }
-
-/** What HSMs answer if the wrapped key is invalid. SoftHSM returns the last two. */
-const NOT_A_KEY: ReadonlySet<number> = new Set([
-  P11.CKR_WRAPPED_KEY_INVALID,
-  P11.CKR_WRAPPED_KEY_LEN_RANGE,
-  // A depositor's copy may hold a key of 25 to 31 bytes.
-  P11.CKR_KEY_SIZE_RANGE,
-  P11.CKR_UNWRAPPING_KEY_SIZE_RANGE,
-  P11.CKR_ENCRYPTED_DATA_INVALID,
-  P11.CKR_ENCRYPTED_DATA_LEN_RANGE,
-  P11.CKR_TEMPLATE_INCONSISTENT,
-  P11.CKR_ATTRIBUTE_VALUE_INVALID,
-  // A key of another type has no curve.
-  P11.CKR_ATTRIBUTE_TYPE_INVALID,
-  P11.CKR_DATA_INVALID,
-  P11.CKR_FUNCTION_FAILED,
-  P11.CKR_GENERAL_ERROR,
-]);
 
 const SHARE = {
   ...HIDDEN,
@@ -91,28 +72,26 @@ const SHARE = {
 };
 
 /**
- * Whether all points are valid, and the share opens to a P-256 private key k with the public share k*G.
- * Compares x only.
+ * Opens the share to a P-256 private key k, and compares the x of k*G with that of the public share.
+ * @throws as `withShare`
  */
-export function opens(session: Session, sealing: Handle, suite: ShareSuite, call: OpenCall): boolean {
-  try {
-    const expected = uncompress(call.publicShare).subarray(1, 33);
-    return equalBytes(
-      withShare(session, sealing, suite, call, (share) => sharedX(session, suite, share, GENERATOR)),
-      expected,
-    );
-  } catch (error) {
-    if (error instanceof HoldfastError && (error.code === 'malformed' || error.code === 'share-refused'))
-      return false;
-    throw error;
-  }
+export function requireOpens(session: Session, sealing: Handle, suite: ShareSuite, call: OpenCall): void {
+  const expected = uncompress(call.publicShare).subarray(1, 33);
+  const found = withShare(session, sealing, suite, call, (share) =>
+    sharedX(session, suite, share, GENERATOR),
+  );
+  if (!equalBytes(found, expected)) throw wrongResult('C_DeriveKey', 'it does not fit the public share');
 }
+
+/** A broken HSM may give a wrong result in place of an error, so both are judged alike. */
+export const wrongResult = (call: string, message: string): HsmError =>
+  new HsmError(call, { message }, 'a share');
 
 /**
  * Evaluates a blinded element. The client verifies the result (oprf/checked.ts).
  * @param element B and B', 33 bytes each
  * @returns x(k*B) and x(k*B'), 64 bytes
- * @throws `share-refused` if the share does not open; `malformed` for points off the curve
+ * @throws as `withShare`
  */
 export function evaluate(
   session: Session,
@@ -129,7 +108,8 @@ export function evaluate(
 
 /**
  * Opens the share for one use.
- * @throws `share-refused` with the HSM's answer, unless it contains a P-256 private key
+ * @throws `HsmError` unless it opens to a P-256 private key; `share-refused` or `malformed` if the host sees that
+ * it cannot
  */
 export function withShare<T>(
   session: Session,
@@ -145,15 +125,16 @@ export function withShare<T>(
   const kek = keyEncryptionKey(session, sealing, suite, call, P11.CKA_UNWRAP, observe);
   return using(session, kek, (wrapping) => {
     observe?.(wrapping, 'the key that unwraps a share');
-    const unwrap = () =>
-      session.unwrap({ mechanism: suite.wrapping }, wrapping, wrapped, { ...SHARE, ...suite.shareExtra });
-    const share = chosenByClient(session, sealing, suite, unwrap);
-    return using(session, share, (key) => {
-      if (suite.protectsAfterUnwrap) protect(session, key, false);
-      return chosenByClient(session, sealing, suite, () =>
-        isP256(session, key) ? use(key) : fail('share-refused', 'a sealed share is not a P-256 key'),
-      );
-    });
+    const template = { ...SHARE, ...suite.shareExtra };
+    return using(
+      session,
+      session.unwrap({ mechanism: suite.wrapping }, wrapping, wrapped, template),
+      (key) => {
+        if (suite.protectsAfterUnwrap) protect(session, key, false);
+        if (!isP256(session, key)) throw wrongResult('C_UnwrapKey', 'it is not a P-256 key');
+        return use(key);
+      },
+    );
   });
 }
 
@@ -169,12 +150,7 @@ function unwrapAesKey(
   try {
     return session.unwrap({ mechanism }, key, wrapped, withoutLength);
   } catch (error) {
-    const aboutTemplate: number[] = [
-      P11.CKR_TEMPLATE_INCOMPLETE,
-      P11.CKR_TEMPLATE_INCONSISTENT,
-      P11.CKR_ATTRIBUTE_TYPE_INVALID,
-    ];
-    if (!(error instanceof HsmError && aboutTemplate.includes(error.returned))) throw error;
+    if (!(error instanceof HsmError) || error.isTimeout) throw error;
     return session.unwrap({ mechanism }, key, wrapped, template);
   }
 }
@@ -182,7 +158,7 @@ function unwrapAesKey(
 /**
  * Makes the key that unwraps the share. It is sensitive, and the caller destroys it.
  * @param use CKA_UNWRAP, or CKA_EXTRACTABLE to copy it
- * @throws `share-refused`
+ * @throws as `withShare`
  */
 export function keyEncryptionKey(
   session: Session,
@@ -198,8 +174,7 @@ export function keyEncryptionKey(
     const template = { ...HIDDEN_AES, [use]: !isImplied };
     const transport = deriveTransportKey(session, sealing, suite, copy, peer ?? 'from', P11.CKA_UNWRAP);
     return using(session, transport, (wrapping) => {
-      const unwrap = () => unwrapAesKey(session, suite, wrapping, copy.wrapped, template);
-      const key = chosenByClient(session, sealing, suite, unwrap);
+      const key = unwrapAesKey(session, suite, wrapping, copy.wrapped, template);
       if (suite.protectsAfterUnwrap) protect(session, key, use === P11.CKA_EXTRACTABLE);
       return key;
     });
@@ -221,30 +196,6 @@ export function keyEncryptionKey(
 
 function protect(session: Session, key: Handle, isExtractable: boolean): void {
   session.change(key, { [P11.CKA_SENSITIVE]: true, ...(!isExtractable && { [P11.CKA_EXTRACTABLE]: false }) });
-}
-
-/**
- * Runs a call that depends on bytes that a client chose. HSMs return CKR_GENERAL_ERROR for invalid bytes, and also
- * if they are broken, and some at random. So this reads the sealing key afterwards, and tries once more, to tell
- * the cases apart. Otherwise a client could register an invalid share, such as zero, and the node would take its
- * token for broken and serve nobody.
- */
-function chosenByClient<T>(
-  session: Session,
-  sealing: Handle,
-  suite: ShareSuite,
-  run: () => T,
-  again = true,
-): T {
-  try {
-    return run();
-  } catch (error) {
-    if (!(error instanceof HsmError)) throw error;
-    if (!NOT_A_KEY.has(error.returned) && error.returned !== suite.invalidKeyAnswer) throw error;
-    session.read(sealing, P11.CKA_KEY_TYPE);
-    if (again) return chosenByClient(session, sealing, suite, run, false);
-    return fail('share-refused', 'the sealed share does not open', answerOf(error), error);
-  }
 }
 
 /** The template of an unwrap only claims a type. This checks that the key really is a P-256 key. */

@@ -19,7 +19,7 @@ import { copyScalar } from '#protocol/registration';
 import type { Spare } from '#protocol/spares';
 import { hash } from '#protocol/statements';
 import { CONTEXT_BYTES } from './key-agreement.ts';
-import { KWP_IV } from './readout.ts';
+import { wrapOnHost } from './readout.ts';
 import type { ShareCall } from './share.ts';
 
 const LABEL = 'holdfast/v1/snapshot-key';
@@ -55,11 +55,11 @@ export class SnapshotCipher {
       binding.setPrivateKey(copyScalar({ node, to, from, digest: DIGEST }));
       // Both points with this x give the same result.
       const transport = ephemeral.computeSecret(concatBytes(Uint8Array.of(2), binding.computeSecret(to)));
-      return { node, incarnation: incarnation + 1, to, wrapped: wrap(transport, kek) };
+      return { node, incarnation: incarnation + 1, to, wrapped: wrapOnHost(transport, kek) };
     });
     return {
       cipher: new SnapshotCipher(publicKey.subarray(-64, -32)),
-      key: { from, wrapped: wrap(kek, privateKey), recipients },
+      key: { from, wrapped: wrapOnHost(kek, privateKey), recipients },
     };
   }
 
@@ -107,11 +107,6 @@ export class SnapshotCipher {
       return fail('malformed', 'the snapshot is damaged: a page does not decrypt', { page: index }, cause);
     }
   }
-}
-
-function wrap(key: Uint8Array, plain: Uint8Array): Uint8Array {
-  const cipher = createCipheriv('id-aes256-wrap-pad', key, KWP_IV);
-  return concatBytes(cipher.update(plain), cipher.final());
 }
 
 function nonceOf(index: number): Buffer {

@@ -2,14 +2,15 @@
  * The public test key of RFC 9497 as a share, sealed for a key pair in the token. It tells whether an HSM
  * opens and uses shares. OpenSSL seals it, in the form of src/protocol/registration/seal.ts.
  */
-import { createCipheriv, createECDH, createPrivateKey } from 'node:crypto';
-import { concatBytes, equalBytes, fail } from '#protocol/base';
+import { createECDH, createPrivateKey, randomBytes } from 'node:crypto';
+import { compress, publicProduct } from '#platform/openssl';
+import { concatBytes, equalBytes, NO_ID } from '#protocol/base';
 import type { SealingSuite } from '#protocol/fleet';
-import type { SealedShare } from '#protocol/registration';
+import { copyScalar, type SealedShare } from '#protocol/registration';
 import type { Handle, Session } from '../binding/pkcs11.ts';
 import { agreeOnHost, CONTEXT_BYTES, withKeyPair } from './key-agreement.ts';
-import { KWP_IV } from './readout.ts';
-import type { OpenCall } from './share.ts';
+import { wrapOnHost } from './readout.ts';
+import { type OpenCall, wrongResult } from './share.ts';
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
 
@@ -24,10 +25,10 @@ export const VECTOR = {
 /** B and B', as a client sends them. */
 export const TEST_ELEMENT = concatBytes(VECTOR.blinded, VECTOR.publicKey);
 
-/** @param result of evaluating `TEST_ELEMENT` @throws `token-unsuitable` */
+/** @param result of evaluating `TEST_ELEMENT` @throws `HsmError` */
 export function requireVector(result: Uint8Array): void {
   if (!equalBytes(result.subarray(0, 32), VECTOR.evaluated.subarray(1)))
-    fail('token-unsuitable', 'ECDH1_DERIVE differs from RFC 9497');
+    throw wrongResult('C_DeriveKey', 'ECDH1_DERIVE differs from RFC 9497');
 }
 
 /** Seals the share for a new key pair in the token, which lasts as long as `use`. */
@@ -48,11 +49,22 @@ export function testCall(sealingKey: Uint8Array, suite: SealingSuite): OpenCall 
 /** @param sealingKey 65 bytes */
 export function sealTestShare(sealingKey: Uint8Array, suite: SealingSuite, context: Uint8Array): SealedShare {
   const { key, publicKey } = agreeOnHost(sealingKey, suite, context);
-  const wrap = createCipheriv('id-aes256-wrap-pad', key, KWP_IV);
+  return { sealing: suite, ephemeralKey: publicKey, wrapped: wrapOnHost(key, pkcs8()) };
+}
+
+/** The share with a copy for this key, as a depositor makes one. @param sealingKey 65 bytes */
+export function testCallThroughCopy(sealingKey: Uint8Array): OpenCall {
+  const own = createECDH('prime256v1');
+  const from = compress(own.generateKeys());
+  const bound = { node: NO_ID, digest: NO_ID, from, to: compress(sealingKey) };
+  const transportKey = own.computeSecret(publicProduct(bound.to, copyScalar(bound)));
+  const key = randomBytes(32);
   return {
-    sealing: suite,
-    ephemeralKey: publicKey,
-    wrapped: concatBytes(wrap.update(pkcs8()), wrap.final()),
+    // With a copy, only the wrapped bytes of the sealed share matter.
+    sealed: { sealing: 'aes-cbc', ephemeralKey: from, wrapped: wrapOnHost(key, pkcs8()) },
+    context: new Uint8Array(CONTEXT_BYTES),
+    copy: { ...bound, wrapped: wrapOnHost(transportKey, key) },
+    publicShare: VECTOR.publicKey,
   };
 }
 

@@ -61,6 +61,8 @@ export function checkCapabilities(
     ),
     runCheck(COPIES_CHECK, false, () => checkCopies(session, suite)),
     runCheck('place for counters', true, () => {
+      // Yubico's module hangs for good after it has refused a private data object.
+      if (suite === undefined) return { works: undefined, found: 'not tried, because no share opens' };
       hasData = probeObjectFormat(session).name === 'data';
       const found = hasData
         ? 'private data objects'

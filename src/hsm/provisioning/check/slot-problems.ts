@@ -1,7 +1,6 @@
 /** What speaks against a token for a ceremony, as far as it shows without a login. */
 import { HsmError, Module, P11, type TokenInfo, unpadded } from '../../pkcs11/binding/pkcs11.ts';
-import { refusalOf } from '../../pkcs11/capabilities/candidates.ts';
-import { chooseProfile, requireMechanisms } from '../../pkcs11/capabilities/probe.ts';
+import { chooseProfile, describeMissing } from '../../pkcs11/capabilities/probe.ts';
 import { listsEd25519 } from '../../pkcs11/keys/ed25519.ts';
 import { findOrEmpty, isInitialised } from '../init-token.ts';
 import type { SlotConfig } from '../slot.ts';
@@ -38,8 +37,7 @@ export function findSlotProblems(config: SlotConfig & { readonly profile?: strin
   return {
     ignoresPin,
     labels,
-    unfitForNode: refusalOf(() => requireMechanisms(mechanisms, chooseProfile(info, config.profile)))
-      ?.message,
+    unfitForNode: describeMissing(mechanisms, chooseProfile(info, config.profile)),
     lacksEd25519: !listsEd25519(mechanisms),
   };
 }

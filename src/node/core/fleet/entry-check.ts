@@ -33,7 +33,7 @@ export interface OwnDescription {
   /** The node's name in the configuration and in the previous entry. */
   readonly name: string;
   readonly sealingKey: Uint8Array;
-  /** With the model that entries must name, which may be from before an update (`listedModel`). */
+  /** With the model that entries must name, which may be from before an update (`listedAs`). */
   readonly description: TokenDescription;
   /** Undefined for the node's first token, which is the one that entries describe. */
   readonly successor?: Incarnation | undefined;
@@ -89,6 +89,10 @@ export function requireUnchangedAbsentees(
   }
 }
 
+/** The suite that clients use for this node. A successor without a spare names none, and gets its shares as copies. */
+export const sealingOf = (node: EntryNode, successor: Incarnation | undefined): string | undefined =>
+  successor === undefined ? (node.sealing ?? 'aes-cbc') : successor.spare?.sealing;
+
 /** @throws `untrue-entry` naming the false statement */
 export function requireAccurateEntry(
   { entryFleet: { measurements }, node }: OwnPart,
@@ -124,8 +128,7 @@ export function requireAccurateEntry(
       entry: token.model,
       token: description.model,
     });
-  // A successor without a spare has named no suite, and gets its shares as copies.
-  const sealing = successor === undefined ? (node.sealing ?? 'aes-cbc') : successor.spare?.sealing;
+  const sealing = sealingOf(node, successor);
   if (sealing !== undefined && !description.sealings.some((suite) => suite === sealing))
     fail('untrue-entry', 'the entry names a sealing suite for this node that its token does not support', {
       entry: sealing,

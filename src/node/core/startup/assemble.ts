@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unlessRefused } from '#hsm/config';
-import { claimsWithin, isHaGroup, listedModel, openToken } from '#hsm/token';
+import { isHaGroup, listedAs, openToken } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically, writeRequest } from '#platform/system';
 import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
@@ -19,7 +19,7 @@ import { isAbsentIn, pinnedReadmissionIn, readmissionIn } from '../counters/read
 import { SlotIndex } from '../counters/slot-index.ts';
 import { syncTokens } from '../counters/token-sync.ts';
 import type { PublicationPolicy } from '../fleet/bundle-check.ts';
-import { findOwnFleet, ownPartIn } from '../fleet/entry-check.ts';
+import { findOwnFleet, ownPartIn, requireListed, sealingOf } from '../fleet/entry-check.ts';
 import { enterEpoch, OwnSuccession, pinMembers } from '../fleet/incarnation.ts';
 import { Publication, type PublicationDependencies } from '../fleet/publication.ts';
 import { KnownWithdrawals } from '../fleet/withdrawals.ts';
@@ -74,7 +74,9 @@ export async function takeToken(setup: Setup, heal: boolean) {
   };
   // Only a new core compares the counters with the anchor. (Attack: swap them while the token is away.)
   let mayReconnect = agent === undefined;
+  let sealing: string | undefined;
   const watch = {
+    sealingInUse: () => sealing,
     mayReconnect: () => mayReconnect,
     heartbeatMs: HEARTBEAT_MS,
     deadlineMs: 1000 * config.tokenTimeoutSeconds,
@@ -102,13 +104,14 @@ export async function takeToken(setup: Setup, heal: boolean) {
   // The configured entry comes from this node's ceremony, where people may have recorded more than a token
   // can show.
   const recorded = successor?.token ?? ownPartIn(entry, self)?.node.token ?? token.description;
-  const claims = claimsWithin(token.description, recorded);
-  const description = { ...token.description, ...claims, model: listedModel(token.description, recorded) };
+  const description = { ...token.description, ...listedAs(token.description, recorded) };
   const own = { self, name: config.self, sealingKey: token.sealingKey, description, successor };
   const entryFleet = findOwnFleet(entry, own);
+  sealing = sealingOf(requireListed(entry, own).node, successor);
   if (successor !== undefined) await enterEpoch(token.counters, successor);
-  // Earlier releases wrote class `device` for HA groups into entries that are still in force.
-  const tokenClass = isHaGroup(token.description) ? 'host' : description.class;
+  // Earlier releases wrote class `device` for HA groups into entries that are still in force. A member that has
+  // left its group may be behind the others.
+  const tokenClass = [token.description, recorded].some(isHaGroup) ? 'host' : description.class;
   mayReconnect ||= tokenClass === 'device';
   const guarded = await agent?.guardCounters(token.counters, tokenClass);
   const anchored = guarded?.anchored && closers.add(guarded.anchored, (opened) => opened.stop());

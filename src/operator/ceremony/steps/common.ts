@@ -1,7 +1,7 @@
 /**
  * The first and last steps of every ceremony with people, and the steps that make its tokens and their PINs.
  */
-import { toId } from '#protocol/base';
+import { fail, toId } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
 import { type AttendedParameters, custodiansOf } from '../participants.ts';
 import type { Condition, Fact, Facts, Step } from '../plan.ts';
@@ -186,10 +186,18 @@ export function initialiseTokenSteps(token: string, forNode: boolean): AttendedS
       dependsOn: [inspectStepId(token)],
       creates: [token],
       execute: async (workspace, recorded) => {
-        // The security officer's PIN goes to no other token, which too many wrong ones would erase.
+        // Slots may have another order by now. No other token gets the label, or the security officer's PIN, of
+        // which too many wrong ones would erase it.
         const slot = await workspace.token(token).readSlot();
-        if (slot['awaitsPin'] && sameHsm(token).holds(slot, recorded))
-          await workspace.finishInitialisation(token);
+        if (!sameHsm(token).holds(slot, recorded))
+          fail(
+            'configuration',
+            `the slot of ${token} now has another token than the one that was looked at`,
+            {
+              found: describeHsm(slot),
+            },
+          );
+        if (slot['awaitsPin']) await workspace.finishInitialisation(token);
         else await workspace.initialise(token);
       },
       readBack: async (workspace) => {
@@ -212,17 +220,18 @@ export function describeHsm({ manufacturer, model, serial, unknown }: Facts): st
   return `${manufacturer} ${model}, serial number ${serial || 'none yet, because the token is simulated'}${note}`;
 }
 
-/** A simulated token has no serial number before it is initialised. */
+/**
+ * The serial number identifies a token, because an update can change its model and its vendor's name. A simulated
+ * token has none before it is initialised, and then only those names are left.
+ */
 export function sameHsm(token: string): Condition {
   return {
     must: 'it is the HSM that was looked at',
     holds: ({ model, manufacturer, serial }, recorded) => {
       const inspected = recorded.get(inspectStepId(token));
-      return (
-        inspected?.['model'] === model &&
-        inspected?.['manufacturer'] === manufacturer &&
-        (inspected?.['serial'] === '' || inspected?.['serial'] === serial)
-      );
+      return inspected?.['serial'] === ''
+        ? inspected['model'] === model && inspected['manufacturer'] === manufacturer
+        : inspected?.['serial'] === serial;
     },
   };
 }

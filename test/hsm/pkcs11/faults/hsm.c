@@ -139,6 +139,7 @@ static CK_RV get_token_info(CK_SLOT_ID slot, CK_TOKEN_INFO_PTR info) {
   memcpy(info->manufacturerID, MANUFACTURER, sizeof MANUFACTURER - 1);
   memset(info->model, 0, sizeof info->model);
   memcpy(info->model, MODEL, sizeof MODEL - 1);
+  if (*SERIAL) strncpy((char *)info->serialNumber, SERIAL, sizeof info->serialNumber);
   end_with_zeros(info->label, sizeof info->label);
   info->flags &= ~(CK_FLAGS)(LACKS_FLAGS);
   info->flags |= HAS_FLAGS;
@@ -253,11 +254,18 @@ static CK_RV derive(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
   return module->C_DeriveKey(session, &real, base, template, count, derived);
 }
 
+/* The module returns without its session's lock, and the next call waits for that. */
+static int is_lock_lost;
+static void take_lock(void) {
+  while (is_lock_lost) pause();
+}
+
 static CK_RV create(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR template, CK_ULONG count, CK_OBJECT_HANDLE_PTR object) {
+  take_lock();
   CK_ATTRIBUTE_PTR class = attribute(template, count, CKA_CLASS), value = attribute(template, count, CKA_VALUE);
   if (class && *(CK_OBJECT_CLASS *)class->pValue == CKO_DATA) {
     if (OBJECT_BYTES == 0) return CKR_ATTRIBUTE_VALUE_INVALID;
-    if (PRIVATE_DATA && is_flag(template, count, CKA_PRIVATE, CK_TRUE)) return PRIVATE_DATA;
+    if (PRIVATE_DATA && is_flag(template, count, CKA_PRIVATE, CK_TRUE)) return is_lock_lost = KEEPS_LOCK, PRIVATE_DATA;
     if (value && value->ulValueLen > OBJECT_BYTES) return CKR_DATA_LEN_RANGE;
   }
   return room_for(session, template, count) ?: module->C_CreateObject(session, template, count, object);
@@ -271,6 +279,8 @@ static int is_refused(CK_ATTRIBUTE_PTR template, CK_ULONG count) {
 
 static CK_RV generate(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR template, CK_ULONG count,
                       CK_OBJECT_HANDLE_PTR key) {
+  take_lock();
+  if (SESSION_KEY && !is_flag(template, count, CKA_TOKEN, CK_TRUE)) return SESSION_KEY;
   CK_RV room = room_for(session, template, count);
   CK_ATTRIBUTE_PTR id = attribute(template, count, CKA_ID);
   if (room != CKR_OK) return room;
@@ -296,11 +306,35 @@ static CK_RV sign_init(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK
 
 static CK_RV generate_pair(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_ATTRIBUTE_PTR public, CK_ULONG publics,
                            CK_ATTRIBUTE_PTR private, CK_ULONG privates, CK_OBJECT_HANDLE_PTR public_key, CK_OBJECT_HANDLE_PTR private_key) {
+  take_lock();
+  if (SESSION_KEY && !is_flag(private, privates, CKA_TOKEN, CK_TRUE)) return SESSION_KEY;
   if (is_refused(private, privates)) return REFUSED_ATTRIBUTE;
   if (PRIVATE_PUBLIC_KEY && is_flag(public, publics, CKA_PRIVATE, CK_TRUE)) return PRIVATE_PUBLIC_KEY;
   if (PUBLIC_PUBLIC_KEY && is_flag(public, publics, CKA_PRIVATE, CK_FALSE)) return PUBLIC_PUBLIC_KEY;
   CK_MECHANISM real = translated(mechanism);
   return room_for(session, private, privates) ?: module->C_GenerateKeyPair(session, &real, public, publics, private, privates, public_key, private_key);
+}
+
+/* A failed C_Sign ends the operation too, so the real one is always made. */
+static CK_RV sign(CK_SESSION_HANDLE session, CK_BYTE_PTR data, CK_ULONG bytes, CK_BYTE_PTR signature, CK_ULONG_PTR length) {
+  static const CK_BYTE zeros[32];
+  CK_RV answer = module->C_Sign(session, data, bytes, signature, length);
+  return SIGN_ZEROS && bytes == sizeof zeros && !memcmp(data, zeros, bytes) ? SIGN_ZEROS : answer;
+}
+
+/* Destroys the public key with the private key's label too. */
+static CK_RV destroy_pair(CK_SESSION_HANDLE session, CK_OBJECT_HANDLE object) {
+  CK_OBJECT_CLASS class;
+  char label[256];
+  CK_ATTRIBUTE named[] = {{CKA_CLASS, &class, sizeof class}, {CKA_LABEL, label, sizeof label}};
+  CK_RV answer = module->C_GetAttributeValue(session, object, named, 2) ?: module->C_DestroyObject(session, object);
+  if (answer != CKR_OK || class != CKO_PRIVATE_KEY) return answer;
+  CK_ULONG found = 0;
+  class = CKO_PUBLIC_KEY;
+  module->C_FindObjectsInit(session, named, 2);
+  module->C_FindObjects(session, &object, 1, &found);
+  module->C_FindObjectsFinal(session);
+  return found ? module->C_DestroyObject(session, object) : CKR_OK;
 }
 
 static CK_RV open_session(CK_SLOT_ID slot, CK_FLAGS flags, CK_VOID_PTR application, CK_NOTIFY notify, CK_SESSION_HANDLE_PTR session) {
@@ -341,6 +375,7 @@ static CK_RV login(CK_SESSION_HANDLE session, CK_USER_TYPE user, CK_UTF8CHAR_PTR
 
 static CK_RV find_init(CK_SESSION_HANDLE session, CK_ATTRIBUTE_PTR template, CK_ULONG count) {
   CK_ATTRIBUTE rest[32];
+  take_lock();
   if (is_expired(session)) return CKR_PIN_EXPIRED;
   if (!IGNORES_APPLICATION) return module->C_FindObjectsInit(session, template, count);
   return module->C_FindObjectsInit(session, rest, without(rest, template, count, CKA_APPLICATION));
@@ -372,6 +407,8 @@ CK_RV C_GetFunctionList(CK_FUNCTION_LIST_PTR_PTR list) {
     hsm_functions.C_InitToken = init_token;
     hsm_functions.C_InitPIN = init_pin;
     hsm_functions.C_SetPIN = set_pin;
+    hsm_functions.C_Sign = sign;
+    if (PAIR_IS_ONE_OBJECT) hsm_functions.C_DestroyObject = destroy_pair;
     if (CHANGE_OBJECT) hsm_functions.C_SetAttributeValue = no_change, hsm_functions.C_CopyObject = no_change;
   }
   *list = &hsm_functions;

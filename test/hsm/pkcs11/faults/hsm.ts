@@ -11,6 +11,8 @@ const RULES = {
   /** Of CK_TOKEN_INFO. */
   MANUFACTURER: '"Nobody"',
   MODEL: '""',
+  /** If it is not empty, it takes the place of every token's serial number. */
+  SERIAL: '""',
   /** The number of AES-KWP. */
   AES_KWP: '0x210b',
   /** Mechanisms that it lacks, and those that it lacks for C_WrapKey; each followed by a comma. */
@@ -37,6 +39,14 @@ const RULES = {
   /** For a secret key whose template lacks CKA_VALUE_LEN. */
   UNWRAP_WITHOUT_LENGTH: 'CKR_OK',
   PRIVATE_DATA: 'CKR_OK',
+  /** Whether calls that make or find objects hang after that answer. */
+  KEEPS_LOCK: '0',
+  /** For generating a key that is no token object. */
+  SESSION_KEY: 'CKR_OK',
+  /** For signing 32 zero bytes, with any key. */
+  SIGN_ZEROS: 'CKR_OK',
+  /** Whether a public key is destroyed with its private key. */
+  PAIR_IS_ONE_OBJECT: '0',
   READ_ONLY_SESSION: 'CKR_OK',
   /** The vendors' own tools initialise tokens. */
   INIT_TOKEN: 'CKR_FUNCTION_NOT_SUPPORTED',
@@ -98,6 +108,7 @@ const luna: Rules = {
   FIRST_PIN_EXPIRES: '1', // [Luna first password]; that CK_TOKEN_INFO says so is assumed
   EDDSA_KEY_GEN: '0x80000c01', // [Luna constants]; later clients have the standard's numbers
   EDDSA: '0x80000c03',
+  SIGN_ZEROS: 'CKR_DATA_INVALID', // github.com/LockedWayi/multivendor-hsm-pki, of firmware 7.8.7
 };
 const nShield: Rules = {
   MANUFACTURER: '"nCipher Corp. Ltd"',
@@ -129,6 +140,22 @@ const cloudHsm: Rules = {
   PUBLIC_PUBLIC_KEY: 'CKR_ATTRIBUTE_VALUE_INVALID', // OpenSC/OpenSC#2747
   USER_IN_PIN: '1', // [CloudHSM PIN]
 };
+/** All from [YubiHSM module], and from util_pkcs11.c beside it. */
+const yubiHsm: Rules = {
+  MANUFACTURER: '"Yubico (www.yubico.com)"',
+  MODEL: '"YubiHSM"',
+  LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', // C_DeriveKey takes only ECDH
+  X963: 'CKD_SHA256_KDF', // C_DeriveKey
+  UNWRAP: 'CKR_FUNCTION_NOT_SUPPORTED', // C_UnwrapKey with a result of ECDH
+  PRIVATE_DATA: 'CKR_ATTRIBUTE_VALUE_INVALID', // C_CreateObject
+  KEEPS_LOCK: '1', // C_CreateObject returns without release_session
+  IGNORES_APPLICATION: '1', // C_FindObjectsInit
+  SESSION_KEY: 'CKR_ATTRIBUTE_VALUE_INVALID', // parse_ec_generate_template: CKA_TOKEN must be true
+  REFUSES: 'CKA_ALLOWED_MECHANISMS,', // parse_ed_generate_template
+  REFUSED_ATTRIBUTE: 'CKR_ATTRIBUTE_TYPE_INVALID',
+  PAIR_IS_ONE_OBJECT: '1', // C_DestroyObject
+  SET_PIN: 'CKR_FUNCTION_NOT_SUPPORTED', // C_SetPIN
+};
 
 export const HSMS = {
   luna,
@@ -144,15 +171,9 @@ export const HSMS = {
   cloudHsm,
   /** [CloudHSM mechanisms] lists ECDH only with a key derivation function. */
   cloudHsmByDefault: { ...cloudHsm, ECDH_WITHOUT_KDF: 'CKR_MECHANISM_PARAM_INVALID' },
-  /** All from [YubiHSM module]. */
-  yubiHsm: {
-    MANUFACTURER: '"Yubico (www.yubico.com)"',
-    LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', // C_DeriveKey takes only ECDH
-    X963: 'CKD_SHA256_KDF', // C_DeriveKey
-    UNWRAP: 'CKR_FUNCTION_NOT_SUPPORTED', // C_UnwrapKey with a result of ECDH
-    PRIVATE_DATA: 'CKR_ATTRIBUTE_VALUE_INVALID', // C_CreateObject
-    IGNORES_APPLICATION: '1', // C_FindObjectsInit
-  },
+  yubiHsm,
+  /** It would still fail later, if it learned to generate session keys. */
+  yubiHsmWithSessionKeys: { ...yubiHsm, SESSION_KEY: 'CKR_OK' },
   /** [ProtectServer FIPS] */
   protectServerFips: { MANUFACTURER: '"SafeNet Inc."', READABLE_DERIVE: 'CKR_ATTRIBUTE_VALUE_INVALID' },
   /** The rest are nobody's. This one is what the sealing suite x963 is for. */

@@ -15,7 +15,7 @@
 
 #include <pkcs11.h>
 
-enum { ANSWER = 1, ANSWER_AFTER, HANG, CLOSE_SESSIONS, LOG_OUT, ABORT };
+enum { ANSWER = 1, ANSWER_AFTER, HANG, CLOSE_SESSIONS, LOG_OUT, ABORT, REFUSE_WITH };
 
 /* As test/hsm/pkcs11/faults/shim.ts writes it. */
 struct fault {
@@ -64,6 +64,7 @@ static CK_RV run(const char *function, call real, ARGUMENTS) {
       if (!strcmp(function, "C_Sign")) real(PASSED);
       return fault->value;
     case ANSWER_AFTER: real(PASSED); return fault->value;
+    case REFUSE_WITH: return real(PASSED) == CKR_OK ? CKR_OK : fault->value;
     case HANG: usleep(fault->value * 1000u); break;
     case CLOSE_SESSIONS: on_each_slot(module->C_CloseAllSessions); break;
     case LOG_OUT: on_each_slot(log_out); break;

@@ -7,7 +7,16 @@ import { closeSync, openSync, readFileSync, writeFileSync, writeSync } from 'nod
 import { join } from 'node:path';
 import { SOFTHSM } from '../softhsm.ts';
 
-const ACTIONS = ['none', 'answer', 'answer-after', 'hang', 'close-sessions', 'log-out', 'abort'] as const;
+const ACTIONS = [
+  'none',
+  'answer',
+  'answer-after',
+  'hang',
+  'close-sessions',
+  'log-out',
+  'abort',
+  'refuse-with',
+] as const;
 
 const ALWAYS = 0xffffffff;
 /** The offset of `times` in `struct fault`, which the module counts down. */
@@ -19,7 +28,7 @@ export interface Fault {
   /**
    * `answer`: the call is not made, and `value` is its return code; `answer-after`: the same, but the call is
    * made; `hang`: for `value` milliseconds; `close-sessions` and `log-out`: of all slots, before the call is
-   * made; `abort`: the process dies.
+   * made; `abort`: the process dies; `refuse-with`: the call is made, and `value` replaces any error.
    */
   readonly action: (typeof ACTIONS)[number];
   /** Calls that pass first. */

@@ -1,0 +1,259 @@
+/** No return code decides whether a share, a probe or a misuse is refused, or the HSM is failing. */
+import { randomBytes } from 'node:crypto';
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
+import { HsmError, Module, P11, Session } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
+import { probeToken } from '../../../src/hsm/pkcs11/capabilities/probe.ts';
+import { judge } from '../../../src/hsm/pkcs11/capabilities/refusal.ts';
+import { readBack } from '../../../src/hsm/pkcs11/keys/keys.ts';
+import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
+import { evaluateShare, opens } from '../../../src/hsm/pkcs11/shares/client-share.ts';
+import { agreeOnHost, P256_PARAMS } from '../../../src/hsm/pkcs11/shares/key-agreement.ts';
+import { wrapOnHost } from '../../../src/hsm/pkcs11/shares/readout.ts';
+import type { OpenCall } from '../../../src/hsm/pkcs11/shares/share.ts';
+import { TEST_ELEMENT, testCall, testCallThroughCopy } from '../../../src/hsm/pkcs11/shares/test-share.ts';
+import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
+import { openerOf } from '../../../src/hsm/provisioning/drill.ts';
+import { tryMisuse } from '../../../src/hsm/provisioning/misuse.ts';
+import { uncompress } from '../../../src/platform/openssl/curve.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { refused } from '../../refusal.ts';
+import '../../seed.ts';
+import { runs, stride } from '../../sweep.ts';
+import { makeHsm } from './faults/hsm.ts';
+import { Shim } from './faults/shim.ts';
+import { makeSoftHsm } from './softhsm.ts';
+
+const hsm = makeSoftHsm(['node', 'running']);
+const config = hsm.config('node');
+for (const label of ['node', 'running']) createNodeKeys({ ...hsm.config(label), pages: 1 });
+afterAll(() => hsm.remove());
+
+const standardCodes: number[] = [];
+for (const name in P11)
+  if (name.startsWith('CKR_') && name !== 'CKR_OK') standardCodes.push(P11[name as 'CKR_OK']);
+const codes = fc.oneof(fc.constantFrom(...standardCodes), fc.integer({ min: 0x8000_0000, max: 0xffff_ffff }));
+
+/** Shares that a client can send: no key, a key on no curve that the token takes, and a false copy. */
+function badShares(point: Uint8Array): OpenCall[] {
+  const good = testCall(point, 'aes-cbc');
+  const { key, publicKey: ephemeralKey } = agreeOnHost(point, 'aes-cbc', good.context);
+  const copied = testCallThroughCopy(point);
+  return [
+    { ...good, context: new Uint8Array(32) },
+    { ...good, sealed: { ...good.sealed, ephemeralKey, wrapped: wrapOnHost(key, randomBytes(138)) } },
+    { ...copied, copy: { ...copied.copy!, wrapped: randomBytes(40) } },
+  ];
+}
+
+describe('a verdict', () => {
+  /** @param script a letter for each attempt or control in turn: the call that fails, or `.` for a success */
+  function verdictOn(script: string): string {
+    const steps = [...script];
+    const next = () => {
+      const call = steps.shift() ?? expect.fail('one call too many');
+      if (call !== '.') throw new HsmError(call, { code: P11.CKR_GENERAL_ERROR }, 'a key');
+    };
+    try {
+      return judge(next, next).refusal ? 'refused' : 'works';
+    } catch (error) {
+      if (error instanceof HsmError) return `fault in ${error.call}`;
+      throw error;
+    } finally {
+      expect(steps).toEqual([]);
+    }
+  }
+
+  test.each([
+    ['.', 'works'],
+    ['A..', 'works'],
+    ['AXAX.', 'works'],
+    ['A.A', 'refused'],
+    ['AXA.A', 'refused'],
+    ['B.A.A', 'refused'],
+    ['A.B.A', 'refused'],
+    ['AXAXA', 'fault in A'],
+    ['A.BXA', 'fault in A'],
+    ['A.B.C', 'fault in A'],
+  ])('on %s is: %s', (script, verdict) => expect(verdictOn(script)).toBe(verdict));
+});
+
+describe("on a Luna's double", () => {
+  const module = new Module(makeHsm(hsm.folder, 'luna'));
+  const token = findToken(module, config);
+  /** Replaces the code of each error. */
+  let code: number | undefined;
+  /** Whether this call fails although the token would do it. */
+  let fails = (_call: string, _given: string): boolean => false;
+  const call: Module['call'] = (name, run, given, role) => {
+    try {
+      // A failed C_Sign must end its operation.
+      const isFailing = fails(name, given?.() ?? '');
+      const result = isFailing && name !== 'C_Sign' ? undefined : module.call(name, run, given, role);
+      if (isFailing) throw new HsmError(name, { code: P11.CKR_GENERAL_ERROR });
+      return result as never;
+    } catch (error) {
+      throw code !== undefined && error instanceof HsmError ? new HsmError(name, { code }) : error;
+    }
+  };
+  let session: Session;
+  const probe = () => probeToken(module, token.slot, session, token.info).suite;
+  let suite: ReturnType<typeof probe>;
+  const allowed = (targets?: Parameters<typeof tryMisuse>[1]) =>
+    tryMisuse(session, targets, suite).flatMap(({ attempt, refused }) => (refused ? [] : attempt));
+
+  beforeAll(() => {
+    session = new Session({ call }, module.openSession(token, config.pin).handle);
+    suite = probe();
+  });
+  afterEach(() => {
+    code = undefined;
+    fails = () => false;
+    vi.restoreAllMocks();
+  });
+  afterAll(() => session.close());
+
+  test('bad shares are refused with any code, and good ones open', () => {
+    const opener = openerOf(session, suite);
+    const property = fc.property(codes, (generated) => {
+      code = generated;
+      for (const share of badShares(opener.point)) {
+        expect(opens(opener, share)).toBe(false);
+        expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(refused('share-refused'));
+      }
+      expect(opens(opener, testCall(opener.point, 'x963'))).toBe(true);
+    });
+    fc.assert(property, { numRuns: runs(20, 300) });
+  });
+
+  test.each([
+    ['unwrap a share', 'CKO_PRIVATE_KEY', (point: Uint8Array) => testCall(point, 'aes-cbc')],
+    ['do one suite', 'CKM_AES_CBC_ENCRYPT_DATA', (point: Uint8Array) => testCall(point, 'aes-cbc')],
+    ['unwrap a copy', 'CKM_LUNA_AES_KWP {CKA_CLASS CKO_SECRET_KEY', testCallThroughCopy],
+  ])('an HSM that can no longer %s blames no share, with any code', (_, parameters, shareFor) => {
+    const opener = openerOf(session, suite);
+    const share = shareFor(opener.point);
+    fails = (_call, given) => given.includes(parameters);
+    const property = fc.property(codes, (generated) => {
+      code = generated;
+      expect(() => opens(opener, share)).toThrow(HsmError);
+      expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(HsmError);
+    });
+    fc.assert(property, { numRuns: runs(8, 300) });
+    fails = () => false;
+    expect(opens(opener, share)).toBe(true);
+  });
+
+  test('an HSM that computes wrongly blames no share', () => {
+    const opener = openerOf(session, suite);
+    const { readAll } = Session.prototype;
+    vi.spyOn(session, 'readAll').mockImplementation((...given) =>
+      readAll.apply(session, given).map((value) => value.map((byte) => byte ^ 1)),
+    );
+    expect(() => opens(opener, testCall(opener.point, 'aes-cbc'))).toThrow(HsmError);
+  });
+
+  test('a call that fails after five seconds is no refusal', () => {
+    const opener = openerOf(session, suite);
+    let nowMs = 0;
+    vi.spyOn(performance, 'now').mockImplementation(() => {
+      nowMs += 5_000;
+      return nowMs;
+    });
+    for (const share of badShares(opener.point)) expect(() => opens(opener, share)).toThrow(HsmError);
+    expect(() => allowed()).toThrow(HsmError);
+  });
+
+  test('probes, attributes and misuse tests find the same with any code', () => {
+    const find = () => [probe(), readBack(session, NODE_KEYS.sealing), allowed()];
+    const expected = find();
+    const property = fc.property(codes, (generated) => {
+      code = generated;
+      expect(find()).toEqual(expected);
+    });
+    fc.assert(property, { numRuns: runs(5, 100) });
+  });
+
+  test('a probe concludes nothing from an HSM that has stopped working', () => {
+    let hasBegun = false;
+    fails = (call) => {
+      hasBegun ||= call === 'C_UnwrapKey';
+      return hasBegun;
+    };
+    expect(probe).toThrow(HsmError);
+  });
+
+  describe('with a sealing key that also signs, and can be changed and copied', () => {
+    const weak = { sealing: { label: 'weak', kind: 'p256-derive' } } as const;
+    const ALLOWED = [
+      'give the sealing key another label',
+      'copy the sealing key',
+      'sign with the sealing key',
+      'derive a readable value with the sealing key',
+    ];
+    beforeAll(() => {
+      const named = { [P11.CKA_LABEL]: 'weak', [P11.CKA_TOKEN]: false };
+      const inside = { [P11.CKA_SENSITIVE]: true, [P11.CKA_EXTRACTABLE]: false };
+      session.generateKeyPair(
+        { mechanism: P11.CKM_EC_KEY_PAIR_GEN },
+        { ...named, [P11.CKA_EC_PARAMS]: P256_PARAMS },
+        { ...named, ...inside, [P11.CKA_SIGN]: true, [P11.CKA_DERIVE]: true },
+      );
+    });
+
+    test('the misuse shows, although a Luna signs no zeros', () => expect(allowed(weak)).toEqual(ALLOWED));
+
+    test('no misuse counts as refused by a key that does not work', () => {
+      fails = (call) => call === 'C_DeriveKey';
+      expect(() => allowed(weak)).toThrow(HsmError);
+    });
+
+    test('one random error hides no misuse', () => {
+      let hasStruck = true;
+      for (let at = 1; hasStruck; at += stride(3)) {
+        let left = at;
+        // An error in the clean-up ends the test, and would leave the key with another label, or twice.
+        fails = (call, given) => !/Find|Destroy/.test(call) && !given.includes('"weak"') && --left === 0;
+        try {
+          expect(allowed(weak)).toEqual(ALLOWED);
+        } catch (error) {
+          if (!(error instanceof HsmError)) throw error;
+        }
+        hasStruck = left <= 0;
+      }
+    });
+
+    test('a failed login is not repeated', () => {
+      const locked = vi.fn(() => {
+        throw new HsmError('C_Login', { code: P11.CKR_PIN_INCORRECT });
+      });
+      expect(() => tryMisuse(session, weak, suite, locked)).toThrow(refused('pin-refused'));
+      expect(locked).toHaveBeenCalledOnce();
+    });
+  });
+});
+
+test("bad shares leave a node's token in service, with any code", async () => {
+  const shim = new Shim(hsm.folder);
+  const onAway = vi.fn();
+  const token = await openToken({ ...hsm.config('running'), module: shim.module, workers: 1, onAway });
+  onTestFinished(() => token.close());
+  const next = { node: NO_ID, digest: NO_ID, from: token.sealingKey, to: token.identityKey };
+  const property = fc.asyncProperty(codes, async (value) => {
+    shim.set({ function: 'C_UnwrapKey', action: 'refuse-with', value });
+    for (const share of badShares(uncompress(token.sealingKey))) {
+      const { sealed, context, publicShare, copy } = share;
+      expect(await token.open(sealed, context, publicShare, copy)).toBe(false);
+      await expect(token.evaluate(sealed, context, TEST_ELEMENT, copy)).rejects.toEqual(
+        refused('share-refused'),
+      );
+      expect(await token.copy(share, next)).toBeUndefined();
+    }
+    expect([token.state, token.failing]).toEqual(['up', undefined]);
+  });
+  const examples = [P11.CKR_DOMAIN_PARAMS_INVALID, P11.CKR_DEVICE_ERROR, 0x8000_0025, 0x8000_0105];
+  await fc.assert(property, { numRuns: runs(15, 300), examples: examples.map((code) => [code]) });
+  expect(onAway).not.toHaveBeenCalled();
+});
