@@ -7,20 +7,18 @@ export interface Preset {
   /** The page that leads from an empty device to a first backup. */
   readonly guide: string;
   /** The keys of the module, as lines of YAML. */
-  readonly settings: (runtime: string) => readonly string[];
+  readonly settings: readonly string[];
 }
 
 export const PRESETS = {
   luna: {
     guide: 'docs/operate/luna.md',
-    settings: (runtime) => [
+    settings: [
       'path: /usr/safenet/lunaclient/lib/libCryptoki2_64.so',
       'environment: { ChrystokiConfigurationPath: /etc }',
       'groups: [hsmusers]',
       'readable: [/usr/safenet/lunaclient, /etc/Chrystoki.conf]',
       'writable: [/usr/safenet/lunaclient/lock]',
-      // systemd ignores a device that is missing, and a container does not start.
-      `${runtime === 'systemd' ? '' : '# '}devices: [/dev/k7pf0] # for a PCIe card`,
       'timeoutSeconds: 60 # The client waits 20 s for an HSM before it tries the next.',
       'pins: # With a PIN pad, some firmware takes no more than 16 characters.',
       '  characters: ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789',
@@ -30,7 +28,7 @@ export const PRESETS = {
   },
   nshield: {
     guide: 'docs/operate/nshield.md',
-    settings: () => [
+    settings: [
       'path: /opt/nfast/toolkits/pkcs11/libcknfast.so',
       'tokenFiles: { variable: NFAST_KMLOCAL, folder: kmdata } # Each token has a folder in there.',
       'environment:',

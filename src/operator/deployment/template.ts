@@ -63,7 +63,7 @@ export const jsonSchema = (): object =>
         : undefined,
   });
 
-function modulesOf(hsm: PresetName | undefined, runtime: string): string {
+function modulesOf(hsm: PresetName | undefined): string {
   if (hsm === undefined)
     return `modules: # Try each with "holdfast token check".
   hsm: { path: ${FILL_IN} } # the vendor's PKCS#11 library
@@ -73,7 +73,7 @@ function modulesOf(hsm: PresetName | undefined, runtime: string): string {
 network: the network of the HSMs # Remove this if the ceremony's machine needs none.
 modules: # ${guide} makes the tokens. Their labels are code-1, node-1, node-1-spare-1, and so on.
   ${hsm}:
-    ${settings(runtime).join('\n    ')}
+    ${settings.join('\n    ')}
 `;
 }
 
@@ -113,7 +113,7 @@ people: # Each key is the line that "holdfast ${isTpm ? 'deploy observe' : 'cere
   operator: { name: ${FILL_IN}, key: ${key === undefined ? FILL_IN : JSON.stringify(key)} }
   observers: [{ name: ${FILL_IN}, key: ${FILL_IN} }]
   custodians: ${three} # Any two open ${organisation === undefined ? 'the release signing key' : 'a token'}.
-${softhsm ? '' : modulesOf(hsm, runtime)}signing: ${token(0, 'code-1')} # the token of the release signing key
+${softhsm ? '' : modulesOf(hsm)}signing: ${token(0, 'code-1')} # the token of the release signing key
 login: # an OpenID provider
   issuer: ${FILL_IN}
   clientId: ${FILL_IN}
