@@ -3,6 +3,7 @@
  * length in one call to the HSM: pkcs11js itself always asks for the length first, which would be a sixth of all
  * calls of a recovery.
  */
+import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import pkcs11js, { type Template, type TemplateResult } from 'pkcs11js';
 import { fail } from '#protocol/base';
@@ -27,6 +28,22 @@ function wantsOwnLibraries(): boolean {
   const value = process.env[OWN_LIBRARIES_VARIABLE] || '0';
   if (value !== '0' && value !== '1') fail('configuration', `${OWN_LIBRARIES_VARIABLE}: expected 0 or 1`);
   return value === '1';
+}
+
+/** @returns advice for a module that does not start, if it has loaded an OpenSSL that Node's is known not to fit */
+export function adviceOnLibraries(): string | undefined {
+  const [other] = /\blibssl\.so\.(?!3\b)\S+/.exec(mappedFiles()) ?? [];
+  if (other === undefined || wantsOwnLibraries()) return undefined;
+  return `The module uses ${other}, but gets the OpenSSL of Node.js: try ${OWN_LIBRARIES_VARIABLE}=1`;
+}
+
+function mappedFiles(): string {
+  try {
+    return readFileSync('/proc/self/maps', 'latin1');
+  } catch {
+    // A sandbox without /proc must not hide the module's own error.
+    return '';
+  }
 }
 
 export class Library extends pkcs11js.PKCS11 {

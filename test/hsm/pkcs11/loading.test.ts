@@ -20,15 +20,19 @@ function library(name: string, source: string, ...linked: string[]): string {
   return path;
 }
 
-/** SoftHSM behind a module that works only if this condition holds in it. */
+/** SoftHSM behind a module that starts only if this condition holds in it. */
 const moduleThatNeeds = (condition: string) => `
   #include <dlfcn.h>
   #include <string.h>
   extern char **environ;
   const char *OpenSSL_version(int);
-  unsigned long C_GetFunctionList(void *list) {
+  static unsigned long device_error(void *arguments) { return 0x30; }
+  unsigned long C_GetFunctionList(void ***list) {
     unsigned long (*real)(void *) = dlsym(dlopen("${SOFTHSM}", RTLD_NOW), "C_GetFunctionList");
-    return ${condition} ? real(list) : 5;
+    unsigned long answer = real(list);
+    /* C_Initialize follows the version. */
+    if (!(${condition})) (*list)[1] = device_error;
+    return answer;
   }`;
 
 /** Node exports a function of this name too. */
@@ -38,7 +42,7 @@ const WANTS_OWN_SSL = moduleThatNeeds('!strcmp(OpenSSL_version(0), "vendor")');
 test('a module gets its own OpenSSL if its environment says so', async () => {
   const module = library('own.so', WANTS_OWN_SSL, vendorsSsl('libssl.so.10'));
   await expect(lookForToken({ module, environment: {} })).rejects.toEqual(
-    refused('configuration', 'does not load'),
+    refused('token-unavailable', `uses libssl.so.10, but gets the OpenSSL of Node.js: try ${OWN}=1`),
   );
   await expect(lookForToken({ module, environment: { [OWN]: '1' } })).resolves.toBeUndefined();
 });

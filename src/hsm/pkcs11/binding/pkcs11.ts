@@ -7,7 +7,7 @@
  */
 import { fail, type Secret } from '#protocol/base';
 import { watched } from '../isolation/call-watch.ts';
-import { Library } from '../library.ts';
+import { adviceOnLibraries, Library } from '../library.ts';
 import { requireTokenFiles } from '../softhsm/softhsm-access.ts';
 import { type Handle, P11, type TokenInfo } from './constants.ts';
 import { answerOf, HsmError, isVague } from './failure.ts';
@@ -85,7 +85,11 @@ export class Module {
           { answer: error.message },
           error,
         );
-      if (error.returned !== P11.CKR_ARGUMENTS_BAD) throw error;
+      if (error.returned !== P11.CKR_ARGUMENTS_BAD) {
+        const advice = adviceOnLibraries();
+        if (advice === undefined) throw error;
+        fail('token-unavailable', `${error.message}. ${advice}`, answerOf(error), error);
+      }
       const missing =
         initString === undefined
           ? 'the PKCS#11 module wants an initialisation string'
