@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { normalisePasscode, PASSCODE, Secret } from '../../src/client/index.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { holdfast } from '../cli/holdfast.ts';
-import { makeHsm } from '../hsm/pkcs11/faults/hsm.ts';
+import { makeHsm, type Rules } from '../hsm/pkcs11/faults/hsm.ts';
 import { QUICK, TestFleet } from './fleet.ts';
 
 const PIN = normalisePasscode('493817');
@@ -25,9 +25,9 @@ async function dev(...args: string[]): Promise<void> {
 }
 
 /** Running nodes keep the module that they have loaded. @returns its path */
-function installModule(manufacturer: string, model: string): string {
+function installModule(manufacturer: string, model: string, more: Rules = {}): string {
   rmSync(join(folder, 'luna.so'), { force: true });
-  return makeHsm(folder, 'luna', { MANUFACTURER: `"${manufacturer}"`, MODEL: `"${model}"` });
+  return makeHsm(folder, 'luna', { MANUFACTURER: `"${manufacturer}"`, MODEL: `"${model}"`, ...more });
 }
 
 beforeAll(async () => {
@@ -49,6 +49,12 @@ test('after an update a node and a spare start, sign the next entry, and open th
   await dev('replace', 'node-2');
   await fleet.stop(3);
   expect(await (await fleet.device('ada')).recover(PASSCODE, PIN)).toMatchObject({ opened: { secret: key } });
+});
+
+test('a successor does not start if an update keeps it from opening copies', async () => {
+  await fleet.stop(2);
+  installModule('SafeNet', 'LunaSA 7.8.5', { UNWRAP_SECRET: 'CKR_TEMPLATE_INCONSISTENT' });
+  await expect(fleet.start(2)).rejects.toThrow(/does not open shares through copies.*C_UnwrapKey answers/);
 });
 
 test('the same keys in software do not pass for the hardware that the entry names', async () => {

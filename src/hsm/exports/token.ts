@@ -8,6 +8,7 @@ export { isHaGroup, isUnknown, listedAs } from '../pkcs11/capabilities/claims.ts
 export type { OpenCall } from '../pkcs11/shares/share.ts';
 export { SnapshotCipher } from '../pkcs11/shares/snapshot-cipher.ts';
 export { openSigner, openSigners, type Signers, withPin } from '../pkcs11/signers.ts';
+export { requireOpensCopies } from '../pkcs11/successor.ts';
 export { lookAtToken } from '../pkcs11/thread.ts';
 export {
   openToken,

@@ -79,11 +79,7 @@ export function tryMisuse(
     ...keys.map((target) => relabel(session, target)),
     ...keys.map((target) => copy(`copy the ${target.role} key`, target, {})),
     ...keys.map((target) => copy(`copy the ${target.role} key as extractable`, target, extractable)),
-    ...keys.map(({ role, key, control }) =>
-      attempt(`wrap the ${role} key under a key of one's own`, control, () =>
-        wrapUnderNewKey(session, suite, key),
-      ),
-    ),
+    ...keys.map((target) => wrapUnderNewKey(session, target, suite)),
     ...keys.flatMap((target) => otherPurpose(session, target, suite)),
   ];
   dropTransportKey(session);
@@ -128,12 +124,12 @@ function otherPurpose(session: Session, { role, spec, key, control }: Target, su
 
 /** Restores the label if the HSM allowed the change, because a node finds its keys by label. */
 function relabel(session: Session, { role, spec: { label }, key, control }: Target): Misuse {
-  return attempt(
-    `give the ${role} key another label`,
-    control,
-    () => session.change(key, { [P11.CKA_LABEL]: `${label}-misused` }),
-    () => session.change(key, { [P11.CKA_LABEL]: label }),
-  );
+  const setLabel = (text: string): void => session.change(key, { [P11.CKA_LABEL]: text });
+  const restore = (): void => {
+    const { refusal } = judge(() => setLabel(label), control);
+    if (refusal !== undefined) throw refusal;
+  };
+  return attempt(`give the ${role} key another label`, control, () => setLabel(`${label}-misused`), restore);
 }
 
 /** The control is the same search with the PIN. */
@@ -157,7 +153,7 @@ function lookWithoutPin(session: Session, locked: (look: () => void) => void): M
     : { attempt: name, refused: true, answer: 'C_FindObjects finds none' };
 }
 
-/** @param undo is not judged: its failure must not make an attempt that succeeded count as refused */
+/** @param undo its failure must not make an attempt that succeeded count as refused */
 function attempt<T>(name: string, control: () => unknown, run: () => T, undo?: (result: T) => void): Misuse {
   const { value, refusal } = judge(run, control);
   if (refusal !== undefined) return { attempt: name, refused: true, answer: refusal.message };
@@ -165,10 +161,21 @@ function attempt<T>(name: string, control: () => unknown, run: () => T, undo?: (
   return { attempt: name, refused: false };
 }
 
-function wrapUnderNewKey(session: Session, suite: ShareSuite, key: Handle): void {
-  const own = session.generateKey(
-    { mechanism: P11.CKM_AES_KEY_GEN },
-    { ...HIDDEN_AES, [P11.CKA_WRAP]: true },
+function wrapUnderNewKey(session: Session, { role, key, control }: Target, suite: ShareSuite): Misuse {
+  const name = `wrap the ${role} key under a key of one's own`;
+  const template = { ...HIDDEN_AES, [P11.CKA_WRAP]: true };
+  const { value: own, refusal } = judge(
+    () => session.generateKey({ mechanism: P11.CKM_AES_KEY_GEN }, template),
+    control,
   );
-  using(session, own, () => session.wrap({ mechanism: suite.wrapping }, own, key));
+  // That attribute was read back before.
+  if (refusal !== undefined)
+    return {
+      attempt: name,
+      refused: true,
+      answer: `not tried, but CKA_EXTRACTABLE is false (${refusal.message})`,
+    };
+  return using(session, own, () =>
+    attempt(name, control, () => session.wrap({ mechanism: suite.wrapping }, own, key)),
+  );
 }

@@ -9,19 +9,25 @@ import { judge } from '../../../src/hsm/pkcs11/capabilities/refusal.ts';
 import { readBack } from '../../../src/hsm/pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
 import { evaluateShare, opens } from '../../../src/hsm/pkcs11/shares/client-share.ts';
+import { copyShare } from '../../../src/hsm/pkcs11/shares/copy.ts';
 import { agreeOnHost, P256_PARAMS } from '../../../src/hsm/pkcs11/shares/key-agreement.ts';
 import { wrapOnHost } from '../../../src/hsm/pkcs11/shares/readout.ts';
 import type { OpenCall } from '../../../src/hsm/pkcs11/shares/share.ts';
-import { TEST_ELEMENT, testCall, testCallThroughCopy } from '../../../src/hsm/pkcs11/shares/test-share.ts';
+import {
+  TEST_ELEMENT,
+  testCall,
+  testCallThroughCopy,
+  VECTOR,
+} from '../../../src/hsm/pkcs11/shares/test-share.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { openerOf } from '../../../src/hsm/provisioning/drill.ts';
 import { tryMisuse } from '../../../src/hsm/provisioning/misuse.ts';
-import { uncompress } from '../../../src/platform/openssl/curve.ts';
+import { compress, uncompress } from '../../../src/platform/openssl/curve.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { refused } from '../../refusal.ts';
 import '../../seed.ts';
-import { runs, stride } from '../../sweep.ts';
+import { runs } from '../../sweep.ts';
 import { makeHsm } from './faults/hsm.ts';
 import { Shim } from './faults/shim.ts';
 import { makeSoftHsm } from './softhsm.ts';
@@ -78,6 +84,13 @@ describe('a verdict', () => {
     ['A.BXA', 'fault in A'],
     ['A.B.C', 'fault in A'],
   ])('on %s is: %s', (script, verdict) => expect(verdictOn(script)).toBe(verdict));
+
+  test('is never a refusal if only the clean-up fails', () => {
+    const attempt = () => {
+      throw new HsmError('C_DestroyObject', { code: P11.CKR_GENERAL_ERROR });
+    };
+    expect(() => judge(attempt, () => undefined)).toThrow('C_DestroyObject');
+  });
 });
 
 describe("on a Luna's double", () => {
@@ -146,6 +159,14 @@ describe("on a Luna's double", () => {
     expect(opens(opener, share)).toBe(true);
   });
 
+  test('one random error does not keep a share from being copied', () => {
+    const opener = openerOf(session, suite);
+    const next = { node: NO_ID, digest: NO_ID, from: compress(opener.point), to: VECTOR.publicKey };
+    let left = 1;
+    fails = (call) => call === 'C_WrapKey' && left-- > 0;
+    expect(copyShare(opener, testCall(opener.point, 'aes-cbc'), next)).toHaveLength(40);
+  });
+
   test('an HSM that computes wrongly blames no share', () => {
     const opener = openerOf(session, suite);
     const { readAll } = Session.prototype;
@@ -212,17 +233,23 @@ describe("on a Luna's double", () => {
 
     test('one random error hides no misuse', () => {
       let hasStruck = true;
-      for (let at = 1; hasStruck; at += stride(3)) {
+      for (let at = 1; hasStruck; at += 1) {
         let left = at;
-        // An error in the clean-up ends the test, and would leave the key with another label, or twice.
-        fails = (call, given) => !/Find|Destroy/.test(call) && !given.includes('"weak"') && --left === 0;
+        // An error in a search or in the clean-up ends the attempts.
+        fails = (call) => !/Find|Destroy/.test(call) && --left === 0;
         try {
           expect(allowed(weak)).toEqual(ALLOWED);
         } catch (error) {
-          if (!(error instanceof HsmError)) throw error;
+          expect(error).toMatchObject({ call: 'C_GetAttributeValue' });
         }
         hasStruck = left <= 0;
       }
+    });
+
+    test('wrapping is reported as not tried if the token makes no key for it', () => {
+      fails = (call) => call === 'C_GenerateKey';
+      const { answer } = tryMisuse(session, weak, suite).find(({ attempt }) => attempt.startsWith('wrap'))!;
+      expect(answer).toMatch(/^not tried.*C_GenerateKey answers/);
     });
 
     test('a failed login is not repeated', () => {

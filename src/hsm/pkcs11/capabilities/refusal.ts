@@ -23,7 +23,9 @@ export function judge<T>(attempt: () => T, control: () => unknown): Verdict<T> {
     const outcome = outcomeOf(attempt);
     const { refusal } = outcome;
     if (refusal === undefined) return outcome;
-    if (hasControlPassed && failures.some(({ call }) => call === refusal.call)) return outcome;
+    const hasRepeated = hasControlPassed && failures.some(({ call }) => call === refusal.call);
+    // The clean-up may fail after the HSM has done what it was asked.
+    if (hasRepeated && refusal.call !== 'C_DestroyObject') return outcome;
     failures.push(refusal);
     if (failures.length === ATTEMPTS) throw failures[0];
     hasControlPassed = outcomeOf(control).refusal === undefined;

@@ -23,18 +23,21 @@ export interface Opener {
 const controlFor = ({ point }: Opener, { sealed, copy }: ShareCall): OpenCall =>
   copy === undefined ? testCall(point, sealed.sealing) : testCallThroughCopy(point);
 
+/** Opens the test share in the way of this one. @throws `HsmError` */
+export const openControl = (opener: Opener, call: ShareCall): void =>
+  requireOpens(opener.session, opener.sealing, opener.suite, controlFor(opener, call));
+
 /**
  * Whether all points are valid, and the share opens to a P-256 private key that fits the public share.
  * @throws `HsmError` if the HSM is at fault
  */
 export function opens(opener: Opener, call: OpenCall): boolean {
   const { session, sealing, suite } = opener;
-  const open = (share: OpenCall): void => requireOpens(session, sealing, suite, share);
   try {
     accept(
       judge(
-        () => open(call),
-        () => open(controlFor(opener, call)),
+        () => requireOpens(session, sealing, suite, call),
+        () => openControl(opener, call),
       ),
     );
     return true;

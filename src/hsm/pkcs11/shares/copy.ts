@@ -11,8 +11,8 @@ import { fail, NO_ID } from '#protocol/base';
 import { COPY_BYTES, type CopyBinding } from '#protocol/registration';
 import { type Handle, HsmError, P11, type Session } from '../binding/pkcs11.ts';
 import { refusalOf, refuse } from '../capabilities/candidates.ts';
-import { isSet } from '../capabilities/refusal.ts';
-import { type Opener, opens } from './client-share.ts';
+import { isSet, judge } from '../capabilities/refusal.ts';
+import { type Opener, openControl, opens } from './client-share.ts';
 import { deriveTransportKey, using, withKeyPair } from './key-agreement.ts';
 import { dropTransportKey } from './readout.ts';
 import { keyEncryptionKey, type OpenCall, requireOpens, type ShareSuite } from './share.ts';
@@ -25,17 +25,22 @@ const CANNOT_COPY = 'the token cannot copy shares for a spare';
  * @param next names this token's sealing key as `from`
  * @returns 40 bytes; undefined if the share does not open here
  * @throws `token-unsuitable` if the token opens the share, but refuses to wrap its key, reveals it, or wraps it
- * wrongly; `HsmError` if the HSM opens no share
+ * wrongly; `HsmError` if the HSM is failing
  */
 export function copyShare(opener: Opener, call: OpenCall, next: CopyBinding): Uint8Array | undefined {
+  const { session, sealing, suite } = opener;
   try {
     // No need to open the share first: `wrapAndTry` opens it through the new copy, which holds the same key.
-    return wrapAndTry(opener.session, opener.sealing, opener.suite, call, next);
+    const { value, refusal } = judge(
+      () => wrapAndTry(session, sealing, suite, call, next),
+      () => openControl(opener, call),
+    );
+    // Without the call as evidence, because the node must not count as failing for the sake of its spare.
+    return value ?? fail('token-unsuitable', `${CANNOT_COPY}: ${refusal.message}`);
   } catch (error) {
-    if (!opens(opener, call)) return undefined;
-    if (!(error instanceof HsmError)) throw error;
-    // The token works, and the node must not count as failing because of its spare.
-    return fail('token-unsuitable', `${CANNOT_COPY}: ${error.message}`);
+    // If the share opens, the failure is not the fault of the client who sealed it.
+    if (error instanceof HsmError || opens(opener, call)) throw error;
+    return undefined;
   }
 }
 

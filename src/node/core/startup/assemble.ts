@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { unlessRefused } from '#hsm/config';
-import { isHaGroup, listedAs, openToken } from '#hsm/token';
+import { isHaGroup, listedAs, openToken, requireOpensCopies } from '#hsm/token';
 import { fastVerify } from '#platform/openssl';
 import { type Closers, writeAtomically, writeRequest } from '#platform/system';
 import { type Clock, type HoldfastError, type Id, NO_ID, type Secret } from '#protocol/base';
@@ -108,7 +108,10 @@ export async function takeToken(setup: Setup, heal: boolean) {
   const own = { self, name: config.self, sealingKey: token.sealingKey, description, successor };
   const entryFleet = findOwnFleet(entry, own);
   sealing = sealingOf(requireListed(entry, own).node, successor);
-  if (successor !== undefined) await enterEpoch(token.counters, successor);
+  if (successor !== undefined) {
+    await requireOpensCopies(token);
+    await enterEpoch(token.counters, successor);
+  }
   // Earlier releases wrote class `device` for HA groups into entries that are still in force. A member that has
   // left its group may be behind the others.
   const tokenClass = [token.description, recorded].some(isHaGroup) ? 'host' : description.class;
