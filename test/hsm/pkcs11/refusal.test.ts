@@ -159,6 +159,11 @@ describe("on a Luna's double", () => {
     expect(opens(opener, share)).toBe(true);
   });
 
+  test('a share that does not fit its public share is refused', () => {
+    const opener = openerOf(session, suite);
+    expect(opens(opener, { ...testCall(opener.point, 'aes-cbc'), publicShare: VECTOR.blinded })).toBe(false);
+  });
+
   test('one random error does not keep a share from being copied', () => {
     const opener = openerOf(session, suite);
     const next = { node: NO_ID, digest: NO_ID, from: compress(opener.point), to: VECTOR.publicKey };
