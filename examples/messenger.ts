@@ -1,6 +1,6 @@
 /** A messenger that backs up its chats, reminds people of their PIN, and lets a friend help if they forget it. */
 import { generateKey, nextReminder, type Reminder, type Vault } from '@holdfast/client';
-import type { History, Item } from '@holdfast/client/history';
+import type { BackedUp, History, Item } from '@holdfast/client/history';
 
 /** What the app keeps in the device's keychain. */
 export interface Keychain {
@@ -18,6 +18,7 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
  * Call it each night, with `openHistory({ vault, key, storage, state, format: 2 })`. It reads only new photos.
  * @param marks those in this copy of the database, to which the app has just added one
  * @param restoring whether a new phone has yet to fetch some photos, which would otherwise count as deleted
+ * @param tell shows the person what is gone, and the rivals
  */
 export async function backUp(
   history: History,
@@ -25,13 +26,13 @@ export async function backUp(
   photos: ReadonlyMap<string, Blob>,
   marks: readonly string[],
   restoring: boolean,
+  tell: (result: BackedUp) => unknown,
 ) {
   const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
   for (const [id, photo] of photos)
     items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
-  const result = await history.backup(items, { marks, restoring, skipUnreadable: true });
+  await tell(await history.backup(items, { marks, restoring, skipUnreadable: true }));
   await history.prune({ keep: 7, keepDays: 30 });
-  return result;
 }
 
 /** On a new phone, the chats come first. A photo is fetched when the person scrolls to it, or in the background. */

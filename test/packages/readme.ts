@@ -83,7 +83,7 @@ copy.close();
 writeFileSync('old/data/media/17.jpg', 'a cat');
 const { keyChecked, missing } = await backUp(history, 'old', ['17.jpg']);
 const told: unknown[] = [{ keyChecked, missing }, (await restore(history, '.')).failed];
-await messenger.backUp(history, readFileSync('data/messages.db'), new Map([['18', new Blob(['a dog'])]]), marks, false);
+await messenger.backUp(history, readFileSync('data/messages.db'), new Map([['18', new Blob(['a dog'])]]), marks, false, () => {});
 const { database, photo } = await messenger.restore(history);
 told.push(database.length, readFileSync('data/media/17.jpg', 'utf8'), Buffer.from(await photo('18')).toString());
 console.log(JSON.stringify(told));

@@ -46,8 +46,8 @@ export interface Activity {
   /** Its random name, or empty before its first backup. */
   readonly device: string;
   readonly sources: readonly Source[];
-  /** The parent of a backup that found items gone, and was cut before it could say so. Otherwise absent or empty. */
-  readonly unreported?: string;
+  /** The parents of the backups that found items gone, and were cut before they could say so. */
+  readonly unreported?: readonly string[];
   /** Packs of unfinished backups that its last, failed backup did not need. */
   readonly abandoned: readonly string[];
   /** Whether a backup that compacts packs has begun, and none has finished since. */
@@ -77,7 +77,7 @@ const activity: v.Schema<Activity> = v.object({
       isAfterRestores: v.exactOptional(v.boolean()),
     }),
   ),
-  unreported: v.exactOptional(v.string()),
+  unreported: v.exactOptional(texts),
   abandoned: texts,
   isCompacting: v.boolean(),
 });

@@ -223,7 +223,7 @@ describe('calls that overlap or are repeated', () => {
     await cutBackup([...FEWER, photo(76), photo(77)], { marks: phone.marks });
     await cutBackup([...FEWER, photo(77)], { marks: phone.marks });
     const { gone = [] } = await phone.backUp(FEWER);
-    expect(gone.map(({ name }) => name)).toEqual([photo(77).name, ALL.at(-1)!.name]);
+    expect(gone.map(({ name }) => name)).toEqual([photo(77), ALL.at(-1)!, photo(76)].map(({ name }) => name));
     expect((await phone.backUp(FEWER)).gone).toEqual([]);
   });
 

@@ -97,7 +97,7 @@ async function run(
         (id) => id === published.id || published.catalogue.manifests.has(id),
       );
       // Last of all, because the app must get this result.
-      if (published.gone) await session.setup.activity.update(() => ({ unreported: '' }));
+      if (published.gone) await session.setup.activity.update(() => ({ unreported: [] }));
       const { uploadedBytes } = session.progress;
       return {
         ...describe(published, uploaded),

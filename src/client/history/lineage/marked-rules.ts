@@ -1,5 +1,6 @@
 /** Applies the rules of marks to one backup (docs/spec/history.md, "Lineage"). */
 import type { Catalogue } from '../catalogue.ts';
+import { union } from '../device-state.ts';
 import { foldersOf } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
 import type { GoneItem } from '../types.ts';
@@ -22,8 +23,8 @@ interface Parents {
 
 interface Past {
   readonly parents: Parents;
-  /** The parent of a backup that was cut before it could report what is gone. */
-  readonly unreported: Base | undefined;
+  /** The parents of the backups that were cut before they could report what is gone. */
+  readonly unreported: readonly Base[];
   readonly unmarked: Descent;
 }
 
@@ -42,6 +43,11 @@ async function readParents(catalogue: Catalogue, marks: readonly string[], read:
     if (base?.isWhole) break;
   }
   return { ids, bases };
+}
+
+async function readUnreported({ activity }: Setup, read: ReadBase): Promise<Base[]> {
+  const { unreported = [] } = await activity.read();
+  return (await Promise.all(unreported.map(read))).filter((base) => base !== undefined);
 }
 
 /** The snapshot beside which items are gone. The first backup with marks has a parent without. */
@@ -69,7 +75,7 @@ export class MarkedRules implements LineageRules {
     const { marks, restoring, device } = this.#call;
     refuseUsedMark(catalogue, marks, device);
     const parents = await readParents(catalogue, marks, read);
-    const unreported = await read((await this.#setup.activity.read()).unreported ?? '');
+    const unreported = await readUnreported(this.#setup, read);
     const older = withoutMarked(catalogue);
     const unmarked = await this.#unmarked.descentIn(older, read);
     // Attack: the thief knows the marks. But what the device has chosen to restore is its data, whoever made it.
@@ -104,14 +110,16 @@ export class MarkedRules implements LineageRules {
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
-    const goneBefore = past.unreported ? goneFrom(past.unreported.manifest, manifest) : [];
+    const goneBefore = past.unreported.flatMap((base) => goneFrom(base.manifest, manifest));
     return {
       lineage,
       gone: [...new Map([...gone, ...goneBefore].map((item) => [item.name, item])).values()],
       beforeRecord: async (id) => {
         await unmarked.beforeRecord(id);
-        if (parent !== undefined && gone.length > 0 && past.unreported === undefined)
-          await this.#setup.activity.update(() => ({ unreported: parent.id }));
+        if (parent !== undefined && gone.length > 0)
+          await this.#setup.activity.update(({ unreported = [] }) => ({
+            unreported: union(unreported, [parent.id]),
+          }));
       },
       afterRecord: unmarked.afterRecord,
     };
