@@ -113,6 +113,15 @@ it('downloads a long manifest only while it is a head, and no pack of parts that
   expect(downloads('packs/')).toEqual([]);
 });
 
+it('downloads each kept manifest of a program without marks', async () => {
+  const { history, site } = new Phone();
+  const ids: string[] = [];
+  for (const _ of [1, 2, 3]) ids.push((await history.backup(photos(200, 1))).id);
+  await history.prune({ keep: 3 });
+  site.flip(`manifests/${ids[1]}`);
+  expect((await history.prune({ keep: 2 })).removed).toEqual([]);
+});
+
 it.each([-1, 1.5, Number.NaN])('refuses %d days', async (keepDays) => {
   await expect(new Phone().prune(keepDays)).rejects.toThrow('"keepDays" must');
 });

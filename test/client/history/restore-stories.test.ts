@@ -178,6 +178,17 @@ describe('what counts as restored', () => {
     expect(await verdicts(phone, COMMON.slice(0, -1))).toBe(NO_RIVAL);
   });
 
+  it.each([100, 600_000])('a file of %i bytes counts, although its write begins late', async (bytes) => {
+    const site = new Site();
+    const items = [photo(1, 2 * bytes), photo(2, bytes), photo(3, bytes)];
+    await site.device().backup(items);
+    const phone = site.device();
+    const write: typeof nodeFileSystem.write = (...given) =>
+      new Promise((done) => setTimeout(done, 20)).then(() => nodeFileSystem.write(...given));
+    await restoreFiles({ ...nodeFileSystem, write }, await phone.open(), newFolder(), {});
+    expect(await verdicts(phone, items.slice(0, -1))).toBe(NO_RIVAL);
+  });
+
   it('a process without a state knows what it has not restored', async () => {
     const site = new Site();
     const many = photos(20, 100);
