@@ -13,7 +13,7 @@ import type { Confirmed, SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type Reply, refuse } from '../requests.ts';
 import { sideOfRestore } from '../restore-order.ts';
 import { activeRegistrationFor } from './active-registration.ts';
-import { type Raised, raiseForReadmission } from './readmission.ts';
+import { type Raised, raiseAgain } from './readmission.ts';
 import { signStatement } from './sign.ts';
 
 export function* confirm(member: Member, { confirm, votes, acks: given }: Confirmed): Machine<Reply> {
@@ -49,7 +49,7 @@ export function* confirm(member: Member, { confirm, votes, acks: given }: Confir
     }
     const next = counters.locked ? afterUnlock(counters, attempt) : afterConfirmation(counters, attempt);
     if (isFromBeforeRestore(member, votes))
-      raised = raiseForReadmission(member.readmission?.recorded ?? 0, next, { place }, registration);
+      raised = raiseAgain(member.readmission?.recorded ?? 0, next, record, registration);
     sequence = yield* perform('commit', { slot, counters: raised?.counters ?? next });
   }
   if (isNew || endsLock) {

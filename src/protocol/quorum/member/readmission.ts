@@ -62,6 +62,18 @@ export function raiseForReadmission(
   };
 }
 
+/** Raises the counters after a success that the readmission has voided. What it skipped before is still no wrong guess. */
+export function raiseAgain(
+  entry: number,
+  counters: Counters,
+  { raised }: Pick<SlotRecord, 'raised'> = {},
+  registration: Registration,
+): Raised | undefined {
+  const skipped = raised ? Math.min(skippedIn({ raised }, counters), raised.tried - counters.cleared) : 0;
+  const unmarked = raised && { raised: { ...raised, entry: 0, skipped } };
+  return raiseForReadmission(entry, counters, { place: registration.core.place, ...unmarked }, registration);
+}
+
 /**
  * @returns how many numbers since the last success were skipped by raising: they are no wrong guesses and
  *   cause no delay

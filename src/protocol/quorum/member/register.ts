@@ -12,6 +12,7 @@ import { decodeMessage } from '../../statements/message.ts';
 import { mergeCopies } from '../copies.ts';
 import { afterVote, GENERATION_STEP } from '../counters.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
+import { eraOf, inEra } from '../eras.ts';
 import type { Announcement, SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { votedUpTo } from '../resync/limits.ts';
@@ -78,7 +79,9 @@ export function* voteForRegistration(
   // Without this limit, one compromised node could make a client use up all numbers at once (docs/spec/protocol.md,
   // "Choosing numbers").
   const follows = (last: number): boolean => generation > last && generation <= last + GENERATION_STEP;
-  if (!(follows(voted) || follows(inCurrentEra(member, caller.place, voted)))) {
+  // An announced registration keeps its generation, also if a further readmission comes while it waits.
+  const inItsEra = Math.min(inEra(voted, eraOf(generation)), inCurrentEra(member, caller.place, voted));
+  if (!(follows(voted) || follows(inItsEra))) {
     return refuse(
       'stale-generation',
       `expected a generation at most ${GENERATION_STEP} beyond the last vote`,
