@@ -20,10 +20,10 @@ export async function restoreAfter(
   record: KeptRecord,
   status: SlotStatus,
 ): Promise<Restore | undefined> {
-  const claim = readRestored(client, status.restored);
+  const claim = readRestored(client, status);
   if (claim === undefined || sideOfRestore(claim, record) !== 'before') return undefined;
   const cached = confirmed.get(client.fleet);
-  const lacksDate = claim.taken > 0 && cached?.snapshot.takenMs === undefined;
+  const lacksDate = claim.takenMs !== undefined && cached?.takenMs === undefined;
   if (cached !== undefined && isSameRestore(cached, claim) && !lacksDate) return cached;
   const restore = await run(PASSCODE, (asking) => confirmRestore(asking, claim));
   if (restore !== undefined) confirmed.set(client.fleet, restore);

@@ -1,6 +1,7 @@
 /** What a device does with each status of a fleet that has spares (docs/spec/restore.md, "Devices"). */
 import { fetchStatus, type SlotStatus } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
+import { isAfterSnapshot } from '#protocol/votes';
 import { generationOf } from '../device-state/kept-registration.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
 import { reconcileIfDue } from './reconcile.ts';
@@ -26,5 +27,11 @@ export async function takeRestorableStatus(reader: Reader, first: SlotStatus): P
 
   if (!isPasscode || registration.core.tombstone) return status;
   const restore = await restoreAfter(reader, proof, status);
-  return restore === undefined ? status : { ...status, fromSnapshot: restore.snapshot };
+  if (restore === undefined) return status;
+  const { takenMs, votes } = restore;
+  const isLater = votes && isAfterSnapshot(client.fleet, votes, proof);
+  return {
+    ...status,
+    fromSnapshot: { ...(takenMs !== undefined && { takenMs }), ...(isLater !== undefined && { isLater }) },
+  };
 }

@@ -152,7 +152,7 @@ async function callFleet(
       (await loadVersion1()).explainRefusal(error);
     throw error;
   });
-  const { said, refused, votes, activeRegistration, lock, events, copies, restored } = envelope;
+  const { said, refused, votes, activeRegistration, lock, events, copies, restored, imported } = envelope;
   const spares = await keepSpares(session, client.verify, envelope.spares, envelope.withdrawals);
   return {
     said,
@@ -165,6 +165,7 @@ async function callFleet(
     ...(lock && { lock }),
     ...(copies && { copies }),
     ...(restored && { restored }),
+    ...(imported && { imported }),
     ...(spares.length > 0 && { spares }),
     ...(events && { feeds: (await Promise.all(events.map(parseFeedOf))).flat() }),
   };

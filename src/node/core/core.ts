@@ -16,7 +16,7 @@ import { CounterLists } from './counters/counter-lists.ts';
 import type { KnownWithdrawals } from './fleet/withdrawals.ts';
 import type { SnapshotReply } from './fleet-snapshots/api.ts';
 import { SnapshotImporter } from './fleet-snapshots/importer.ts';
-import { restoreSigner } from './fleet-snapshots/restore-statement.ts';
+import { importSigner, restoreSigner } from './fleet-snapshots/restore-statement.ts';
 import { SnapshotWriter } from './fleet-snapshots/writer.ts';
 import { Driver } from './member/driver.ts';
 import { MemberService } from './member/member.ts';
@@ -56,6 +56,7 @@ export class Core implements CorePort {
   readonly snapshots: SnapshotWriter;
   readonly importer: SnapshotImporter;
   readonly restored: CorePort['restored'];
+  readonly imported: CorePort['imported'];
   readonly opened: Promise<void>;
   readonly #dependencies: CoreDependencies;
   readonly #timing: Timing;
@@ -90,6 +91,7 @@ export class Core implements CorePort {
     this.snapshots = new SnapshotWriter(dependencies, this.#driver);
     this.importer = new SnapshotImporter(dependencies, this.#driver);
     this.restored = restoreSigner(this.#driver);
+    this.imported = importSigner(this.#driver);
     const pull = (slot: Id) => dependencies.server.pull(slot);
     this.#lists = new CounterLists(dependencies, this.#driver, this.#timing.rejoinIntervalMs);
     this.#membership = new MembershipTasks(dependencies, this.#driver, this.#timing, this.#code.measurement);

@@ -35,6 +35,8 @@ export interface CorePort {
   sequences(): Promise<ReadonlyMap<Id, bigint>>;
   /** Returns this member's `node/restored`, if the fleet was restored. */
   restored(): Promise<Signed | undefined>;
+  /** Returns its `node/imported`, if it has imported the snapshot of that restore. */
+  imported(): Promise<Signed | undefined>;
   /** Returns how far this node has read a peer's change feed; 0 for the start. */
   cursor(peer: Id): Promise<number>;
   keepCursor(peer: Id, cursor: number): Promise<void>;

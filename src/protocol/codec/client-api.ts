@@ -174,6 +174,8 @@ const envelopeJson = v.object({
   copies: v.exactOptional(copies),
   /** For `status`: the coordinator's `node/restored`, if the fleet was restored from a snapshot. */
   restored: v.exactOptional(signedStatement),
+  /** For the `status` of a passcode: its `node/imported`, if it has imported that snapshot. */
+  imported: v.exactOptional(signedStatement),
   /** For `status`: the `node/spare` of each member that has a spare. */
   spares: v.exactOptional(votes),
   /** For `status` and `events`: the certificate of each withdrawn spare. */

@@ -30,7 +30,7 @@ export { erase, learnLock } from '../quorum/member/lock.ts';
 export { isBehindToken } from '../quorum/member/lost-record.ts';
 export { raiseForReadmission, skippedIn } from '../quorum/member/readmission.ts';
 export { restoreCounters } from '../quorum/member/restore-counters.ts';
-export { deletesAccount, importLostSlot, importProof, isOnHold } from '../quorum/member/restored.ts';
+export { importLostSlot, importProof, isOnHold, voidsGuesses } from '../quorum/member/restored.ts';
 export { mergeEvidence } from '../quorum/member/rollback.ts';
 export { shareHolders } from '../quorum/member/share-holders.ts';
 export { signStatement } from '../quorum/member/sign.ts';

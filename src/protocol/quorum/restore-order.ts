@@ -9,7 +9,7 @@ export interface SiteToken {
   readonly incarnation: number;
 }
 
-type Certificate = Pick<ProvenRegistration, 'votes'>;
+export type Certificate = Pick<ProvenRegistration, 'votes'>;
 type VoteType = 'node/register-vote' | 'node/attempt-vote';
 
 export function votersOf(
@@ -36,10 +36,10 @@ export function sideOfRestore(
   return areLater.includes(true) ? 'after' : 'before';
 }
 
-/** Tells whether a token voted for one registration whose predecessor voted for the other. */
-export function isByLaterTokens(certificate: Certificate, other: Certificate): boolean {
-  const others = votersOf(other);
-  return votersOf(certificate).some((voter) =>
+/** Tells whether a token voted for one certificate whose predecessor voted for the other. */
+export function isByLaterTokens(certificate: Certificate, other: Certificate, type?: VoteType): boolean {
+  const others = votersOf(other, type);
+  return votersOf(certificate, type).some((voter) =>
     others.some(({ node, incarnation }) => node === voter.node && incarnation < voter.incarnation),
   );
 }

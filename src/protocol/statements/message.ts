@@ -63,6 +63,8 @@ const snapshot = {
   unrestorable: u32,
 };
 
+const siteTokens = list(struct({ node: id, incarnation: u32 }));
+
 const shapes = {
   /** The member opened its share of registration `digest` and votes for it. It votes once per generation. */
   'node/register-vote': { ...slotHead, sequence: u64 },
@@ -191,7 +193,9 @@ const shapes = {
   /** The member's spare has opened this fleet snapshot, taken at `time`. It signs with its own key, without a chain. */
   'node/drilled': { snapshot: id, time: u64, opened: u32, lacking: u32 },
   /** These tokens restore a fleet snapshot. `taken` is in seconds since 1970, or 0 if the member does not know. */
-  'node/restored': { tokens: list(struct({ node: id, incarnation: u32 })), taken: u32 },
+  'node/restored': { tokens: siteTokens, taken: u32 },
+  /** The member has imported the snapshot of that restore. `sequences` has its latest votes (quorum/snapshot-votes.ts). */
+  'node/imported': { tokens: siteTokens, sequences: list(u64) },
   /** The last statement of a replaced token: this sealing key is destroyed. */
   'node/destroyed': { incarnation: u32, sealingKey: point },
   /** The member's copy of its share for its spare, the next incarnation (registration/copy.ts). */

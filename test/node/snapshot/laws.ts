@@ -1,5 +1,5 @@
 /**
- * Laws 7 to 11 of docs/spec/restore.md. Fleets are dear and accounts are cheap, so many accounts live through one
+ * Laws 5 to 8 of docs/spec/restore.md, with thieves. Fleets are dear and accounts are cheap, so many accounts live through one
  * restore, each with its own script. The tests build on each other.
  */
 

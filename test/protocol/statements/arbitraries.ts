@@ -43,21 +43,19 @@ const VALUES: Record<Exclude<Width, 'u16'>, fc.Arbitrary<unknown>> = {
   bytes: fc.uint8Array({ maxLength: 512 }),
 };
 
-/** Its layout spells out the tokens of the sample. */
-const RESTORED: Record<string, fc.Arbitrary<unknown>> = {
-  tokens: fc.array(fc.record({ node: id, incarnation: VALUES.u32 }, { noNullPrototype: true }), {
-    maxLength: 7,
-  }),
-  taken: VALUES.u32,
+const tokens = fc.array(fc.record({ node: id, incarnation: VALUES.u32 }, { noNullPrototype: true }), {
+  maxLength: 7,
+});
+/** Their layouts spell out the lists of the samples. */
+const WITH_LISTS: Partial<Record<MessageType, Record<string, fc.Arbitrary<unknown>>>> = {
+  'node/restored': { tokens, taken: VALUES.u32 },
+  'node/imported': { tokens, sequences: fc.array(VALUES.u64, { maxLength: 7 }) },
 };
 
 export function anyMessage<T extends MessageType>(type: T): fc.Arbitrary<Message<T>> {
   const fields =
-    type === 'node/restored'
-      ? RESTORED
-      : Object.fromEntries(
-          LAYOUTS[type].map(([name, width]) => [name, VALUES[width as Exclude<Width, 'u16'>]]),
-        );
+    WITH_LISTS[type] ??
+    Object.fromEntries(LAYOUTS[type].map(([name, width]) => [name, VALUES[width as Exclude<Width, 'u16'>]]));
   if (type === 'node/counters') {
     // The layout spells out the three fences of the sample.
     delete fields['fences, count'];

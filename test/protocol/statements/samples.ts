@@ -181,6 +181,13 @@ export const LAYOUTS: Record<MessageType, Layout> = {
     ['incarnation', 'u32'],
     ['taken', 'u32'],
   ],
+  'node/imported': [
+    ['tokens, count', 'u8'],
+    ['node', 'id'],
+    ['incarnation', 'u32'],
+    ['sequences, count', 'u8'],
+    ['sequence', 'u64'],
+  ],
   'node/destroyed': [
     ['incarnation', 'u32'],
     ['sealingKey', 'point'],
@@ -318,6 +325,11 @@ export const SAMPLES: { readonly [T in MessageType]: Message<T> } = {
   },
   'node/drilled': { ...head, snapshot: idNamed('snapshot'), time: 1_800_000_000n, opened: 68, lacking: 2 },
   'node/restored': { ...head, tokens: [{ node: idNamed('node'), incarnation: 1 }], taken: 1_800_000_000 },
+  'node/imported': {
+    ...head,
+    tokens: [{ node: idNamed('node'), incarnation: 1 }],
+    sequences: [4_294_967_309n],
+  },
   'node/destroyed': { ...head, incarnation: 1, sealingKey: new Uint8Array(33).fill(3) },
   'node/copy': { ...slot, incarnation: 1, from, ...copy },
   'node/recopy': { ...slot, incarnation: 1, from, ...copy, withdrawals: 2 },

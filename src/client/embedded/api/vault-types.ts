@@ -33,6 +33,7 @@ export const fleetError = record('FleetError', 'Why a call went on without a fle
 
 export const fromSnapshot = record('FromSnapshot', 'The passcode is from before the fleet was restored.', {
   takenMs: [optional(integer), 'When the fleet snapshot was taken, in milliseconds since 1970.'],
+  isLater: [optional(boolean), 'Whether the passcode was set after that time, and has come back since.'],
 });
 
 export const conflict = record(

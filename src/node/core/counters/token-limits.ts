@@ -28,10 +28,13 @@ export const RESTORE_SLOTS = {
 /** Its generation is the incarnation that a restore names for this node. */
 export const restoredTokenSlot = (node: Id): Id => slotOf(hash(utf8(`restored token ${node}`)));
 
+/** Its generation is the entry of the last import, and `guess` the sequence of this node's latest vote in that snapshot. */
+export const snapshotVoteSlot = (node: Id): Id => slotOf(hash(utf8(`snapshot vote ${node}`)));
+
 export const reservedSlots = (fleet: Fleet): readonly Id[] => [
   ...namesIn(fleet).map(slotOf),
   ...Object.values(RESTORE_SLOTS),
-  ...fleet.nodes.map(({ id }) => restoredTokenSlot(id)),
+  ...fleet.nodes.flatMap(({ id }) => [restoredTokenSlot(id), snapshotVoteSlot(id)]),
 ];
 
 export class TokenLimits {

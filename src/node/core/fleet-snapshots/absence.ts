@@ -12,7 +12,7 @@ interface TokenState {
 }
 
 export class Absence {
-  /** Slots in which a peer has shown a change since the restore, which this member's own record keeps out. */
+  /** Slots in which a peer has shown a change or a success since the restore, which this member's own record keeps out. */
   readonly overwritten = new Set<Id>();
   readonly #dependencies: MemberDependencies;
   readonly #state: TokenState;

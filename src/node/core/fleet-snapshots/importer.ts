@@ -15,7 +15,7 @@ import {
 } from '#protocol/fleet-snapshots';
 import { importLostSlot, importProof, type Proof, type ProvenRegistration } from '#protocol/member';
 import { hash } from '#protocol/statements';
-import { registrationOf } from '#protocol/votes';
+import { registrationOf, type SnapshotVotes, withVotes } from '#protocol/votes';
 import { reservedSlots } from '../counters/token-limits.ts';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
@@ -44,11 +44,18 @@ interface Cursor {
   readonly lost: LostSlot[];
 }
 
+interface Job {
+  readonly snapshot: Id;
+  readonly takenMs: number;
+  readonly cursors: readonly Cursor[];
+  votes: SnapshotVotes;
+}
+
 export class SnapshotImporter {
   readonly #dependencies: ImporterDependencies;
   readonly #driver: Driver;
   readonly #inTurn = oneAtATime();
-  #job: { readonly snapshot: Id; readonly takenMs: number; readonly cursors: readonly Cursor[] } | undefined;
+  #job: Job | undefined;
 
   constructor(dependencies: ImporterDependencies, driver: Driver) {
     this.#dependencies = dependencies;
@@ -66,20 +73,23 @@ export class SnapshotImporter {
         );
         return { part, cipher, index: 0, digest: part.first, lost: [] };
       };
-      this.#job = { snapshot: digest, takenMs, cursors: await Promise.all(parts.map(open)) };
+      this.#job = { snapshot: digest, takenMs, cursors: await Promise.all(parts.map(open)), votes: [] };
     });
   }
 
   add({ first, index, page }: SnapshotRequest<'restorePage'>): Promise<void> {
     return this.#inTurn(async () => {
-      const cursor =
-        this.#job?.cursors.find((cursor) => cursor.part.first === first && cursor.index === index) ??
-        fail(
+      const job = this.#job;
+      const cursor = job?.cursors.find((cursor) => cursor.part.first === first && cursor.index === index);
+      if (job === undefined || cursor === undefined)
+        return fail(
           'superseded',
           'another import has begun at this node, or it has restarted: run the command again',
         );
       const proofs = cursor.cipher.decrypt(index, page);
-      await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
+      const verified = await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
+      for (const certificate of verified)
+        if (certificate) job.votes = withVotes(this.#dependencies.fleet, job.votes, certificate);
       cursor.lost.push(...proofs.flatMap(({ lost }) => lost ?? []));
       cursor.index += 1;
       cursor.digest = nextPartDigest(cursor.digest, page);
@@ -101,7 +111,7 @@ export class SnapshotImporter {
         });
       // Otherwise a power cut could keep the mark, and lose counts.
       this.#dependencies.syncToken?.();
-      await this.#driver.restore.markImported(restored, job.takenMs);
+      await this.#driver.restore.markImported(restored, job.takenMs, job.votes);
       this.#job = undefined;
       this.#dependencies.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
     });
@@ -131,8 +141,11 @@ export class SnapshotImporter {
     return isPending ? own : fail('not-allowed', 'this token has used the approval already');
   }
 
-  /** Skips an invalid proof, or one lying node could spoil the whole snapshot. */
-  async #learn(proof: Proof, peer: Id): Promise<void> {
+  /**
+   * Skips an invalid proof, or one lying node could spoil the whole snapshot.
+   * @returns its registration with verified votes
+   */
+  async #learn(proof: Proof, peer: Id): Promise<ProvenRegistration | undefined> {
     const { fleet, logEvent } = this.#dependencies;
     const slotOf = (activeRegistration: ProvenRegistration): Id =>
       registrationOf(activeRegistration, fleet).slot;
@@ -141,9 +154,11 @@ export class SnapshotImporter {
       // The token must count the guesses of a lock, also if the record has that lock already.
       const unknown = proof.lock ? proof : newParts(completedProof(stored), proof);
       if (unknown) await this.#driver.run(slotsOf(unknown, slotOf), (member) => importProof(member, unknown));
+      return unknown?.activeRegistration ?? stored?.activeRegistration;
     } catch (error) {
       if (!(error instanceof HoldfastError && INVALID_PROOF.includes(error.code))) throw error;
       logEvent('proof-refused', { peer, code: error.code, why: error.message });
+      return undefined;
     }
   }
 }

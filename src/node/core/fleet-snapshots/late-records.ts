@@ -4,7 +4,6 @@ import type { Id } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import {
   accountSlots,
-  deletesAccount,
   isLocked,
   isOnHold,
   type Proof,
@@ -12,14 +11,18 @@ import {
   type Refusal,
   refuse,
   shareHolders,
+  voidsGuesses,
 } from '#protocol/member';
 import { type SlotAddress, slotId } from '#protocol/registration';
 import {
-  isByLaterTokens,
+  countedVersion,
   mergeCopies,
+  type Precedence,
+  precedenceOf,
   registrationOf,
   sideOfRestore,
   verifyProvenRegistration,
+  versionOf,
   votersOf,
 } from '#protocol/votes';
 import { incarnationAt, presentTokens } from '../fleet/tokens-in-force.ts';
@@ -64,14 +67,14 @@ export class LateRecords {
     if (generation <= active) return undefined;
     if (restore.latest !== undefined && !isNewSuccessor) {
       verifyProvenRegistration(this.#dependencies, activeRegistration);
-      if (await this.#hasChanged(restore.latest, activeRegistration))
+      const precedence = await this.#precedenceOf(activeRegistration, active, restore.latest, from);
+      if (precedence === 'overruled')
         return refuse('stale-generation', 'the account has changed since the restore');
       if (this.#driver.isHealing && (await this.#lacksRecordOf(core.place))) {
         this.#driver.deferred.add(slot, generation);
         return refuse('unknown-generation', 'the store cannot tell whether the account has changed');
       }
-      // What one member has taken in time, all must take from it.
-      if (from === 'client' && active > 0 && (await this.#deletesTooLate(restore.latest, activeRegistration)))
+      if (precedence === 'too-late')
         return refuse('stale-generation', 'the owner may rely on the restored key by now');
     }
     if (core.tombstone || isLocked(this.#dependencies, arrival)) return undefined;
@@ -85,25 +88,53 @@ export class LateRecords {
     );
   }
 
-  /** For a returning token: notes a peer's registration that its own, from before the restore, keeps out. */
-  async noteChange(activeRegistration: ProvenRegistration): Promise<void> {
-    const { slot, generation, digest } = verifyProvenRegistration(this.#dependencies, activeRegistration);
-    const stored = (await this.#driver.load(slot))?.activeRegistration;
-    if (stored === undefined || !isByLaterTokens(activeRegistration, stored)) return;
-    const own = registrationOf(stored, this.#dependencies.fleet);
-    if (own.generation >= generation && own.digest !== digest) this.#driver.absence.overwritten.add(slot);
+  /** For a returning token: notes a peer's registration or success that its own record, from before the restore, keeps out. */
+  async noteChange({ activeRegistration, confirmation }: Proof): Promise<void> {
+    if (activeRegistration === undefined) return;
+    const { fleet } = this.#dependencies;
+    const registration = registrationOf(activeRegistration, fleet);
+    const record = await this.#driver.load(registration.slot);
+    if (record?.activeRegistration === undefined) return;
+    const own = registrationOf(record.activeRegistration, fleet);
+    const contest = {
+      candidate: versionOf(record.activeRegistration, own),
+      inForce: versionOf(activeRegistration, registration),
+    };
+    const isKeptOut =
+      own.digest === registration.digest
+        ? confirmation !== undefined && voidsGuesses(this.#dependencies, confirmation, record)
+        : own.generation >= registration.generation && precedenceOf(contest) === 'overruled';
+    if (!isKeptOut) return;
+    verifyProvenRegistration(this.#dependencies, activeRegistration);
+    this.#driver.absence.overwritten.add(registration.slot);
   }
 
-  /** Recovering a key changes nothing in its account, so only the time tells that it may be in use again. */
-  async #deletesTooLate(restored: Restored, late: ProvenRegistration): Promise<boolean> {
+  /** @param active the generation that the token counts */
+  async #precedenceOf(
+    late: ProvenRegistration,
+    active: number,
+    restore: Restored,
+    from: Sender,
+  ): Promise<Precedence> {
     const { fleet } = this.#dependencies;
     const registration = registrationOf(late, fleet);
-    if (!deletesAccount(registration) || sideOfRestore(restored, late) !== 'before') return false;
-    const stored = (await this.#driver.load(registration.slot))?.activeRegistration;
-    if (stored !== undefined && registrationOf(stored, fleet).core.tombstone) return false;
     const { place } = registration.core;
     const slots = accountSlots(place).map(slotId);
-    return !(await this.#driver.run(slots, (member) => isOnHold(member, place), place.tenant));
+    const records = await Promise.all(slots.map((slot) => this.#driver.load(slot)));
+    const stored = records[slots.indexOf(registration.slot)]?.activeRegistration;
+    const candidate = versionOf(late, registration);
+    // What one member has taken in time, all must take from it.
+    const isHoldOver =
+      from === 'client' &&
+      candidate.deletesAccount &&
+      !(await this.#driver.run(slots, (member) => isOnHold(member, place), place.tenant));
+    return precedenceOf({
+      candidate,
+      inForce: stored ? versionOf(stored, registrationOf(stored, fleet)) : countedVersion(active),
+      restore,
+      account: records.flatMap((record) => record?.activeRegistration ?? []),
+      isHoldOver,
+    });
   }
 
   /** While a store heals, a peer's late record may come before the change that shuts it out. */
@@ -115,22 +146,6 @@ export class LateRecords {
       return active > (activeRegistration ? registrationOf(activeRegistration, fleet).generation : 0);
     };
     return (await Promise.all(accountSlots(place).map(slotId).map(isLacking))).includes(true);
-  }
-
-  /** (Attack: the owner rotates the key here. The thief writes higher generations in the old fleet, and sends them.) */
-  async #hasChanged(restored: Restored, late: ProvenRegistration): Promise<boolean> {
-    const { place } = registrationOf(late, this.#dependencies.fleet).core;
-    const records = await Promise.all(
-      accountSlots(place).map((address) => this.#driver.load(slotId(address))),
-    );
-    // Only the latest restore is known. A lower generation by later tokens is a change since an earlier one.
-    const current = records[0]?.activeRegistration;
-    if (current !== undefined && isByLaterTokens(current, late)) return true;
-    if (sideOfRestore(restored, late) !== 'before') return false;
-    return records.some(
-      (record) =>
-        record?.activeRegistration && sideOfRestore(restored, record.activeRegistration) === 'after',
-    );
   }
 
   /** (Attack: with a login alone, send the record without its copies. Then neither passcode would work.) */

@@ -6,8 +6,8 @@ import { NO_ID } from '#protocol/base';
 import type { Restored } from '#protocol/fleet';
 import { type Member, type Moment, passedMs, SAVE_PROGRESS_MS, type WaitProgress } from '#protocol/member';
 import { incarnationOf } from '#protocol/statements';
-import { afterActivation, NEW_COUNTERS } from '#protocol/votes';
-import { RESTORE_SLOTS, restoredTokenSlot } from '../counters/token-limits.ts';
+import { afterActivation, NEW_COUNTERS, type SnapshotVotes } from '#protocol/votes';
+import { RESTORE_SLOTS, restoredTokenSlot, snapshotVoteSlot } from '../counters/token-limits.ts';
 import type { MemberDependencies } from '../member/dependencies.ts';
 
 export class RestoreState {
@@ -16,6 +16,7 @@ export class RestoreState {
   /** What the token remembers of its last import: all but the snapshot's digest. */
   #imported: Restored | undefined;
   #takenSeconds = 0;
+  #snapshotVotes: SnapshotVotes | undefined;
   #hasRead = false;
   /** The clock as the token had it at the start. It counts until this token votes again. */
   #saved = NEW_COUNTERS;
@@ -69,6 +70,11 @@ export class RestoreState {
     return this.latest?.entry === this.#importedEntry ? this.#takenSeconds : 0;
   }
 
+  /** Undefined unless this token imported the latest restore's snapshot. Release 0.6 did not keep them. */
+  get snapshotVotes(): SnapshotVotes | undefined {
+    return this.latest?.entry === this.#importedEntry ? this.#snapshotVotes : undefined;
+  }
+
   get forMember(): Member['restore'] {
     const own = this.own;
     if (own === undefined) return undefined;
@@ -93,15 +99,26 @@ export class RestoreState {
       if (incarnation > 0) tokens.push({ node, incarnation });
     }
     if (entry > 0) this.#saved = await counters.read(RESTORE_SLOTS.clock);
+    const votes = await Promise.all(fleet.nodes.map(({ id }) => counters.read(snapshotVoteSlot(id))));
     if (entry > this.#importedEntry) {
+      const hasVotes = votes.every(({ active }) => active === entry);
+      this.#snapshotVotes = hasVotes ? votes.map(({ guess }) => guess) : undefined;
       this.#imported = { entry, snapshot: NO_ID, tokens };
       this.#takenSeconds = takenSeconds;
     }
     this.#hasRead = true;
   }
 
-  async markImported({ entry, tokens }: Restored, takenMs: number): Promise<void> {
-    const { counters } = this.#dependencies.token;
+  async markImported({ entry, tokens }: Restored, takenMs: number, votes: SnapshotVotes): Promise<void> {
+    const {
+      fleet,
+      token: { counters },
+    } = this.#dependencies;
+    for (const [site, { id }] of fleet.nodes.entries()) {
+      const slot = snapshotVoteSlot(id);
+      if ((await counters.read(slot)).active < entry)
+        await counters.commit(slot, { ...afterActivation(NEW_COUNTERS, entry), guess: votes[site] ?? 0n });
+    }
     for (const { node, incarnation } of tokens) {
       const slot = restoredTokenSlot(node);
       if ((await counters.read(slot)).active < incarnation)

@@ -1,25 +1,36 @@
-/** Signs `node/restored`, from which clients learn of a restore even if their entry is pinned. */
+/** Signs the statements from which clients learn of a restore, even if their entry is pinned. */
+import { isDeepStrictEqual } from 'node:util';
 import { signStatement } from '#protocol/member';
-import type { Signed } from '#protocol/statements';
+import type { Message, Signed } from '#protocol/statements';
 import type { Driver } from '../member/driver.ts';
+import type { RestoreState } from './restore-state.ts';
+
+type Signer = () => Promise<Signed | undefined>;
+type RestoreType = 'node/restored' | 'node/imported';
+type Details<T extends RestoreType> = Omit<Message<T>, 'fleet' | 'signer' | 'tokens'>;
+
+export const restoreSigner = (driver: Driver): Signer =>
+  signerOf(driver, 'node/restored', ({ takenSeconds }) => ({ taken: takenSeconds }));
+
+export const importSigner = (driver: Driver): Signer =>
+  signerOf(driver, 'node/imported', ({ snapshotVotes }) => snapshotVotes && { sequences: snapshotVotes });
 
 /** Every status carries the statement, so the token signs it only when it changes. */
-export function restoreSigner(driver: Driver): () => Promise<Signed | undefined> {
-  let last: { readonly content: string; readonly signed: Signed } | undefined;
+function signerOf<T extends RestoreType>(
+  driver: Driver,
+  type: T,
+  detailsOf: (restore: RestoreState) => Details<T> | undefined,
+): Signer {
+  let last: { readonly fields: unknown; readonly signed: Signed } | undefined;
   return async () => {
     await driver.restore.load();
-    const { latest, takenSeconds } = driver.restore;
-    if (latest === undefined) return undefined;
-    const fields = {
-      tokens: latest.tokens.toSorted((a, b) => (a.node < b.node ? -1 : 1)),
-      taken: takenSeconds,
-    };
-    const content = JSON.stringify(fields);
-    if (last?.content !== content)
-      last = {
-        content,
-        signed: await driver.run([], (member) => signStatement(member, 'node/restored', fields)),
-      };
+    const { latest } = driver.restore;
+    const details = detailsOf(driver.restore);
+    if (latest === undefined || details === undefined) return undefined;
+    const tokens = latest.tokens.toSorted((a, b) => (a.node < b.node ? -1 : 1));
+    const fields = { ...details, tokens } as Omit<Message<T>, 'fleet' | 'signer'>;
+    if (last === undefined || !isDeepStrictEqual(last.fields, fields))
+      last = { fields, signed: await driver.run([], (member) => signStatement(member, type, fields)) };
     return last.signed;
   };
 }

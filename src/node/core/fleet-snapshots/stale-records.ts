@@ -3,10 +3,17 @@
  * returns"). It runs only inside a resynchronisation, which then gives those slots the others' counts.
  */
 import { fail, type Id } from '#protocol/base';
-import { accountSlots, deletesAccount, perform } from '#protocol/member';
+import { accountSlots, type ProvenRegistration, perform } from '#protocol/member';
 import { slotId } from '#protocol/registration';
 import type { MergedSlot } from '#protocol/resync';
-import { isByLaterTokens, NEW_COUNTERS, registrationOf, sideOfRestore, weakQuorum } from '#protocol/votes';
+import {
+  countedVersion,
+  NEW_COUNTERS,
+  precedenceOf,
+  registrationOf,
+  versionOf,
+  weakQuorum,
+} from '#protocol/votes';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
 import type { ServerPort } from '../ports.ts';
@@ -57,16 +64,29 @@ export class StaleRecords {
     return dropped;
   }
 
-  /** This token cannot know for how long the owner has had a restored key back. So it brings no deletion of one. */
+  /** @returns the slots to drop because of this one's record */
   async #staleWith(slot: Id): Promise<readonly Id[]> {
-    if (await this.#hasAccountChanged(slot)) return [slot];
-    const proven = (await this.#driver.load(slot))?.activeRegistration;
-    const registration = proven && registrationOf(proven, this.#dependencies.fleet);
-    const isRestored = (this.#ahead.get(slot)?.target.active ?? 0) > 0;
-    if (registration === undefined || !deletesAccount(registration) || !isRestored) return [];
+    const own = (await this.#driver.load(slot))?.activeRegistration;
+    if (own === undefined) return [];
+    const registration = registrationOf(own, this.#dependencies.fleet);
+    const slots = accountSlots(registration.core.place).map(slotId);
+    const precedence = precedenceOf({
+      candidate: versionOf(own, registration),
+      inForce: countedVersion(this.#ahead.get(slot)?.target.active ?? 0),
+      restore: this.#driver.restore.latest,
+      account: await this.#recordsIn(slots),
+      agreed: await this.#recordsIn(slots.filter((other) => !this.#ahead.has(other))),
+      // This token cannot know for how long the owner has had a restored key back.
+      isHoldOver: true,
+    });
+    if (precedence === 'overruled') return [slot];
     // The passcode last, so that a run after a crash finds the deletion again.
-    const slots = accountSlots(registration.core.place).map(slotId).reverse();
-    return slots.filter((other) => this.#ahead.has(other));
+    return precedence === 'too-late' ? slots.filter((other) => this.#ahead.has(other)).reverse() : [];
+  }
+
+  async #recordsIn(slots: readonly Id[]): Promise<readonly ProvenRegistration[]> {
+    const records = await Promise.all(slots.map((slot) => this.#driver.load(slot)));
+    return records.flatMap((record) => record?.activeRegistration ?? []);
   }
 
   async #addUnlisted(stop: AbortSignal): Promise<void> {
@@ -77,21 +97,6 @@ export class StaleRecords {
       for (const { slot } of records) if (!this.#listed.has(slot)) this.#ahead.set(slot, undefined);
       after = next;
     } while (after !== undefined);
-  }
-
-  async #hasAccountChanged(slot: Id): Promise<boolean> {
-    const record = await this.#driver.load(slot);
-    if (record?.activeRegistration === undefined) return false;
-    const restored = this.#driver.restore.latest;
-    for (const other of accountSlots(record.place).map(slotId)) {
-      const activeRegistration = (await this.#driver.load(other))?.activeRegistration;
-      if (activeRegistration === undefined || !isByLaterTokens(activeRegistration, record.activeRegistration))
-        continue;
-      // After an ordinary takeover, one of this token's own late records may be by later tokens than another.
-      if (!this.#ahead.has(other) || (restored && sideOfRestore(restored, activeRegistration) === 'after'))
-        return true;
-    }
-    return false;
   }
 
   async #drop(slot: Id): Promise<void> {

@@ -181,14 +181,13 @@ export class MemberService implements MemberPort {
     );
     if (slot === undefined) return false;
     const stored = async () => completedProof(await this.#driver.load(slot));
-    const unknown = newParts(await stored(), proof);
-    if (unknown === undefined) return false;
-    const { restore, limits } = this.#driver;
+    const { restore, limits, absence } = this.#driver;
     if (!restore.isLoaded) await restore.load();
     while (this.#mayBeClosed && !limits.isLoaded) await limits.load();
+    if (absence.isReturning) await this.#late.noteChange(proof);
+    const unknown = newParts(await stored(), proof);
+    if (unknown === undefined) return false;
     const { activeRegistration } = unknown;
-    if (activeRegistration !== undefined && this.#driver.absence.isReturning)
-      await this.#late.noteChange(activeRegistration);
     const isLate = activeRegistration !== undefined && this.#late.isLate(activeRegistration, 'peer');
     if (isLate && (await this.#late.check({ ...unknown, activeRegistration }, 'peer'))) return false;
     if (this.#driver.isHealing) await verifyAhead(this.#dependencies, unknown);

@@ -127,6 +127,8 @@ export interface StatusOutcome extends Replies {
   readonly copies?: readonly Signed[];
   /** This node's `node/restored`. */
   readonly restored?: Signed;
+  /** Its `node/imported`. */
+  readonly imported?: Signed;
 }
 
 export interface CancelOutcome {

@@ -194,6 +194,7 @@ export const coreOperations = {
   ...snapshotOperations,
   /** Earlier cores lack this. */
   restored: operation(nothing, maybe(signedStatement)),
+  imported: operation(nothing, maybe(signedStatement)),
 
   /** The result is the served bundle if the offer replaced it. */
   offerBundle: operation(bundle, maybe(served)),

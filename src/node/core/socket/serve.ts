@@ -111,6 +111,7 @@ function handlersOf(current: () => OpenCore): Omit<Handlers<CoreOperations>, 'wa
   return {
     ...snapshotHandlers(() => current().core),
     restored: () => current().core.restored(),
+    imported: () => current().core.imported(),
     healed: () => current().core.healed(),
     health: async () => ({ member: await current().core.health(), ...current().health() }),
     login: async ({ accessToken, method, clientKey }) => {

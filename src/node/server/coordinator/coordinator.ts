@@ -102,12 +102,15 @@ export class Coordinator implements CoordinatorPort {
     // Only successors restore. The others' reports still serve if this core is older, or its token is away.
     const hasSuccessor = replies.said.some(({ signed }) => signed.chain !== undefined);
     const restored = hasSuccessor && (await this.#dependencies.core.restored().catch(() => undefined));
+    const hasNotice = restored && request.caller.place.method.kind === 'passcode';
+    const imported = hasNotice && (await this.#dependencies.core.imported().catch(() => undefined));
     return {
       ...replies,
       ...(activeRegistration && { activeRegistration }),
       ...(lock && { lock }),
       ...(copies && { copies }),
       ...(restored && { restored }),
+      ...(imported && { imported }),
     };
   }
 

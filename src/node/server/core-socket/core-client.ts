@@ -71,6 +71,7 @@ export class CoreClient implements CorePort {
   readonly start: CorePort['start'] = (isHealing) => this.#call('start', { isHealing });
   readonly healed: CorePort['healed'] = () => this.#call('healed', undefined);
   readonly restored: CorePort['restored'] = () => this.#call('restored', undefined);
+  readonly imported: CorePort['imported'] = () => this.#call('imported', undefined);
   readonly sequences: CorePort['sequences'] = () => this.#call('sequences', undefined);
   readonly cursor: CorePort['cursor'] = (peer) => this.#call('cursor', peer);
   readonly keepCursor: CorePort['keepCursor'] = (peer, cursor) => this.#call('keepCursor', { peer, cursor });

@@ -22,6 +22,7 @@ export function withoutChains(
     withdrawals: __,
     copies: ___,
     restored: ____,
+    imported: _____,
     ...rest
   }: Envelope,
   quorum: number,

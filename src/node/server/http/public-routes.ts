@@ -102,13 +102,14 @@ function operations({ fleet, spares }: ServicePort, clients: CoordinatorPort): O
   };
 }
 
-type Outcome = Pick<Envelope, 'votes' | 'activeRegistration' | 'copies' | 'restored'> & {
+type Outcome = Pick<Envelope, 'votes' | 'activeRegistration' | 'copies' | 'restored' | 'imported'> & {
   readonly lock?: readonly Signed[];
   readonly said: readonly Envelope['said'][number][];
   readonly refused: readonly Envelope['refused'][number][];
 };
 
-function enveloped({ said, refused, votes, activeRegistration, lock, copies, restored }: Outcome): Envelope {
+function enveloped(outcome: Outcome): Envelope {
+  const { said, refused, votes, activeRegistration, lock, copies, restored, imported } = outcome;
   return {
     said: [...said],
     refused: [...refused],
@@ -117,6 +118,7 @@ function enveloped({ said, refused, votes, activeRegistration, lock, copies, res
     ...(lock && { lock: [...lock] }),
     ...(copies && { copies }),
     ...(restored && { restored }),
+    ...(imported && { imported }),
   };
 }
 

@@ -199,6 +199,8 @@ export interface CallResult extends Replies {
   readonly copies?: readonly Signed[];
   /** For a status: the coordinator's `node/restored`. */
   readonly restored?: Signed;
+  /** For the status of a passcode: its `node/imported`. */
+  readonly imported?: Signed;
   /** For a status: the `node/spare` statements that the coordinator knows. */
   readonly spares?: readonly Signed[];
   /** For an attempt: its quorum certificate. */

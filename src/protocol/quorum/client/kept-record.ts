@@ -5,9 +5,9 @@ import { addShares } from '../../registration/registration.ts';
 import { type Signed, tryVerify } from '../../statements/signed.ts';
 import { selectCopies, verifyCopy } from '../copies.ts';
 import { serialOf } from '../eras.ts';
+import { precedenceOf, versionOf } from '../precedence.ts';
 import { registrationOf } from '../proofs.ts';
 import type { ProvenRegistration } from '../record.ts';
-import { isByLaterTokens } from '../restore-order.ts';
 import type { Client, Conflict } from './effects.ts';
 import type { SlotStatus, Status } from './status.ts';
 
@@ -19,7 +19,8 @@ export interface KeptRecord extends ProvenRegistration {
 export type Comparison = 'held' | 'undecided' | Conflict['state'];
 
 export function compareWithKept(fleet: Fleet, kept: KeptRecord, status: SlotStatus): Comparison {
-  const { generation, digest, core } = registrationOf(kept, fleet);
+  const own = registrationOf(kept, fleet);
+  const { generation, digest, core } = own;
   const { reports, registration, proof } = status;
   const quorum = (agrees: (report: Status) => boolean): boolean =>
     reports.filter(agrees).length >= fleet.quorum;
@@ -31,8 +32,9 @@ export function compareWithKept(fleet: Fleet, kept: KeptRecord, status: SlotStat
     report.generation === generation ? [digest, NO_ID].includes(report.digest) : follows(report.generation);
   if (quorum(holds)) return 'held';
   if (!quorum((report) => !holds(report))) return 'undecided';
-  if (proof === undefined || !quorum((report) => report.digest === registration?.digest)) return 'missing';
-  return registration?.generation === generation || isByLaterTokens(proof, kept) ? 'replaced' : 'missing';
+  if (!proof || !registration || !quorum((report) => report.digest === registration.digest)) return 'missing';
+  const contest = { candidate: versionOf(kept, own), inForce: versionOf(proof, registration) };
+  return precedenceOf(contest) === 'wins' ? 'missing' : 'replaced';
 }
 
 function without(copies: readonly Signed[] = [], known: readonly Signed[] = []): readonly Signed[] {

@@ -1,46 +1,62 @@
 /** Finds out whether the fleet was restored from a snapshot, and of which time (docs/spec/restore.md, "The notice"). */
 import type { Id } from '../../base/bytes.ts';
-import type { Message } from '../../statements/message.ts';
-import { type Signed, tryVerify } from '../../statements/signed.ts';
+import { tryVerify } from '../../statements/signed.ts';
 import { verifyNodeStatement, weakQuorum } from '../certificate.ts';
 import type { SiteToken } from '../restore-order.ts';
+import type { SnapshotVotes } from '../snapshot-votes.ts';
 import { send, signQuery } from './calls.ts';
-import { type Client, type ClientMachine, switchCoordinator } from './effects.ts';
-import type { FromSnapshot } from './status.ts';
-
-type Statement = Message<'node/restored'>;
+import { type CallResult, type Client, type ClientMachine, switchCoordinator } from './effects.ts';
 
 export interface Restore {
   readonly tokens: readonly SiteToken[];
-  readonly snapshot: FromSnapshot;
+  /** Nodes that survived have seen no snapshot, so they know neither this nor `votes`. */
+  readonly takenMs: number | undefined;
+  readonly votes: SnapshotVotes | undefined;
 }
+
+/** What one node has signed. */
+type Claim = Restore & { readonly signer: Id };
 
 export const isSameRestore = (first: Pick<Restore, 'tokens'>, other: Pick<Restore, 'tokens'>): boolean =>
   JSON.stringify(first.tokens) === JSON.stringify(other.tokens);
 
 /** @returns undefined unless a member has signed it */
-export function readRestored({ fleet, verify }: Client, signed: Signed | undefined): Statement | undefined {
-  return signed && tryVerify(() => verifyNodeStatement('node/restored', signed, fleet, verify));
+export function readRestored(
+  { fleet, verify }: Client,
+  { restored, imported }: Pick<CallResult, 'restored' | 'imported'>,
+): Claim | undefined {
+  const stated = restored && tryVerify(() => verifyNodeStatement('node/restored', restored, fleet, verify));
+  if (stated === undefined) return undefined;
+  const { signer, tokens, taken } = stated;
+  const snapshot = imported && tryVerify(() => verifyNodeStatement('node/imported', imported, fleet, verify));
+  const votes = snapshot && isSameRestore(snapshot, stated) ? snapshot.sequences : undefined;
+  return { signer, tokens, takenMs: taken > 0 ? 1000 * taken : undefined, votes };
 }
 
 /**
  * Asks through further nodes until more of them state the restore than may lie. (Attack: a coordinator invents one,
  * and the owner spends guesses on earlier passcodes.)
  */
-export function* confirmRestore(client: Client, claim: Statement): ClientMachine<Restore | undefined> {
-  const takenBySigner = new Map<Id, number>([[claim.signer, claim.taken]]);
-  const isConfirmed = (): boolean => takenBySigner.size >= weakQuorum(client.fleet);
-  // Nodes that survived have seen no snapshot.
-  const knownTimes = (): number[] => [...new Set(takenBySigner.values())].filter((seconds) => seconds > 0);
+export function* confirmRestore(client: Client, first: Claim): ClientMachine<Restore | undefined> {
+  const claims = new Map([[first.signer, first]]);
+  const isConfirmed = (): boolean => claims.size >= weakQuorum(client.fleet);
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
-    if (isConfirmed() && knownTimes().length > 0) break;
+    if (isConfirmed() && [...claims.values()].some(({ takenMs }) => takenMs !== undefined)) break;
     yield* switchCoordinator();
-    const { restored } = yield* send(yield* signQuery(client, 'status'));
-    const statement = readRestored(client, restored);
-    if (statement && isSameRestore(statement, claim)) takenBySigner.set(statement.signer, statement.taken);
+    const claim = readRestored(client, yield* send(yield* signQuery(client, 'status')));
+    if (claim && isSameRestore(claim, first)) claims.set(claim.signer, claim);
   }
   if (!isConfirmed()) return undefined;
-  const [seconds, ...others] = knownTimes();
-  const isDated = seconds !== undefined && others.length === 0;
-  return { tokens: claim.tokens, snapshot: isDated ? { takenMs: 1000 * seconds } : {} };
+  const all = [...claims.values()];
+  return {
+    tokens: first.tokens,
+    takenMs: unanimous(all.map(({ takenMs }) => takenMs)),
+    votes: unanimous(all.map(({ votes }) => votes)),
+  };
+}
+
+/** @returns the value on which all agree that know one */
+function unanimous<T extends number | SnapshotVotes>(values: readonly (T | undefined)[]): T | undefined {
+  const known = values.filter((value) => value !== undefined);
+  return new Set(known.map(String)).size === 1 ? known[0] : undefined;
 }

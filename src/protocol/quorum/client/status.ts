@@ -40,17 +40,21 @@ export interface SlotStatus {
   readonly copies?: readonly Signed[];
   /** The coordinator's `node/restored`. It is not verified. */
   readonly restored?: Signed;
+  /** Its `node/imported`. It is not verified. */
+  readonly imported?: Signed;
   /** Set for a passcode from before the fleet was restored. */
   readonly fromSnapshot?: FromSnapshot;
 }
 
-/**
- * The fleet was restored from a snapshot. The passcode of that time is the one to type, unless one of the owner's
- * devices has brought back a later one.
- */
+/** The fleet was restored from a snapshot, and the passcode in force is from before that restore. */
 export interface FromSnapshot {
   /** When the snapshot was taken, in milliseconds since 1970. Absent if the nodes do not know. */
   readonly takenMs?: number;
+  /**
+   * False if the passcode is the one of that time. True if it was set later, and a device or a node has brought it
+   * back. Absent if the nodes do not know.
+   */
+  readonly isLater?: boolean;
 }
 
 /**
@@ -104,7 +108,7 @@ export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): C
   let best: SlotStatus | undefined;
   let refusals: CallResult['refused'] = [];
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
-    const { said, refused, nonce, activeRegistration, lock, spares, copies, restored, version1 } =
+    const { said, refused, nonce, activeRegistration, lock, spares, copies, restored, imported, version1 } =
       yield* send(yield* signQuery(client, 'status', generation));
     refusals = [...refused, ...refusals];
     const reports = verifiedStatements(client, 'node/status', said, { slot, nonce });
@@ -118,7 +122,8 @@ export function* fetchStatus(client: Client, generation?: typeof FOR_DEPOSIT): C
           ...(activeRegistration && { proof: activeRegistration }),
           ...(copies && { copies }),
         };
-        best = { reports, ...shown, locked: false, ...(spares && { spares }), ...(restored && { restored }) };
+        const restore = { ...(restored && { restored }), ...(imported && { imported }) };
+        best = { reports, ...shown, locked: false, ...(spares && { spares }), ...restore };
       }
       if (registration && best.registration === registration && isLocked(client, registration, reports, lock))
         best = { ...best, locked: true };

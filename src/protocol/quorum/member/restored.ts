@@ -1,15 +1,15 @@
 /** What members do differently after a restore from a fleet snapshot (docs/spec/restore.md). */
 
 import type { Id } from '../../base/bytes.ts';
-import { isRemoval, type Registration } from '../../registration/registration.ts';
 import type { SlotAddress } from '../../registration/slot.ts';
-import { maxFaulty } from '../certificate.ts';
+import { decodeMessage } from '../../statements/message.ts';
+import { maxFaulty, verifyAttemptCertificate } from '../certificate.ts';
 import { afterActivation, afterCount } from '../counters.ts';
 import { type Machine, perform } from '../effects.ts';
-import { registrationOf, verifyLock } from '../proofs.ts';
-import type { LostSlot, Proof } from '../record.ts';
+import { registrationOf, storedAttempt, verifyByUnlockKey, verifyLock } from '../proofs.ts';
+import type { Confirmed, LostSlot, Proof, SlotRecord } from '../record.ts';
 import { isRefusal, type Member } from '../requests.ts';
-import { sideOfRestore } from '../restore-order.ts';
+import { isByLaterTokens, sideOfRestore } from '../restore-order.ts';
 import { type Account, loadAccount } from './authority.ts';
 import { learn } from './catch-up.ts';
 
@@ -37,8 +37,25 @@ export function* isOnHold(member: Member, place: SlotAddress): Machine<boolean> 
   return !isRefusal(account) && (yield* restoreLeftMs(member, account)) > 0;
 }
 
-export const deletesAccount = (registration: Registration): boolean =>
-  registration.core.place.method.kind === 'passcode' && isRemoval(registration);
+/**
+ * Tells whether a success in the restored fleet came after the guesses of a record, although its number is lower.
+ * @throws if it would, and does not verify
+ */
+export function voidsGuesses(
+  member: Pick<Member, 'fleet' | 'verify'>,
+  { confirm, votes }: Confirmed,
+  record: SlotRecord,
+): boolean {
+  const { activeRegistration, attempt: certified } = record;
+  if (activeRegistration === undefined || certified === undefined) return false;
+  const registration = registrationOf(activeRegistration, member.fleet);
+  const { slot, generation, digest, attempt } = decodeMessage('unlock/confirm', confirm.bytes);
+  if (digest !== registration.digest || !isByLaterTokens({ votes }, certified, 'node/attempt-vote'))
+    return false;
+  verifyByUnlockKey('unlock/confirm', confirm, registration, member);
+  verifyAttemptCertificate(votes, { slot, generation, digest, attempt }, member.fleet, member.verify);
+  return attempt <= (storedAttempt(record)?.attempt ?? 0);
+}
 
 /** Learns a proof of a fleet snapshot. @throws as `learn` */
 export function* importProof(member: Member, proof: Proof): Machine<void> {

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from 'vitest';
 import { LateRecords } from '../../../../src/node/core/fleet-snapshots/late-records.ts';
 import { Driver } from '../../../../src/node/core/member/driver.ts';
+import { skippedIn } from '../../../../src/protocol/quorum/member/readmission.ts';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { HOUR_MS, type LoneMember, memberOf, restoredMember } from './member.ts';
 import { type Certified, locked, record, restoreBy, slotOf, success, type TokenName } from './sites.ts';
@@ -184,6 +185,15 @@ test.each([
   await service.teach(success(first, 12, voters));
   await driver.note(slotOf());
   expect(await counters.read(slotOf())).toMatchObject({ cleared: 12, tried: 22 - left });
+});
+
+test('what a restore has skipped is no wrong guess after a success from before it', async () => {
+  const { hold, service, driver, counters } = await restored();
+  await hold(first);
+  await driver.note(slotOf());
+  await service.teach(success(first, 3, OLD));
+  const now = await counters.read(slotOf());
+  expect([now.tried - now.cleared, skippedIn((await driver.load(slotOf()))!, now)]).toEqual([7, 7]);
 });
 
 describe('the deletion of an account', () => {

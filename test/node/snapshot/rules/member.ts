@@ -149,7 +149,7 @@ export async function restoredMember(
   entry: Entry & { restored: Restored },
 ): Promise<LoneMember> {
   const member = await memberOf(name, entry);
-  await member.driver.restore.markImported(entry.restored, 5000);
+  await member.driver.restore.markImported(entry.restored, 5000, []);
   await member.counters.readmit(entry.restored.entry, true);
   member.driver.membership = 'full';
   return member;

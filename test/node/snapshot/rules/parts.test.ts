@@ -221,6 +221,15 @@ describe('an importer', () => {
     await expect(importer.end()).rejects.toMatchObject({ code: 'store-unavailable', evidence: { lost: 1 } });
   });
 
+  test('notes the latest vote of each node, but none that is forged', async () => {
+    const { votes } = (await record(2, ['c1', 'b1'])).activeRegistration;
+    const forged = { activeRegistration: { ...first.activeRegistration, votes } };
+    const { run, driver } = await spareFor(partWith('a0', [forged], [first], [forged]), partWith('b0'));
+    await run();
+    const { sequence } = tokenOf('a0');
+    expect(driver.restore.snapshotVotes).toEqual([sequence, sequence, 0n]);
+  });
+
   test('skips a forged proof, but no failure of its own', async () => {
     const forged = {
       activeRegistration: { ...second.activeRegistration, votes: first.activeRegistration.votes },

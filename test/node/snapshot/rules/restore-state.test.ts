@@ -42,7 +42,7 @@ test.each<[TokenName, boolean]>([
 test('an import outlives the process and the entry, and is complete with its readmission', async () => {
   const member = await memberOf('a1', { restored: { ...restored, snapshot: slotOf() } });
   await member.driver.restore.load();
-  await member.driver.restore.markImported(restored, 5000);
+  await member.driver.restore.markImported(restored, 5000, []);
   expect([member.driver.restore.isPending, member.driver.restore.latest]).toEqual([
     false,
     member.entry.restored,
@@ -55,8 +55,8 @@ test('an import outlives the process and the entry, and is complete with its rea
 
   member.entry.restored = restoreBy(['a1', 'b2'], 3);
   expect([state.isPending, state.takenSeconds]).toEqual([true, 0]);
-  await state.markImported(member.entry.restored, 9000);
-  await state.markImported(restoreBy(['a1', 'b1'], 4), 9000);
+  await state.markImported(member.entry.restored, 9000, []);
+  await state.markImported(restoreBy(['a1', 'b1'], 4), 9000, []);
   expect((await afterRestart(member)).latest).toEqual(restoreBy(['a1', 'b2'], 4));
 });
 
@@ -125,7 +125,7 @@ test('a spare opens with its import and readmission', async () => {
   expect(await closedFor(member)).toEqual([false, true, true]);
   member.entry.restored = restored;
   expect(await closedFor(member)).toEqual([true, true, true]);
-  await member.driver.restore.markImported(restored, 0);
+  await member.driver.restore.markImported(restored, 0, []);
   expect(await closedFor(member)).toEqual([false, true, true]);
   await member.counters.readmit(2, true);
   expect(await closedFor(member)).toEqual([false, false, false]);

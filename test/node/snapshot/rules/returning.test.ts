@@ -12,6 +12,7 @@ import {
   record,
   restoreBy,
   signedBy,
+  success,
   type TokenName,
   tokenOf,
 } from './sites.ts';
@@ -129,6 +130,45 @@ test.each([
     expect(await holds(third)).toBe(stays);
   },
 );
+
+test.each<[string, number, TokenName[], number]>([
+  ['a success in the restored fleet voids its later guesses', 8, NEW, 8],
+  ['one from before the restore does not', 8, ['a0', 'b0'], 9],
+  ['one with a higher number needs no drop', 12, NEW, 12],
+])('%s', async (_, attempt, voters, tried) => {
+  const { votes } = success(first, 9, OLD).confirmation!;
+  const peer = { ...first, ...success(first, attempt, voters) };
+  const { stale, lists, counters, holds, parts } = await returning(
+    [{ ...first, attempt: { votes } }],
+    [peer],
+  );
+  await stale.dropIfOverwritten(lists[0]!);
+  expect([await holds(first), (await counters.read(headOf(first).slot)).tried]).toEqual([true, tried]);
+  expect(parts.logEvent).toHaveBeenCalledTimes(tried === 8 ? 1 : 0);
+});
+
+test('nor does a success that is forged, of another registration, or without its record', async () => {
+  const { votes } = success(first, 9, OLD).confirmation!;
+  const { service, driver } = await returning([{ ...first, attempt: { votes } }], []);
+  const genuine = success(first, 8, NEW).confirmation!;
+  const other = await record(1, OLD);
+  const unsigned = { ...genuine.confirm, signature: genuine.votes[0]!.signature };
+  for (const proof of [
+    { ...first, confirmation: { ...genuine, confirm: unsigned } },
+    { ...first, confirmation: { ...genuine, votes: genuine.votes.slice(1) } },
+    { ...first, ...success(other, 8, NEW) },
+    { confirmation: genuine },
+  ])
+    await service.teach(proof).catch(() => undefined);
+  expect(driver.absence.overwritten.size).toBe(0);
+});
+
+test('a forged change drops nothing', async () => {
+  const { service, driver } = await returning([third], []);
+  const activeRegistration = { ...change.activeRegistration, votes: newCode.activeRegistration.votes };
+  await expect(service.teach({ activeRegistration })).rejects.toMatchObject({ code: 'not-certified' });
+  expect(driver.absence.overwritten.size).toBe(0);
+});
 
 test('another certificate of its own record is no change', async () => {
   const votes = NEW.map((name) => signedBy(name, 'node/register-vote', headOf(first)));

@@ -112,6 +112,7 @@ extension FleetError: FromJSON {
 extension FromSnapshot: FromJSON {
   init(json: JSON) throws {
     takenMs = try json["takenMs"].decoded()
+    isLater = try json["isLater"].decoded()
   }
 }
 

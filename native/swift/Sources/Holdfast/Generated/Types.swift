@@ -234,9 +234,12 @@ public struct FleetError: Sendable, Equatable {
 public struct FromSnapshot: Sendable, Equatable {
   /// When the fleet snapshot was taken, in milliseconds since 1970.
   public var takenMs: Int?
+  /// Whether the passcode was set after that time, and has come back since.
+  public var isLater: Bool?
 
-  public init(takenMs: Int? = nil) {
+  public init(takenMs: Int? = nil, isLater: Bool? = nil) {
     self.takenMs = takenMs
+    self.isLater = isLater
   }
 }
 

@@ -117,7 +117,10 @@ internal fun JsonElement.asFleetError() = FleetError(
     message = this["message"].asString(),
 )
 
-internal fun JsonElement.asFromSnapshot() = FromSnapshot(takenMs = this["takenMs"].orNull()?.asLong())
+internal fun JsonElement.asFromSnapshot() = FromSnapshot(
+    takenMs = this["takenMs"].orNull()?.asLong(),
+    isLater = this["isLater"].orNull()?.asBoolean(),
+)
 
 internal fun JsonElement.asGoneItem() = GoneItem(
     name = this["name"].asString(),

@@ -111,6 +111,8 @@ public data class FleetError(public val fleet: String, public val code: String, 
 public data class FromSnapshot(
     /** When the fleet snapshot was taken, in milliseconds since 1970. */
     public val takenMs: Long? = null,
+    /** Whether the passcode was set after that time, and has come back since. */
+    public val isLater: Boolean? = null,
 )
 
 /** A file that has vanished or shrunk. */
