@@ -1,5 +1,5 @@
 /** One fleet goes through each kind of disaster, with an account for each way in which two features can collide. */
-import { test } from 'vitest';
+import { expect, test } from 'vitest';
 import { play } from './play.ts';
 import type { Action, FleetStep, UserStep } from './stories.ts';
 
@@ -7,26 +7,33 @@ const on = (user: string, device: UserStep['device'], ...actions: Action[]): Use
   actions.map((action) => ({ user, device, action }));
 const fleet = (event: FleetStep['event'], site = 0): FleetStep => ({ event, site });
 
-test('accounts do what the model says', { timeout: 600_000 }, () =>
-  play(3, [
+test('accounts do what the model says', { timeout: 600_000 }, async () => {
+  const failures = await play(3, [
     fleet('readmission'),
+    ...on('later', 'phone', 'passcode'),
     ...on('deleted', 'tablet', 'passcode', 'code'),
     ...on('held', 'phone', 'passcode'),
     ...on('cut', 'phone', 'passcode'),
     fleet('snapshot'),
+    ...on('later', 'phone', 'passcode'),
     ...on('deleted', 'tablet', 'delete'),
     { user: 'cut', device: 'phone', action: 'passcode', cut: { messages: 0, afterVotes: true } },
     fleet('restore without a site', 2),
-    ...on('cut', 'phone', 'status', 'startOver'),
+    ...on('cut', 'phone', 'read', 'startOver'),
     ...on('held', 'phone', 'recover', 'rotate', 'delete'),
     fleet('four days'),
     fleet('four days'),
     ...on('held', 'phone', 'resume'),
-    ...on('deleted', 'tablet', 'status'),
+    ...on('deleted', 'tablet', 'read'),
     ...on('cut', 'phone', 'finishStartOver', 'delete with an old key'),
     fleet('return'),
     fleet('heal', 0),
     fleet('outage', 1),
-    ...on('held', 'new', 'status'),
-  ]),
-);
+    ...on('held', 'new', 'read'),
+    ...on('later', 'phone', 'startOver'),
+    fleet('readmission'),
+    fleet('eight days'),
+    ...on('later', 'phone', 'finishStartOver'),
+  ]);
+  expect(failures.map(({ report }) => report).join('\n\n')).toBe('');
+});

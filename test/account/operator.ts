@@ -1,51 +1,105 @@
 /** Does to real cores what docs/operate/disaster-recovery.md allows, one repair after the other. */
 import { expect, vi } from 'vitest';
 import { RESTORE_SLOTS, TokenLimits } from '../../src/node/core/counters/token-limits.ts';
-import { toHex } from '../../src/protocol/base/bytes.ts';
-import type { Proof } from '../../src/protocol/quorum/record.ts';
 import type { TestFleet } from '../node/fleet.ts';
-import type { Disaster } from '../node/snapshot/disaster.ts';
+import { Disaster, type Fate } from '../node/snapshot/disaster.ts';
 import { untilVoting } from '../node/snapshot/spared-fleet.ts';
-import { type Account, bringBack, passDays, readmit, repair, restore, takeSnapshot } from './model.ts';
+import type { Account } from './model/account.ts';
+import { DELAY_AFTER } from './model/calls.ts';
+import {
+  passDays,
+  readmit,
+  repair,
+  restore,
+  restoreBesideSurvivor,
+  returnNode,
+  succeed,
+  takeSnapshot,
+} from './model/disasters.ts';
+import { DELAY_MS, NEXT_LABELS, POLL, Service } from './service.ts';
 import type { FleetStep } from './stories.ts';
 
 const DAY_SECONDS = 86_400;
-const POLL = { timeout: 90_000, interval: 300 };
+const SPARES_PER_SITE = 3;
 
 /** What an event means for each account. */
-type Effect = (account: Account) => Account | Account[];
+export type Effect = (account: Account) => Account | Account[];
 
 export class Operator {
+  readonly service: Service;
   readonly #disaster: Disaster;
   readonly #nodes: TestFleet;
   readonly #oldDisks = new Map<number, () => void>();
-  #phase: 'first tokens' | 'one takeover' | 'snapshot' | 'restored' = 'first tokens';
+  /** Set between a snapshot and its restore. `takenOver` has used up the spare that opens it. */
+  #snapshot: { takenOver?: number } | undefined;
   #down: number | undefined;
   #absent: number | undefined;
-  #daysSinceRestore = 0;
+  /** The tokens that keep the time since the last restore. */
+  #clock: { sites: readonly number[]; days: number } = { sites: [], days: Infinity };
 
-  constructor(disaster: Disaster) {
+  private constructor(disaster: Disaster) {
     this.#disaster = disaster;
     this.#nodes = disaster.fleet.first;
+    this.service = new Service(disaster.fleet);
+  }
+
+  static async begin(size: number): Promise<Operator> {
+    const guessDelaysMs = [...Array(DELAY_AFTER - 1).fill(0), DELAY_MS];
+    const options = { guessDelaysMs, spares: NEXT_LABELS, timing: { catchUpIntervalMs: 500 } };
+    return new Operator(await Disaster.prepare(Array(size).fill('spare'), SPARES_PER_SITE, options));
   }
 
   /** Each event ends the outage before it. @returns undefined if it cannot happen now */
   async cause({ event, site }: FleetStep): Promise<Effect | undefined> {
+    if (!this.#isPossible(event, site % this.#nodes.size)) return undefined;
     if (this.#down !== undefined) await this.#nodes.start(this.#down);
     this.#down = undefined;
     await this.#settle();
-    if (this.#absent !== undefined && event !== 'four days' && event !== 'return') return undefined;
     const effect = await this.#begin(event, site % this.#nodes.size);
     await this.#settle();
     return effect;
   }
 
-  async #begin(event: FleetStep['event'], site: number): Promise<Effect | undefined> {
+  async retire(): Promise<void> {
+    if (this.service.next === undefined) return;
+    for (const site of this.#disaster.running) await this.#nodes.stop(site);
+    this.service.retireFirst();
+  }
+
+  async stop(): Promise<void> {
+    for (const nodes of this.service.fleets)
+      for (let site = 0; site < nodes.size; site += 1) if (nodes.isUp(site)) await nodes.stop(site);
+  }
+
+  remove(): Promise<void> {
+    return this.#nodes.close();
+  }
+
+  #isPossible(event: FleetStep['event'], site: number): boolean {
+    const { incarnations } = this.#disaster;
+    if (event.endsWith('days')) return true;
+    if (event === 'return') return this.#absent !== undefined;
+    if (this.#absent !== undefined)
+      return event === 'outage' && this.#nodes.size > 3 && site !== this.#absent;
+    if (event.startsWith('restore')) return this.#snapshot !== undefined;
+    if (event === 'snapshot')
+      return this.service.next === undefined && Math.max(...incarnations) < SPARES_PER_SITE;
+    if (event === 'new fleet') return this.service.next === undefined && this.#snapshot === undefined;
+    // One spare stays for a restore.
+    if (event === 'takeover')
+      return incarnations[site]! < SPARES_PER_SITE - 1 && this.#snapshot?.takenOver === undefined;
+    // Its number is only in the tokens. If they all die before the next snapshot, nobody knows it.
+    if (event === 'readmission') return this.#snapshot === undefined && this.service.next === undefined;
+    return true;
+  }
+
+  async #begin(event: FleetStep['event'], site: number): Promise<Effect> {
     const nodes = this.#nodes;
     switch (event) {
       case 'four days':
-        await this.#pass(4);
-        return (account) => passDays(account, 4);
+        return this.#pass(4);
+      case 'eight days':
+        return this.#pass(8);
       case 'outage':
         this.#down = site;
         await nodes.stop(site);
@@ -61,51 +115,63 @@ export class Operator {
         await nodes.start(site);
         return repair;
       case 'takeover':
-        return this.#phase === 'first tokens' ? this.#takeOver(site) : undefined;
+        return this.#takeOver(site);
       case 'readmission':
         return this.#readmit();
       case 'snapshot':
         await this.#takeSnapshot();
+        this.#snapshot = {};
         return takeSnapshot;
       case 'restore':
+        return this.#restore(site, 'spare');
       case 'restore without a site':
-        return this.#restore(event === 'restore' ? undefined : site);
+        return this.#restore(site, 'absent');
+      case 'restore beside a survivor':
+        return this.#restore(site, 'survivor');
       case 'return':
-        if (this.#absent === undefined) return undefined;
-        await nodes.start(this.#absent);
-        this.#absent = undefined;
-        await this.#endReadmission();
-        return (account) => bringBack(repair(account));
+        await this.#return(this.#absent!, site % 2 === 1);
+        return returnNode;
+      case 'new fleet': {
+        // The manual has the operator wait until the hold of a restore is over.
+        const pass = await this.#pass(8);
+        await this.service.beginNext();
+        return (account) => succeed(pass(account));
+      }
     }
   }
 
   /** Restored tokens save the time only now and then, and would lose these days in a restart. */
-  async #pass(days: number): Promise<void> {
-    this.#nodes.laterMs += 1000 * DAY_SECONDS * days;
-    if (this.#phase !== 'restored') return;
-    this.#daysSinceRestore += days;
-    for (const site of this.#disaster.sites('spare')) {
+  async #pass(days: number): Promise<(account: Account) => Account> {
+    this.service.pass(1000 * DAY_SECONDS * days);
+    this.#clock.days += days;
+    for (const site of this.#clock.sites) {
       const savedSeconds = async () =>
         (await this.#nodes.token(site).counters.read(RESTORE_SLOTS.clock)).tried;
-      await vi.waitUntil(async () => (await savedSeconds()) >= DAY_SECONDS * this.#daysSinceRestore, POLL);
+      await vi.waitUntil(async () => (await savedSeconds()) >= DAY_SECONDS * this.#clock.days, POLL);
     }
+    return (account) => passDays(account, days);
   }
 
   async #takeOver(site: number): Promise<Effect> {
-    const { fleet } = this.#disaster;
-    this.#phase = 'one takeover';
+    if (this.#snapshot) this.#snapshot.takenOver = site;
+    else await this.#takeSnapshot();
     this.#oldDisks.delete(site);
+    this.#clock.sites = this.#clock.sites.filter((other) => other !== site);
     await this.#disaster.startSpare(site);
     await untilVoting(this.#nodes, [site]);
-    await fleet.addSpare(site);
-    fleet.announceSpares();
-    fleet.copying.add(site);
+    await this.#addSpares([site]);
     return repair;
   }
 
-  /** As by hand, so that only the tokens know its number. If they all die before the next snapshot, nobody does. */
-  async #readmit(): Promise<Effect | undefined> {
-    if (this.#phase === 'snapshot') return undefined;
+  async #addSpares(sites: readonly number[]): Promise<void> {
+    const { fleet, incarnations } = this.#disaster;
+    for (const site of sites) if (incarnations[site]! < SPARES_PER_SITE) await fleet.addSpare(site);
+    fleet.announceSpares();
+    for (const site of incarnations.keys()) fleet.copying.add(site);
+  }
+
+  /** As by hand, so that only the tokens know its number. */
+  async #readmit(): Promise<Effect> {
     const { running } = this.#disaster;
     const recordedAt = (site: number): number => this.#nodes.token(site).counters.readmitted;
     const number = Math.max(1, ...running.map(recordedAt)) + 1;
@@ -120,25 +186,44 @@ export class Operator {
     this.#nodes.readmit(undefined);
   }
 
+  /** It has no warning once each spare has a copy of all its shares. */
   async #takeSnapshot(): Promise<void> {
     const { fleet, running } = this.#disaster;
-    this.#phase = 'snapshot';
     await vi.waitFor(async () => expect((await fleet.take(running)).warnings).toEqual([]), {
       ...POLL,
       interval: 2000,
     });
   }
 
-  async #restore(absent: number | undefined): Promise<Effect> {
+  /** @param wanted the fate of that site. All others die. */
+  async #restore(given: number, wanted: Fate): Promise<Effect> {
     const disaster = this.#disaster;
-    this.#phase = 'restored';
-    this.#absent = absent;
+    const { takenOver } = this.#snapshot!;
+    const site = takenOver ?? given;
+    const fate = takenOver !== undefined && wanted === 'spare' ? 'absent' : wanted;
+    this.#snapshot = undefined;
+    this.#absent = fate === 'absent' ? site : undefined;
     this.#oldDisks.clear();
-    disaster.fates = disaster.fates.map((_, site) => (site === absent ? 'absent' : 'spare'));
+    disaster.fates = disaster.fates.map((_, other) => (other === site ? fate : 'spare'));
     await disaster.restoreAtOnce();
     await disaster.letPass(0);
-    if (absent === undefined) await this.#endReadmission();
-    return restore;
+    this.#clock = { sites: disaster.sites('spare'), days: 0 };
+    if (fate !== 'absent') await this.#endReadmission();
+    await this.#addSpares(disaster.sites('spare'));
+    return fate === 'survivor' ? restoreBesideSurvivor : restore;
+  }
+
+  /** @param hasOldEntry then only the others' hellos tell the node of the restore */
+  async #return(site: number, hasOldEntry: boolean): Promise<void> {
+    const { withOldEntry } = this.#disaster;
+    if (hasOldEntry) {
+      withOldEntry.add(site);
+      this.#nodes.readmit(undefined);
+    }
+    await this.#nodes.start(site);
+    this.#absent = undefined;
+    await this.#endReadmission();
+    withOldEntry.clear();
   }
 
   /** Waits until all nodes that run vote, have applied their readmission, and hold the same records. */
@@ -146,22 +231,14 @@ export class Operator {
     const nodes = this.#nodes;
     const { running } = this.#disaster;
     await untilVoting(nodes, running);
-    const recordsAt = async (site: number): Promise<string[]> => {
+    for (const site of running) {
       const { counters } = nodes.token(site);
       const limits = new TokenLimits(nodes.fleet, counters);
-      await limits.load();
-      expect(limits.appliedReadmission).toBe(counters.readmitted);
-      const { changes } = await nodes.store(site).changesAfter(0, 1000);
-      return changes.flatMap(({ proof }) => statementsIn(proof)).sort();
-    };
-    await vi.waitFor(async () => {
-      const [first, ...others] = await Promise.all(running.map(recordsAt));
-      for (const other of others) expect(other).toEqual(first);
-    }, POLL);
+      await vi.waitFor(async () => {
+        await limits.load();
+        expect(limits.appliedReadmission).toBe(counters.readmitted);
+      }, POLL);
+    }
+    await this.service.untilAgreed();
   }
 }
-
-const statementsIn = ({ activeRegistration, confirmation }: Proof): string[] =>
-  [activeRegistration?.activation, confirmation?.confirm].flatMap((signed) =>
-    signed ? toHex(signed.bytes) : [],
-  );

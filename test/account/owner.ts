@@ -1,257 +1,242 @@
 /** One person with the real SDK on several devices, and the states that the model allows for their account. */
-import { createHash } from 'node:crypto';
-import { expect } from 'vitest';
-import { HoldfastError, ownerOf, type Vault } from '../../src/client/index.ts';
-import { secretOf } from '../../src/client/vault/account/account.ts';
-import { equalBytes } from '../../src/protocol/base/bytes.ts';
-import { generateRecoveryCode } from '../../src/protocol/exports/client.ts';
-import { SoftwareAuthenticator } from '../client/authenticator.ts';
-import { PASSKEY } from '../client/vault-cases.ts';
+import type { TextStorage } from '../../src/client/index.ts';
 import { type Device, newDevice } from '../node/snapshot/devices.ts';
-import type { SparedFleet } from '../node/snapshot/spared-fleet.ts';
-import {
-  type Account,
-  bringBack,
-  type Call,
-  complete,
-  cutShort,
-  EMPTY,
-  type Item,
-  isAnnounced,
-  keysIn,
-  type Outcome,
-  PARTS,
-  type Part,
-} from './model.ts';
-import type { Action, UserStep } from './stories.ts';
+import { App, type View } from './app.ts';
+import { type Account, EMPTY, GUESSES, type Item, keysIn, PARTS, type Part } from './model/account.ts';
+import { type Call, complete, cutShort, type Outcome } from './model/calls.ts';
+import { bringBack, noticesOf, repair } from './model/disasters.ts';
+import type { Effect } from './operator.ts';
+import { DELAY_MS, type Service } from './service.ts';
+import type { Action, Cut, UserStep } from './stories.ts';
 
-const bytesOf = (id: number): Buffer => createHash('sha256').update(`${id}`).digest();
-const keyOf = (id: number): string => bytesOf(id).toString('hex');
-const passcodeOf = (id: number): string => `${48_205_913 + 1_370_269 * id}`;
-const codeOf = (id: number): string =>
-  generateRecoveryCode((length) => bytesOf(id).subarray(0, length)).reveal();
+/** A call that waits goes on only on the device that began it. */
+const DEVICES: Partial<Record<Action, string>> = {
+  startOver: 'next phone',
+  finishStartOver: 'next phone',
+  replaceByLogin: 'laptop',
+  deleteByLogin: 'browser',
+  recoverWithContacts: 'borrowed phone',
+};
 
-/** The manual says to repeat these after an error. The two calls together count as one. */
-const REPEATED: readonly Call['name'][] = [
-  'rotate',
-  'startOver',
-  'finishStartOver',
-  'cancel',
-  'resume',
-  'recover',
-];
+/** The manual says that only a repetition tells what has become of these. The two calls together count as one. */
+const REPEATED: readonly Call['name'][] = ['startOver', 'finishStartOver', 'resume', 'recover', 'move'];
 
 export class Owner {
   /** More than one while no call has told them apart. */
   #possible: readonly Account[] = [EMPTY];
-  readonly #fleet: SparedFleet;
+  readonly #service: Service;
   readonly #name: string;
-  readonly #devices = new Map<string, Device>();
-  #lastId = 1;
+  readonly #app = new App();
+  readonly #storages = new Map<string, TextStorage>();
   /** An app keeps its key while the account has none. */
   #key = 1;
   #oldKey = 0;
+  /** What `replaceByLogin` asks for, until that is done. */
+  #replacement: Item | undefined;
 
-  constructor(fleet: SparedFleet, name: string) {
-    this.#fleet = fleet;
+  constructor(service: Service, name: string) {
+    this.#service = service;
     this.#name = name;
   }
 
   /** @returns the result, or undefined if the model does not describe this call in this state */
-  async act({ action, cut, device: wanted }: UserStep): Promise<string | undefined> {
-    const role = /startOver/i.test(action) ? 'next phone' : wanted;
-    const device = this.#devices.get(role) ?? (await this.#newDevice());
-    if (role !== 'new') this.#devices.set(role, device);
+  async act({ action, cut, device: wanted }: Omit<UserStep, 'user'>): Promise<string | undefined> {
+    if (action === 'lock') return this.#lock(wanted);
+    if (this.#callFor(action) === undefined) return undefined;
+    const role = DEVICES[action] ?? wanted;
+    const device = await this.#connect(role);
     if (role !== 'new' && this.#possible.some(({ undone }) => undone.length > 0)) {
       await device.vault.status();
-      this.#possible = this.#possible.flatMap((account) => bringBack(account, role));
+      this.#allow(this.#possible.flatMap((account) => bringBack(account, role)));
       await this.check();
     }
+    this.#app.lastId += 1;
     const call = this.#callFor(action);
-    if (call === undefined) return undefined;
-
+    if (call === undefined) return 'read';
     // The reply to a wrong guess can be lost after it was counted, so that a repetition is another guess.
-    const { result: first, isCut } = await this.#perform(
-      device,
-      call,
-      action === 'mistype' ? undefined : cut,
-    );
-    const isRepeated = isCut && REPEATED.includes(call.name);
-    const result = isRepeated ? (await this.#perform(device, call)).result : first;
-    const outcomes = this.#possible.flatMap((account): Outcome[] =>
-      isCut && !isRepeated && result !== 'done'
-        ? cutShort(account, role, call).map((next) => [result, next])
-        : complete(account, role, call),
-    );
-    expect(outcomes.map(([allowed]) => allowed)).toContain(result);
-    this.#possible = outcomes.filter(([allowed]) => allowed === result).map(([, next]) => next);
+    const result = await this.#call(device, role, call, action === 'mistype' ? undefined : cut);
+    if (call.name === 'replaceByLogin' && result !== 'waiting') this.#replacement = undefined;
     return result;
   }
 
   /** It looks only if the outcome is open, because a node that has read an account may treat it differently. */
-  async undergo(effect: (account: Account) => Account | Account[]): Promise<void> {
+  async undergo(effect: Effect): Promise<void> {
     const { length } = this.#possible;
-    this.#possible = this.#possible.flatMap((account) => effect(account));
+    this.#allow(this.#possible.flatMap((account) => effect(account)));
     if (this.#possible.length > length) await this.check();
+  }
+
+  /** Before a fleet retires. A move leaves what belongs to another key, so that is given up first. */
+  async moveForGood(): Promise<void> {
+    if (this.#service.next === undefined) return;
+    const { items } = this.#possible[0]!;
+    const isWhole = items.passcode !== undefined && keysIn(items).length === 1;
+    await this.act({ device: 'new', action: isWhole ? 'move' : 'delete' });
   }
 
   /** Looks at the account from a new device, which can bring nothing back. It uses no guess. */
   async check(): Promise<void> {
-    const { vault } = await this.#newDevice();
-    const { methods, guesses, waiting } = await vault.account.overview();
-    const keys = PARTS.map((part) => {
-      const found = methods.find(({ method }) => method.kind === (part === 'code' ? 'recovery-code' : part));
-      return (
-        found &&
-        this.#findKey((key) => equalBytes(ownerOf(secretOf(key)).publicKey, found.registration.core.ownerKey))
+    const { vault } = await this.#connect('new');
+    const candidates = (part: Part) => new Set(this.#possible.flatMap(({ items }) => items[part]?.id ?? []));
+    const { view, notice, listed } = await this.#app.view(vault, candidates);
+    this.#narrow('the account', JSON.stringify(view), (account) => [JSON.stringify(viewOf(account))]);
+    this.#narrow('the notice', notice, (account) => noticesOf(account));
+    this.#narrow('whether all announcements are listed', true, ({ announced }) => [
+      announced.every(({ part, isDoubtful }) => isDoubtful || listed.includes(part)),
+    ]);
+  }
+
+  async #call(device: Device, role: string, call: Call, cut: Cut | undefined): Promise<string> {
+    const first = await this.#perform(device, call, cut);
+    const isFailure = first.isCut && !/^(done|key)/.test(first.result);
+    const before = this.#possible;
+    if (isFailure && !REPEATED.includes(call.name)) {
+      this.#allow(before.flatMap((account) => cutShort(account, role, call)));
+      if (!cut?.isRepeated) return 'cut';
+      await this.check();
+      // A repetition finishes the call, as if there had been only one.
+      this.#allow(before.map((account) => (DEVICES[call.name as Action] ? repair(account) : account)));
+    }
+    let { result } = isFailure ? await this.#perform(device, call) : first;
+    // The manual says to ask again if the owner has cancelled.
+    if (result === 'cancelled') ({ result } = await this.#perform(device, call));
+    this.#accept(result, (account) => complete(account, role, call));
+    if (result !== 'delayed') return isFailure ? `cut, then ${result}` : result;
+    this.#service.pass(DELAY_MS);
+    ({ result } = await this.#perform(device, call));
+    this.#accept(result, (account) => complete(account, role, call).filter(([one]) => one !== 'delayed'));
+    return `delayed, then ${result}`;
+  }
+
+  async #lock(device: UserStep['device']): Promise<string> {
+    for (let guess = 0; guess < GUESSES; guess += 1)
+      if (!(await this.act({ device, action: 'mistype' }))?.endsWith('wrong')) break;
+    return 'done';
+  }
+
+  #accept(result: string, outcomesOf: (account: Account) => readonly Outcome[]): void {
+    const outcomes = this.#possible.flatMap(outcomesOf);
+    const left = outcomes.filter(([allowed]) => allowed === result);
+    if (left.length === 0)
+      this.#differ(
+        `the result ${this.#app.lastError}`,
+        result,
+        outcomes.map(([allowed]) => allowed),
       );
-    });
-    const secretsKey = keys[PARTS.indexOf('secrets')];
-    const secret = secretsKey && (await vault.secrets(keyOf(secretsKey))).get('seed')?.[0];
-    const ids = {
-      passcode: await this.#findPasscode(vault, keys[0]),
-      code: await this.#findCode(vault),
-      secret,
-    };
-    const seen = JSON.stringify({ keys, ...ids, guessesLeft: guesses?.guessesLeft });
-    expect([...new Set(this.#possible.map(describe))], `the account of ${this.#name}`).toContain(seen);
-    const left = this.#possible.filter((account) => describe(account) === seen);
-    this.#possible = [...new Map(left.map((account) => [JSON.stringify(account), account])).values()];
-    if (left.every((account) => isAnnounced(account) && !account.startOver?.isDoubtful))
-      expect(waiting).not.toEqual([]);
+    this.#allow(left.map(([, next]) => next));
   }
 
-  #newDevice(): Promise<Device> {
-    return newDevice(this.#fleet, this.#name, this.#lastId % this.#fleet.first.size);
+  #narrow<T>(what: string, seen: T, allowedFor: (account: Account) => readonly T[]): void {
+    const left = this.#possible.filter((account) => allowedFor(account).includes(seen));
+    if (left.length === 0) this.#differ(what, seen, this.#possible.flatMap(allowedFor));
+    this.#possible = left;
   }
 
-  #idsOf(part: Part): Set<number> {
-    return new Set(this.#possible.flatMap(({ items }) => items[part]?.id ?? []));
+  #differ(what: string, seen: unknown, allowed: readonly unknown[]): never {
+    throw new Error(`${what} is\n  ${seen}\nand the model allows\n  ${[...new Set(allowed)].join('\n  ')}`);
   }
 
-  #findKey(matches: (key: string) => boolean): number {
-    return [this.#key, ...Array(this.#lastId + 1).keys()].find((id) => matches(keyOf(id))) ?? -1;
+  #allow(accounts: readonly Account[]): void {
+    this.#possible = [...new Map(accounts.map((account) => [JSON.stringify(account), account])).values()];
   }
 
-  async #findPasscode(vault: Vault, key: number | undefined): Promise<number | undefined> {
-    for (const id of this.#idsOf('passcode'))
-      if (key && (await vault.checkPasscode(passcodeOf(id), keyOf(key)))) return id;
-    return undefined;
+  /** Each step starts the app again. */
+  async #connect(role: string): Promise<Device> {
+    const site = this.#app.lastId % this.#service.first.size;
+    const device = await newDevice(this.#service, this.#name, site, this.#storages.get(role));
+    if (role !== 'new') this.#storages.set(role, device.storage);
+    return device;
   }
 
-  async #findCode(vault: Vault): Promise<number | undefined> {
-    for (const id of this.#idsOf('code'))
-      if ((await vault.recoverWithCode(codeOf(id))).kind === 'opened') return id;
-    return undefined;
-  }
-
-  #callFor(action: Action): Call | undefined {
-    const { items } = this.#possible[0]!;
+  #callFor(action: Exclude<Action, 'lock'>): Call | undefined {
+    const { items, mustMove } = this.#possible[0]!;
     const [key = this.#key, ...otherKeys] = keysIn(items);
     if (key !== this.#key) this.#oldKey = this.#key;
     this.#key = key;
-    this.#lastId += 1;
-    const id = this.#lastId;
-    if (action === 'recover' || action === 'mistype')
-      return { name: 'recover', id: (action === 'recover' && items.passcode?.id) || id };
-    if (action === 'recoverWithCode') return { name: action, id: items.code?.id ?? id };
-    if (action === 'status') return { name: action };
-    if (action === 'delete with an old key') return { name: 'delete', key: this.#oldKey };
-    // A rotation that has come back in part leaves two keys. test/client/rotation goes on from there.
-    if (otherKeys.length > 0 || (action === 'passkey' && items.passkey)) return undefined;
-    if (action === 'resume' || action === 'startOver') return { name: action };
-    if (action === 'delete' || action === 'cancel')
-      return action === 'cancel' && !items.passcode ? undefined : { name: action, key };
-    if (action === 'rotate' || action === 'finishStartOver')
-      return { name: action, key, item: { id, key: id } };
-    return { name: 'set', part: action, item: { id, key } };
+    const id = this.#app.lastId;
+    const fresh = { id, key: id };
+    switch (action) {
+      case 'recover':
+        return { name: action, id: items.passcode?.id ?? id };
+      case 'mistype':
+        return { name: 'recover', id };
+      case 'recoverWithCode':
+        return { name: action, id: items.code?.id ?? id };
+      case 'recoverWithContacts':
+        return { name: action, id: items.contacts?.id ?? id };
+      case 'recoverWithPasskey':
+      case 'resume':
+        return { name: action };
+      case 'read':
+      case 'checkKey':
+      case 'delete':
+        return { name: action, key };
+      case 'delete with an old key':
+        return { name: 'delete', key: this.#oldKey };
+      case 'cancel':
+        return keysIn(items).length > 0 ? { name: action, key } : undefined;
+      case 'rotate':
+      case 'replace':
+        return items.passcode && { name: action, key, item: fresh };
+      case 'replaceByLogin':
+        this.#replacement ??= { id: id + 1, key: id + 1 };
+        return { name: action, item: this.#replacement };
+      case 'remove secret':
+        return { name: 'set', part: 'secrets', item: { id: -id, key } };
+      case 'remove code':
+      case 'remove passkey':
+      case 'remove contacts': {
+        const part = action.replace('remove ', '') as Part;
+        return items[part]?.key === key && items.passcode ? { name: 'remove', part, key } : undefined;
+      }
+      case 'passkey':
+        return items.passkey ? undefined : { name: 'set', part: action, item: { id, key } };
+      case 'passcode':
+      case 'code':
+      case 'contacts':
+      case 'secrets':
+        return { name: 'set', part: action, item: { id, key } };
+    }
+    // With several keys these wait once for each key, or leave a part behind. test/client has those stories.
+    if (otherKeys.length > 0) return undefined;
+    if (action === 'move') return mustMove && items.passcode ? { name: action, key } : undefined;
+    return action === 'finishStartOver' ? { name: action, item: fresh } : { name: action };
   }
 
-  async #perform({ vault, network }: Device, call: Call, cut?: UserStep['cut']) {
+  async #perform({ vault, network }: Device, call: Call, cut?: Cut) {
     const arm = ({ messages }: { messages: number }): void => {
       Object.assign(network, {
         requestsLeft: Math.ceil(messages / 2),
         losesReply: messages % 2 === 1,
+        isStuck: cut?.isStuck && !call.name.startsWith('recover'),
         tamper: undefined,
       });
     };
     if (cut?.afterVotes === false) arm(cut);
     else if (cut)
       network.tamper = (answer) => {
-        if (answer.said.some(({ signed }) => Buffer.from(signed.bytes).includes('register-vote'))) arm(cut);
+        if (answer.said.some(({ signed }) => Buffer.from(signed.bytes).includes('-vote'))) arm(cut);
         return answer;
       };
-    const result = await this.#send(vault, call).catch(resultOf);
+    const result = await this.#app.perform(vault, call);
     const isCut = network.requestsLeft <= 0;
     arm({ messages: Infinity });
+    if (isCut) await this.#service.untilAgreed();
     return { result, isCut };
   }
-
-  async #send(vault: Vault, call: Call): Promise<string> {
-    if (call.name !== 'recover' && call.name !== 'recoverWithCode')
-      return change(vault, call).then(() => 'done');
-    // As an app does, which so hears what became of a call that was cut.
-    await vault.status();
-    const got = await (call.name === 'recover'
-      ? vault.recover(passcodeOf(call.id))
-      : vault.recoverWithCode(codeOf(call.id)));
-    if (got.kind === 'opened') return `key ${this.#findKey((key) => key === got.key)}`;
-    return got.kind === 'last-guess' ? 'locked' : got.kind;
-  }
 }
 
-function describe({ items, guessesLeft }: Account): string {
-  return JSON.stringify({
+function viewOf({ items, guesses }: Account): View {
+  const { passcode, code, contacts, secrets } = items;
+  return {
     keys: PARTS.map((part) => items[part]?.key),
-    passcode: items.passcode?.id,
-    code: items.code?.id,
-    secret: items.secrets?.id,
-    guessesLeft: items.passcode && guessesLeft,
-  });
-}
-
-function change(vault: Vault, call: Call): Promise<unknown> {
-  switch (call.name) {
-    case 'set':
-      return set(vault, call.part, call.item);
-    case 'rotate':
-      return vault.rotate(keyOf(call.key), passcodeOf(call.item.id), { newKey: keyOf(call.item.key) });
-    case 'finishStartOver':
-      return vault.finishStartOver(passcodeOf(call.item.id), keyOf(call.item.key));
-    case 'delete':
-    case 'cancel':
-      return vault[call.name](keyOf(call.key));
-    case 'resume':
-      return vault.account.resume();
-    case 'startOver':
-      return vault.startOver();
-    default:
-      return vault.status();
-  }
-}
-
-function set(vault: Vault, part: Part, { id, key: keyId }: Item): Promise<unknown> {
-  const key = keyOf(keyId);
-  switch (part) {
-    case 'passcode':
-      return vault.store(passcodeOf(id), key);
-    case 'code':
-      return vault.addRecoveryCode(key, { code: codeOf(id) });
-    case 'passkey':
-      return vault.addPasskey(key, {
-        ...PASSKEY,
-        authenticators: new SoftwareAuthenticator(),
-        evenAsOnlyMethod: true,
-      });
-    case 'contacts':
-      return vault.addContact(key, 'Carol', { show: () => undefined });
-    case 'secrets':
-      return vault.setSecret(key, 'seed', Uint8Array.of(id), { replace: true });
-  }
-}
-
-function resultOf(error: unknown): string {
-  if (!(error instanceof HoldfastError) || error.code === 'alarm') throw error;
-  if (error.code === 'cooling-off') return error.evidence['onHold'] ? 'on hold' : 'waiting';
-  return error.code === 'cancelled' ? 'not-allowed' : error.code;
+    ids: {
+      passcode: passcode?.id,
+      code: code?.id,
+      contacts: contacts?.id,
+      secrets: secrets && secrets.id > 0 ? secrets.id : undefined,
+    },
+    earlierKeys: passcode && (passcode.earlierKeys ?? []),
+    guessesLeft: passcode && guesses.left,
+  };
 }

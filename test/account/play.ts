@@ -1,38 +1,93 @@
 /** Holds the product against the model for one story, on a fleet of its own. */
 import '../client/fast-signatures.ts';
+import fc from 'fast-check';
 import { Module } from '../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { SOFTHSM } from '../hsm/pkcs11/softhsm.ts';
-import { Disaster } from '../node/snapshot/disaster.ts';
 import { Operator } from './operator.ts';
 import { Owner } from './owner.ts';
 import type { Step } from './stories.ts';
 
-export async function play(size: number, steps: readonly Step[]): Promise<void> {
-  const disaster = await Disaster.prepare(Array(size).fill('spare'), 2);
-  const operator = new Operator(disaster);
+/** An account that did not do what the model says. */
+export interface Failure {
+  /** The steps of this person and of the operator, up to the difference. */
+  readonly steps: readonly Step[];
+  readonly report: string;
+}
+
+/** Accounts are independent, so the others go on after a failure. */
+export async function play(size: number, steps: readonly Step[]): Promise<readonly Failure[]> {
+  const operator = await Operator.begin(size);
   const names = new Set(steps.flatMap((step) => ('user' in step ? step.user : [])));
-  const owners = new Map([...names].map((name) => [name, new Owner(disaster.fleet, name)]));
-  const log: string[] = [];
+  const owners = new Map([...names].map((name) => [name, new Owner(operator.service, name)]));
+  const log: { readonly step: Step; result: string }[] = [];
+  const failures: Failure[] = [];
+
+  const fail = (name: string | undefined, error: unknown): void => {
+    const own = log.filter(
+      ({ step, result }) =>
+        result !== 'skipped' && (!('user' in step) || name === undefined || step.user === name),
+    );
+    const lines = own.map(({ step, result }) => `  ${JSON.stringify(step)}, // ${result}`);
+    const cause = error instanceof Error ? `${error.message}\n${error.cause ?? ''}` : error;
+    failures.push({
+      steps: own.map(({ step }) => step),
+      report: `${size} nodes:\n${lines.join('\n')}\n${cause}`,
+    });
+  };
+  const forOwners = async (
+    chosen: Iterable<string>,
+    work: (owner: Owner) => Promise<unknown>,
+  ): Promise<void> => {
+    for (const name of [...chosen].filter((one) => owners.has(one)))
+      await work(owners.get(name)!).catch((error: unknown) => {
+        owners.delete(name);
+        fail(name, error);
+      });
+  };
+
   try {
     for (const step of steps) {
-      log.push(`\n${JSON.stringify(Object.values(step))}`);
+      const entry = { step, result: '' };
+      log.push(entry);
       if ('user' in step) {
-        const owner = owners.get(step.user)!;
-        log.push((await owner.act(step)) ?? 'skipped');
-        await owner.check();
+        await forOwners([step.user], async (owner) => {
+          entry.result = (await owner.act(step)) ?? 'skipped';
+          if (entry.result !== 'skipped') await owner.check();
+        });
         continue;
       }
       const effect = await operator.cause(step);
-      if (effect === undefined) log.push('skipped');
-      else for (const owner of owners.values()) await owner.undergo(effect);
+      if (effect === undefined) entry.result = 'skipped';
+      else await forOwners(names, (owner) => owner.undergo(effect));
     }
-    for (const [user, owner] of owners) await owner.act({ user, device: 'new', action: 'recover' });
-  } catch (cause) {
-    throw new Error(`the product and the model differ after:${log.join(' ')}`, { cause });
+    await forOwners(names, (owner) => owner.moveForGood());
+    await operator.retire();
+    await forOwners(names, (owner) => owner.check());
+    await forOwners(names, (owner) => owner.act({ device: 'new', action: 'recover' }));
+  } catch (error) {
+    fail(undefined, error);
   } finally {
-    for (const site of disaster.running) await disaster.fleet.first.stop(site);
+    await operator.stop();
     // SoftHSM reads the next fleet's configuration only when it starts.
     new Module(SOFTHSM).finalize();
-    await disaster.fleet.first.close();
+    await operator.remove();
   }
+  return failures;
+}
+
+/** Leaves out steps while the story still fails. Each try needs a new fleet, so this has a time limit. */
+export async function shrink(size: number, failure: Failure, limitMs: number): Promise<Failure> {
+  let smallest = failure;
+  const steps = fc.array(fc.constantFrom(...failure.steps), { maxLength: failure.steps.length });
+  const passes = async (fewer: readonly Step[]): Promise<boolean> => {
+    const [found] = await play(size, fewer);
+    if (found !== undefined && found.steps.length <= smallest.steps.length) smallest = found;
+    return found === undefined;
+  };
+  await fc.check(fc.asyncProperty(fc.noBias(steps), passes), {
+    examples: [[[...failure.steps]]],
+    numRuns: 1,
+    skipAllAfterTimeLimit: limitMs,
+  });
+  return smallest;
 }

@@ -1,70 +1,147 @@
 /** Generates what people and operators do. Any list of steps is a story, so that failures shrink. */
 import fc from 'fast-check';
-import { PARTS } from './model.ts';
+import { PARTS } from './model/account.ts';
 
-const ACTIONS = [
+const WITH_KEY = [
   ...PARTS,
+  'remove code',
+  'remove passkey',
+  'remove contacts',
+  'remove secret',
   'rotate',
+  'replace',
   'delete',
   'delete with an old key',
-  'recover',
-  'mistype',
-  'recoverWithCode',
-  'status',
-  'resume',
+  'cancel',
+  'move',
+] as const;
+const WITH_WAIT = [
   'startOver',
   'finishStartOver',
-  'cancel',
+  'replaceByLogin',
+  'deleteByLogin',
+  'recoverWithContacts',
 ] as const;
-export type Action = (typeof ACTIONS)[number];
+const OTHERS = [
+  'recover',
+  'mistype',
+  'lock',
+  'recoverWithCode',
+  'recoverWithPasskey',
+  'checkKey',
+  'read',
+  'resume',
+] as const;
+export type Action = (typeof WITH_KEY | typeof WITH_WAIT | typeof OTHERS)[number];
 
-const EVENTS = [
-  'four days',
-  'outage',
-  'heal',
-  'copy disk',
-  'old disk',
-  'takeover',
-  'readmission',
-  'return',
-] as const;
+const REPAIRS = ['outage', 'heal', 'copy disk', 'old disk', 'takeover', 'readmission', 'return'] as const;
+const RESTORES = ['restore', 'restore without a site', 'restore beside a survivor'] as const;
+
+export interface Cut {
+  /** So many messages arrive, requests and replies in turn. */
+  readonly messages: number;
+  /** They count from the first votes. */
+  readonly afterVotes: boolean;
+  /** The node that gets the last request cannot pass it on. */
+  readonly isStuck?: boolean;
+  /** The app makes the same call again at once. */
+  readonly isRepeated?: boolean;
+}
 
 export interface UserStep {
   readonly user: string;
-  readonly device: 'phone' | 'tablet' | 'new';
+  readonly device: 'phone' | 'tablet' | 'next phone' | 'new';
   readonly action: Action;
-  /** So many messages arrive, requests and replies in turn. They count from the first votes if `afterVotes`. */
-  readonly cut?: { readonly messages: number; readonly afterVotes: boolean } | undefined;
+  readonly cut?: Cut | undefined;
 }
 
 export interface FleetStep {
-  readonly event: (typeof EVENTS)[number] | 'snapshot' | 'restore' | 'restore without a site';
+  readonly event:
+    | (typeof REPAIRS | typeof RESTORES)[number]
+    | 'four days'
+    | 'eight days'
+    | 'snapshot'
+    | 'new fleet';
   readonly site: number;
 }
 
 export type Step = UserStep | FleetStep;
 
-const cut = fc.oneof(
-  fc.record({ messages: fc.nat(40), afterVotes: fc.constant(false) }),
-  fc.record({ messages: fc.nat(5), afterVotes: fc.constant(true) }),
+const afterwards = { isStuck: fc.constantFrom(false, false, true), isRepeated: fc.boolean() };
+const cut: fc.Arbitrary<Cut> = fc.oneof(
+  fc.record({ messages: fc.nat(40), afterVotes: fc.constant(false), ...afterwards }),
+  fc.record({
+    messages: fc.constantFrom(0, 0, 1, 1, 2, 3, 4, 5, 7),
+    afterVotes: fc.constant(true),
+    ...afterwards,
+  }),
 );
-const userStep: fc.Arbitrary<UserStep> = fc.record({
-  user: fc.constantFrom('ada', 'bob'),
-  device: fc.constantFrom('phone', 'tablet', 'new'),
-  action: fc.constantFrom<Action>('passcode', 'passcode', 'recover', ...ACTIONS),
-  cut: fc.option(cut, { nil: undefined, freq: 2 }),
-});
+
 const fleetStep = (...events: FleetStep['event'][]): fc.Arbitrary<FleetStep> =>
   fc.record({ event: fc.constantFrom(...events), site: fc.nat(4) });
 
-const steps = fc.array(
-  fc.oneof(
-    { weight: 3, arbitrary: userStep },
-    { weight: 1, arbitrary: fleetStep('four days', 'four days', ...EVENTS) },
-  ),
-  { maxLength: 30, size: 'max' },
-);
+/**
+ * Each person keeps to a few actions, so that those meet each other often (swarm testing). Accounts are cheap and
+ * fleets are dear, so several people live through one story.
+ */
+function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
+  const some = (actions: readonly Action[], count: number) =>
+    fc.shuffledSubarray([...actions], { minLength: count, maxLength: count });
+  return fc.tuple(some(WITH_KEY, 3), some(WITH_WAIT, 1), some(OTHERS, 2)).map((chosen) => {
+    const actions = chosen.flat();
+    const startsOver = actions.some((action) => /startOver/i.test(action));
+    return fc.record({
+      user: fc.constant(user),
+      device: fc.constantFrom('phone', 'phone', 'tablet', 'next phone', 'new'),
+      action: fc.constantFrom<Action>(
+        'passcode',
+        'recover',
+        ...actions,
+        ...(startsOver ? (['startOver', 'finishStartOver'] as const) : []),
+        ...(actions.includes('recoverWithContacts') ? (['contacts'] as const) : []),
+        ...actions.flatMap((action) => PARTS.filter((part) => action.toLowerCase().endsWith(part))),
+      ),
+      cut: fc.option(cut, { nil: undefined, freq: 2 }),
+    });
+  });
+}
 
-export const story: fc.Arbitrary<Step[]> = fc
-  .tuple(steps, fleetStep('snapshot'), steps, fleetStep('restore', 'restore without a site'), steps, steps)
-  .map((parts) => parts.flat());
+/** @param users how many people take part */
+export function story(users: number): fc.Arbitrary<Step[]> {
+  const names = Array.from({ length: users }, (_, i) => `user ${i + 1}`);
+  return fc.tuple(...names.map(stepsOf)).chain((people) => {
+    const step = fc.oneof(
+      { weight: 2 * users, arbitrary: fc.oneof(...people) },
+      { weight: 1, arbitrary: fleetStep('four days', 'eight days', 'eight days', 'eight days', ...REPAIRS) },
+    );
+    const steps = (perUser: number) =>
+      fc.array(step, { minLength: perUser * users, maxLength: (perUser + 1) * users });
+    const only = (...events: FleetStep['event'][]) => fleetStep(...events).map((one) => [one]);
+    const sometimes = (...parts: fc.Arbitrary<Step[]>[]) =>
+      fc.oneof(
+        fc.constant([]),
+        fc.constant([]),
+        fc.tuple(...parts).map((all) => all.flat()),
+      );
+    const disaster = [
+      only('snapshot'),
+      steps(3),
+      only(...RESTORES),
+      steps(1),
+      only('eight days', 'four days'),
+      steps(2),
+      only('return'),
+      steps(3),
+    ];
+    const beginning = names.map((user): Step => ({ user, device: 'phone', action: 'passcode' }));
+    return fc
+      .tuple(
+        fc.subarray(beginning, { minLength: users - 1 }),
+        steps(4),
+        ...disaster,
+        sometimes(...disaster),
+        sometimes(only('new fleet'), steps(3)),
+      )
+      .map((parts) => parts.flat());
+  });
+}

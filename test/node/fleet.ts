@@ -180,6 +180,10 @@ export class TestFleet {
     return new TestFleet(makeFleet('test', quorum, quorum, nodes), openSoftHsm(hsm), folder, lockDelayMs);
   }
 
+  get timing(): Partial<Timing> {
+    return { ...QUICK, ...this.#timing };
+  }
+
   get size(): number {
     return this.fleet.nodes.length;
   }
@@ -264,7 +268,7 @@ export class TestFleet {
       }),
       resync,
       peers: this.#peersOf(node),
-      timing: { ...QUICK, ...this.#timing },
+      timing: this.timing,
       syncToken: () => this.syncToken(node),
       readmission: () => this.#readmissionAt(node),
       isAbsent: (id) => this.#readmission?.absent.some((site) => this.idOf(site) === id) === true,

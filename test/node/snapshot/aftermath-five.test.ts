@@ -4,7 +4,7 @@ import { testAftermath } from './aftermath.ts';
 
 testAftermath({
   fates: ['spare', 'absent', 'spare', 'absent', 'spare'],
-  generated: 2,
+  generated: 0,
   fixed: [
     {
       beforeSnapshot: ['secret'],

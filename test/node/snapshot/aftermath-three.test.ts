@@ -4,7 +4,7 @@ import { testAftermath } from './aftermath.ts';
 
 testAftermath({
   fates: ['spare', 'spare', 'absent'],
-  generated: 1,
+  generated: 0,
   fixed: [
     // Both sides have secrets under the same generation, and the absent node has a later passcode.
     {

@@ -21,7 +21,8 @@ import {
   type RecoveryMethodId,
   type SlotAddress,
 } from '../../../src/protocol/exports/registration.ts';
-import type { SparedFleet } from './spared-fleet.ts';
+import type { FleetEntry } from '../../../src/protocol/fleet/entry.ts';
+import type { TestFleet } from '../fleet.ts';
 
 const NAME = 'test';
 const YEAR_SECONDS = 365 * 86_400;
@@ -41,7 +42,16 @@ export interface Network {
   requestsLeft: number;
   /** Whether the last of them loses its reply. */
   losesReply?: boolean;
+  /** Whether the node that gets such a request cannot reach its peers meanwhile. */
+  isStuck?: boolean;
   tamper?: ((answer: Envelope, site: number) => Envelope) | undefined;
+}
+
+/** The entry names the nodes of `first` node-0 and so on, and those of `next` next-0. */
+interface Fleets {
+  readonly entry: FleetEntry;
+  readonly first: TestFleet;
+  readonly next?: TestFleet | undefined;
 }
 
 export interface Device {
@@ -51,12 +61,13 @@ export interface Device {
 }
 
 /** @param firstSite the node that it asks first, in place of a random one */
-function fetchFrom({ first: nodes }: SparedFleet, user: string, network: Network, firstSite: number): Fetch {
+function fetchFrom(fleets: Fleets, user: string, network: Network, firstSite: number): Fetch {
   let offset: number | undefined;
   return async (url, init) => {
     const { hostname, pathname } = new URL(url);
     const named = Number(hostname.replace(/\D/g, ''));
-    offset ??= nodes.size + firstSite - named;
+    const nodes = hostname.startsWith('next') ? fleets.next! : fleets.first;
+    offset ??= fleets.first.size + firstSite - named;
     const site = (named + offset) % nodes.size;
     if (!nodes.isUp(site) || network.requestsLeft <= 0) throw new TypeError('fetch failed');
     network.requestsLeft -= 1;
@@ -74,18 +85,34 @@ function fetchFrom({ first: nodes }: SparedFleet, user: string, network: Network
       clientKeyId: clientKeyId(clientKey),
       accessToken: new Secret(user),
     };
-    const answer = await performerOf(nodes.service(site))(ACCEPTS_WITHDRAWALS, operation, body, caller);
-    if (network.losesReply && network.requestsLeft <= 0) throw new TypeError('fetch failed');
+    const isLost = network.losesReply && network.requestsLeft <= 0;
+    const isStuck = isLost && network.isStuck;
+    if (isStuck) nodes.cut(site);
+    const answer = await performerOf(nodes.service(site))(
+      ACCEPTS_WITHDRAWALS,
+      operation,
+      body,
+      caller,
+    ).finally(() => {
+      if (isStuck) nodes.join(site);
+    });
+    if (isLost) throw new TypeError('fetch failed');
     return new Response(encodeText(envelope, network.tamper?.(answer, site) ?? answer));
   };
 }
 
-export async function newDevice(fleet: SparedFleet, user: string, firstSite = 0): Promise<Device> {
+/** @param storage that of a device on which the app starts again */
+export async function newDevice(
+  fleet: Fleets,
+  user: string,
+  firstSite = 0,
+  storage = defaults.optionsFor(user).storage,
+): Promise<Device> {
   const network: Network = { requestsLeft: Infinity };
   const exp = Math.floor(Date.now() / 1000) + YEAR_SECONDS;
-  const options = defaults.optionsFor(user);
   const vault = await connect({
-    ...options,
+    ...defaults.optionsFor(user),
+    storage,
     profile: { tenant: NAME, entry: fleet.entry.line, allowSimulated: true },
     login: ({ nonce }) =>
       `e30.${toBase64url(utf8(JSON.stringify({ iss: NAME, sub: user, exp, cnf: { jkt: nonce } })))}.`,
@@ -93,5 +120,5 @@ export async function newDevice(fleet: SparedFleet, user: string, firstSite = 0)
     clock: () => Date.now() + fleet.first.laterMs,
     verify,
   });
-  return { vault, network, storage: options.storage };
+  return { vault, network, storage };
 }

@@ -6,7 +6,7 @@ import { enterEpoch } from '../../../src/node/core/fleet/incarnation.ts';
 import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
 import { pinnedEntryFor, planRestore } from '../../../src/operator/fleet-snapshots/proposal.ts';
 import type { Restored } from '../../../src/protocol/fleet/entry-fields.ts';
-import { LABELS, SparedFleet, untilVoting } from './spared-fleet.ts';
+import { type FleetOptions, LABELS, SparedFleet, untilVoting } from './spared-fleet.ts';
 
 /** What becomes of each site. */
 export type Fate = 'spare' | 'survivor' | 'absent';
@@ -20,18 +20,18 @@ export class Disaster {
   takenMs = 0;
   fates: readonly Fate[];
   /** Of each site's token in force. */
-  readonly #incarnations: number[];
+  readonly incarnations: number[];
   readonly #healing = new Set<number>();
   #restored: Restored | undefined;
 
   private constructor(fleet: SparedFleet, fates: readonly Fate[]) {
     this.fleet = fleet;
     this.fates = fates;
-    this.#incarnations = fates.map(() => 0);
+    this.incarnations = fates.map(() => 0);
     const { first: nodes, tokens, spares, copying } = fleet;
-    nodes.labelOf = (site) => `${LABELS[this.#incarnations[site]!]}-${site}`;
+    nodes.labelOf = (site) => `${LABELS[this.incarnations[site]!]}-${site}`;
     nodes.partsOf = async (site, { counters }) => {
-      const incarnation = this.#incarnations[site]!;
+      const incarnation = this.incarnations[site]!;
       const successor = incarnation > 0 ? tokens[site]![incarnation] : undefined;
       if (successor) await enterEpoch(counters, successor);
       return {
@@ -45,8 +45,8 @@ export class Disaster {
     };
   }
 
-  static async prepare(fates: readonly Fate[], sparesPerSite = 1): Promise<Disaster> {
-    const fleet = await SparedFleet.make(fates.length, INTERVALS, sparesPerSite);
+  static async prepare(fates: readonly Fate[], sparesPerSite = 1, options?: FleetOptions): Promise<Disaster> {
+    const fleet = await SparedFleet.make(fates.length, INTERVALS, sparesPerSite, options);
     fleet.announceSpares();
     return new Disaster(fleet, fates);
   }
@@ -120,7 +120,7 @@ export class Disaster {
 
   async startSpare(site: number): Promise<void> {
     await this.#loseStore(site);
-    this.#incarnations[site]! += 1;
+    this.incarnations[site]! += 1;
     await this.fleet.first.start(site, { resync: true });
   }
 

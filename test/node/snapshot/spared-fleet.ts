@@ -24,13 +24,15 @@ import { TestFleet } from '../fleet.ts';
 
 export const SITES = [0, 1, 2];
 /** By incarnation. */
-export const LABELS = ['node', 'spare', 'second'];
+export const LABELS = ['node', 'spare', 'second', 'third'];
 const TOKEN = { model: 'SoftHSM v2', class: 'host', simulated: true } as const;
 
 export async function untilVoting(at: TestFleet, sites: readonly number[]): Promise<void> {
   for (const site of sites)
     await vi.waitUntil(async () => (await at.service(site).health()).membership === 'voting', 60_000);
 }
+
+export type FleetOptions = NonNullable<Parameters<typeof TestFleet.make>[0]>;
 
 export class SparedFleet {
   readonly first: TestFleet;
@@ -46,7 +48,7 @@ export class SparedFleet {
 
   private constructor(first: TestFleet) {
     this.first = first;
-    this.entry = entryOf(first.fleet);
+    this.entry = entryOf({ node: first.fleet });
     this.file = join(first.state.folder, 'snapshot');
     this.spares = new KnownSpares(first.fleet, fastVerify(), first.state.folder);
   }
@@ -55,14 +57,19 @@ export class SparedFleet {
     size = SITES.length,
     intervals: Partial<Timing> = {},
     sparesPerSite = 1,
+    { spares = [], ...options }: FleetOptions = {},
   ): Promise<SparedFleet> {
     const timing = { answerLingerMs: 200, recordLingerMs: 200, ...intervals };
     const sites = Array.from({ length: size }, (_, site) => site);
     const first = await TestFleet.make({
       size,
       quorum: (size + 1) / 2,
-      timing,
-      spares: sites.flatMap((site) => LABELS.slice(1, 1 + sparesPerSite).map((label) => `${label}-${site}`)),
+      ...options,
+      timing: { ...timing, ...options.timing },
+      spares: [
+        ...spares,
+        ...sites.flatMap((site) => LABELS.slice(1, 1 + sparesPerSite).map((label) => `${label}-${site}`)),
+      ],
     });
     const made = new SparedFleet(first);
     first.partsOf = async (site) => ({
@@ -121,26 +128,34 @@ export class SparedFleet {
   }
 }
 
-function entryOf({ id, namespace, quorum, threshold, nodes }: Fleet): FleetEntry {
+/** @param fleets by the name of their hosts. The last one is active, and the others retire. */
+export function entryOf(fleets: Readonly<Record<string, Fleet>>): FleetEntry {
   const since = '2026-01-01T00:00:00Z';
-  const listed = nodes.map((node, site) => ({
-    id: node.id,
-    name: `node-${site}`,
-    region: `region ${site}`,
-    operator: `operator ${site}`,
-    identityKey: toBase64url(node.identityKey),
-    sealingKey: toBase64url(node.sealingKey),
-    token: TOKEN,
-    url: `https://node-${site}.example`,
-  }));
+  const all = Object.entries(fleets);
   return makeEntry({
-    namespace,
+    namespace: all[0]![1].namespace,
     sequence: 1,
     previous: NO_ID,
     validFrom: since,
     validUntil: '2027-01-01T00:00:00Z',
-    fleets: [
-      { state: 'active', since, id, quorum, threshold, nodes: listed, measurements: [], evidence: [] },
-    ],
+    fleets: all.map(([host, { id, quorum, threshold, nodes }], age) => ({
+      state: age === all.length - 1 ? 'active' : 'retiring',
+      since,
+      id,
+      quorum,
+      threshold,
+      nodes: nodes.map((node, site) => ({
+        id: node.id,
+        name: `${host}-${site}`,
+        region: `region ${site}`,
+        operator: `operator ${site}`,
+        identityKey: toBase64url(node.identityKey),
+        sealingKey: toBase64url(node.sealingKey),
+        token: TOKEN,
+        url: `https://${host}-${site}.example`,
+      })),
+      measurements: [],
+      evidence: [],
+    })),
   });
 }

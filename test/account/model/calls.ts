@@ -1,0 +1,204 @@
+/** What each call does to an account. */
+import {
+  type Account,
+  ALL_GUESSES,
+  type Announcement,
+  changed,
+  differences,
+  doubted,
+  type Item,
+  type Items,
+  keysIn,
+  mixtures,
+  type Part,
+  partsIn,
+  WAIT_DAYS,
+} from './account.ts';
+
+/** After so many wrong guesses in a row, the next one has to wait. */
+export const DELAY_AFTER = 2;
+
+export type Call =
+  | { readonly name: 'set'; readonly part: Part; readonly item: Item }
+  | { readonly name: 'remove'; readonly part: Part; readonly key: number }
+  | { readonly name: 'rotate' | 'replace'; readonly key: number; readonly item: Item }
+  | { readonly name: 'finishStartOver' | 'replaceByLogin'; readonly item: Item }
+  | { readonly name: 'delete' | 'cancel' | 'move' | 'checkKey' | 'read'; readonly key: number }
+  | { readonly name: 'recover' | 'recoverWithCode' | 'recoverWithContacts'; readonly id: number }
+  | { readonly name: 'recoverWithPasskey' | 'resume' | 'startOver' | 'deleteByLogin' };
+
+export type Outcome = readonly [result: string, account: Account];
+
+/** A call that runs to its end. */
+export function complete(account: Account, device: string, call: Call): Outcome[] {
+  const { items, guesses, announced } = account;
+  const { passcode, code, passkey, contacts, secrets } = items;
+  const same = (result: string): Outcome[] => [[result, account]];
+  const byKey = (key: number, next: Items, from = account): Outcome[] => {
+    const owners = passcode ? [passcode.key] : keysIn(items);
+    if (owners.length > 0 && !owners.includes(key)) return same('not-allowed');
+    if (owners.length > 0 && account.day < account.holdUntil) return same('on hold');
+    return [['done', changed(from, next, device)]];
+  };
+  const opens = (item: Item): boolean => [passcode?.key, ...(passcode?.earlierKeys ?? [])].includes(item.key);
+  const filled = secrets && secrets.id > 0 ? secrets : undefined;
+  const moved = { ...account, mustMove: false };
+
+  switch (call.name) {
+    case 'read':
+      return same('done');
+    case 'checkKey':
+      if (passcode === undefined) return same('nothing');
+      return same(passcode.key === call.key ? 'current' : 'replaced');
+    case 'set': {
+      if (account.mustMove || (passcode === undefined && call.part !== 'passcode'))
+        return same('not-allowed');
+      if (call.part === 'secrets' && secrets && !opens(secrets)) return same('not-allowed');
+      const item =
+        call.part === 'passcode' ? { ...call.item, earlierKeys: passcode?.earlierKeys } : call.item;
+      return byKey(item.key, { ...items, [call.part]: item });
+    }
+    case 'remove':
+      return byKey(call.key, { ...items, [call.part]: undefined });
+    case 'delete':
+      return byKey(call.key, {});
+    case 'rotate': {
+      if (passcode === undefined || !partsIn(items).every((part) => opens(items[part]!)))
+        return same('not-allowed');
+      const earlierKeys = [passcode.key, ...(passcode.earlierKeys ?? [])];
+      const kept = filled && { ...filled, key: call.item.key };
+      return byKey(call.key, { passcode: { ...call.item, earlierKeys }, secrets: kept }, moved);
+    }
+    case 'replace': {
+      if (account.mustMove) return same('not-allowed');
+      const handOver = (item?: Item) => (item?.key === call.key ? { ...item, key: call.item.key } : item);
+      const next = { passcode: call.item, secrets: handOver(secrets), contacts: handOver(contacts) };
+      return byKey(call.key, { ...items, ...next });
+    }
+    case 'move':
+      if (!account.mustMove) return same('done');
+      return [
+        [
+          'done',
+          {
+            ...moved,
+            items: { ...items, secrets: filled },
+            guesses: ALL_GUESSES,
+            announced: [],
+            unfinished: [],
+            restored: undefined,
+          },
+        ],
+      ];
+    case 'resume': {
+      const own = account.unfinished.filter((change) => change.device === device);
+      const wanted = own.map((change) => change.items);
+      return mixtures(items, wanted).map((next) => ['done', changed(account, next)]);
+    }
+
+    case 'recover': {
+      if (passcode === undefined) return same('nothing');
+      if (guesses.left === 0) return same('locked');
+      const delayed = guesses.wrong >= DELAY_AFTER ? same('delayed') : [];
+      if (call.id === passcode.id)
+        return [[`key ${passcode.key}`, { ...account, guesses: ALL_GUESSES }], ...delayed];
+      return [
+        ['wrong', { ...account, guesses: { left: guesses.left - 1, wrong: guesses.wrong + 1 } }],
+        ...delayed,
+      ];
+    }
+    case 'recoverWithCode':
+      if (code === undefined) return same('nothing');
+      return same(call.id === code.id ? `key ${code.key}` : 'wrong');
+    case 'recoverWithPasskey':
+      return same(passkey === undefined ? 'nothing' : `key ${passkey.key}`);
+    case 'recoverWithContacts':
+      if (contacts === undefined) return same('nothing');
+      if (call.id !== contacts.id) return same('too-few');
+      return afterWait(account, call.name, 'contacts', (waited) => {
+        const answered = announced.map((one) => (one === waited ? { ...one, isAnswered: true } : one));
+        return [`key ${contacts.key}`, { ...account, announced: answered }];
+      });
+
+    case 'cancel': {
+      const isLate = announced.some(({ isAnswered }) => isAnswered);
+      const isOpen = announced.some(({ isAnswered, isDoubtful }) => isAnswered && isDoubtful);
+      const results = isOpen ? ['too late', 'done'] : [isLate ? 'too late' : 'done'];
+      return results.map((result) => [result, { ...account, announced: [] }]);
+    }
+    case 'replaceByLogin': {
+      if (account.mustMove) return same('not-allowed');
+      const done: Outcome = ['done', changed(account, { ...items, passcode: call.item }, device)];
+      return partsIn(items).length === 0 ? [done] : afterWait(account, call.name, 'passcode', () => done);
+    }
+    case 'deleteByLogin': {
+      let outcomes = same('done');
+      for (const part of partsIn(items))
+        outcomes = outcomes.flatMap(([sofar, at]) =>
+          afterWait(at, 'deleteByLogin', part, () => [
+            sofar,
+            changed(at, { ...at.items, [part]: undefined }, device),
+          ]),
+        );
+      return outcomes;
+    }
+    case 'startOver': {
+      let accounts = [account];
+      for (const part of partsIn(items))
+        accounts = accounts.flatMap((at) =>
+          afterWait(at, 'startOver', part, () => ['waiting', at]).map(([, next]) => next),
+        );
+      return accounts.map((next) => ['done', next]);
+    }
+    case 'finishStartOver': {
+      const done: Outcome = ['done', changed(moved, { passcode: call.item }, device)];
+      const waits = announced.filter((one) => one.call === 'startOver');
+      if (waits.length < partsIn(items).length) return same('not-allowed');
+      const doubts = waits.some(({ isDoubtful }) => isDoubtful)
+        ? [...same('not-allowed'), ...same('waiting')]
+        : [];
+      return [...(waits.some(({ until }) => account.day < until) ? same('waiting') : [done]), ...doubts];
+    }
+  }
+}
+
+/** Announces a call, unless that is done. Nothing makes the wait shorter. */
+function afterWait(
+  account: Account,
+  call: Announcement['call'],
+  part: Part,
+  finish: (waited: Announcement) => Outcome,
+): Outcome[] {
+  const known = account.announced.find((one) => one.call === call && one.part === part);
+  const others = account.announced.filter((one) => one !== known);
+  const fresh = { call, part, until: account.day + WAIT_DAYS, ...(known && { isDoubtful: true }) };
+  const anew: Outcome = ['waiting', { ...account, announced: [...others, fresh] }];
+  if (known === undefined) return [anew];
+  const waiting: Outcome = ['waiting', account];
+  const outcome = account.day < known.until ? waiting : finish(known);
+  return known.isDoubtful ? [outcome, waiting, anew] : [outcome];
+}
+
+/** A call that lost its connection. Each part is as before, or as the call would have left it. */
+export function cutShort(account: Account, device: string, call: Call): Account[] {
+  const finished = complete(account, device, call).map(([, next]) => next);
+  return [account, ...finished].flatMap((next) => {
+    const items = Object.fromEntries(
+      differences(next.items, account.items).map((part) => [part, next.items[part]]),
+    );
+    const announced = next.announced.map(doubted);
+    const unfinished = [...account.unfinished, { device, items }];
+    // A key's passcode comes first, and goes last.
+    const isInOrder = (mixture: Items): boolean =>
+      differences(mixture, account.items).length === 0 ||
+      (next.items.passcode === undefined
+        ? mixture.passcode !== undefined || partsIn(mixture).length === 0 || !account.items.passcode
+        : mixture.passcode === next.items.passcode);
+    if (Object.keys(items).length === 0) return [{ ...next, announced }];
+    return mixtures(account.items, [items])
+      .filter(isInOrder)
+      .map((mixture) =>
+        changed({ ...account, announced: account.announced.map(doubted), unfinished }, mixture),
+      );
+  });
+}

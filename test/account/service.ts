@@ -1,0 +1,82 @@
+/** The fleets of a story as devices see them: the first one, and the one that succeeds it. */
+import { join } from 'node:path';
+import { vi } from 'vitest';
+import { openToken } from '../../src/hsm/pkcs11/token.ts';
+import { toHex } from '../../src/protocol/base/bytes.ts';
+import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
+import type { Proof } from '../../src/protocol/quorum/record.ts';
+import { TestFleet } from '../node/fleet.ts';
+import { entryOf, type SparedFleet, untilVoting } from '../node/snapshot/spared-fleet.ts';
+
+export const POLL = { timeout: 90_000, interval: 200 };
+/** Of a guess after wrong ones. A story has few, so they add up to less than its days. */
+export const DELAY_MS = 300_000;
+export const NEXT_LABELS = ['next-0', 'next-1', 'next-2'];
+
+export class Service {
+  readonly first: TestFleet;
+  entry: FleetEntry;
+  next: TestFleet | undefined;
+
+  constructor({ first, entry }: SparedFleet) {
+    this.first = first;
+    this.entry = entry;
+  }
+
+  get fleets(): readonly TestFleet[] {
+    return this.next ? [this.first, this.next] : [this.first];
+  }
+
+  pass(ms: number): void {
+    for (const nodes of this.fleets) nodes.laterMs += ms;
+  }
+
+  async beginNext(): Promise<void> {
+    const { first } = this;
+    const keys: (readonly [string, string])[] = [];
+    for (const label of NEXT_LABELS) {
+      const { identityKey, sealingKey, close } = await openToken({ ...first.config(label), workers: 1 });
+      await close();
+      keys.push([toHex(identityKey), toHex(sealingKey)]);
+    }
+    const next = TestFleet.of({ ...first.state, folder: join(first.state.folder, 'next'), quorum: 2, keys });
+    next.laterMs = first.laterMs;
+    next.labelOf = (site) => NEXT_LABELS[site]!;
+    next.partsOf = async () => ({
+      elsewhere: () => (this.entry.fleets.length > 1 ? [first.fleet] : []),
+      timing: first.timing,
+    });
+    this.next = next;
+    for (const site of NEXT_LABELS.keys()) await next.start(site);
+    await untilVoting(next, [...NEXT_LABELS.keys()]);
+    this.entry = entryOf({ node: first.fleet, next: next.fleet });
+  }
+
+  retireFirst(): void {
+    this.entry = entryOf({ next: this.next!.fleet });
+  }
+
+  /** Waits until the nodes that run hold the same records. */
+  async untilAgreed(): Promise<void> {
+    for (const nodes of this.fleets) {
+      const running = [...nodes.fleet.nodes.keys()].filter((site) => nodes.isUp(site));
+      await vi.waitFor(async () => {
+        const all = await Promise.all(running.map((site) => statementsAt(nodes, site)));
+        if (new Set(all).size > 1) throw new Error('the nodes do not come to hold the same records');
+      }, POLL);
+    }
+  }
+}
+
+async function statementsAt(nodes: TestFleet, site: number): Promise<string> {
+  const { changes } = await nodes.store(site).changesAfter(0, 1000);
+  return changes
+    .flatMap(({ proof }) => statementsIn(proof))
+    .sort()
+    .join();
+}
+
+const statementsIn = ({ activeRegistration, confirmation }: Proof): string[] =>
+  [activeRegistration?.activation, confirmation?.confirm].flatMap((signed) =>
+    signed ? toHex(signed.bytes) : [],
+  );
