@@ -39,7 +39,6 @@ const READS: readonly ((vault: Vault, key: number) => Promise<unknown>)[] = [
 export interface View {
   readonly keys: readonly (number | undefined)[];
   readonly ids: { readonly [P in Part]?: number | undefined };
-  readonly earlierKeys: readonly number[] | undefined;
   readonly guessesLeft: number | undefined;
 }
 
@@ -93,11 +92,11 @@ export class App {
       secrets: secretsKey && (await vault.secrets(keyOf(secretsKey))).get('seed')?.[0],
     };
     const earlierKeys =
-      key === undefined ? undefined : (await vault.earlierKeys(keyOf(key))).map((one) => this.#idOf(one));
-    const view: View = { keys, ids, earlierKeys, guessesLeft: guesses?.guessesLeft };
+      key === undefined ? [] : (await vault.earlierKeys(keyOf(key))).map((one) => this.#idOf(one));
+    const view: View = { keys, ids, guessesLeft: guesses?.guessesLeft };
     const notice = noticeOf(passcode.fromSnapshot);
     const listed = PARTS.filter((part) => waiting.some(({ method }) => method.kind === kindOf(part)));
-    return { view, notice, listed };
+    return { view, earlierKeys, notice, listed };
   }
 
   #idOf(key: string): number {
@@ -125,6 +124,7 @@ export class App {
       case 'rotate':
         return void (await vault.rotate(keyOf(call.key), passcodeOf(call.item.id), {
           newKey: keyOf(call.item.key),
+          earlierKeys: call.keys.map(keyOf),
         }));
       case 'replace':
         return void (await vault.store(passcodeOf(call.item.id), keyOf(call.item.key), {

@@ -31,6 +31,7 @@ export class Owner {
   /** An app keeps its key while the account has none. */
   #key = 1;
   #oldKey = 0;
+  readonly #keys = new Set<number>();
   /** What `replaceByLogin` asks for, until that is done. */
   #replacement: Item | undefined;
 
@@ -78,11 +79,14 @@ export class Owner {
   async check(): Promise<void> {
     const { vault } = await this.#connect('new');
     const candidates = (part: Part) => new Set(this.#possible.flatMap(({ items }) => items[part]?.id ?? []));
-    const { view, notice, listed } = await this.#app.view(vault, candidates);
+    const { view, earlierKeys, notice, listed } = await this.#app.view(vault, candidates);
     this.#narrow('the account', JSON.stringify(view), (account) => [JSON.stringify(viewOf(account))]);
+    this.#narrow('what is lost of the earlier keys', '', ({ items }) => [
+      `${(items.passcode?.earlierKeys ?? []).filter((key) => !earlierKeys.includes(key))}`,
+    ]);
     this.#narrow('the notice', notice, (account) => noticesOf(account));
-    this.#narrow('whether all announcements are listed', true, ({ announced }) => [
-      announced.every(({ part, isDoubtful }) => isDoubtful || listed.includes(part)),
+    this.#narrow('what is announced and not listed', '', ({ announced }) => [
+      `${announced.filter(({ part, latest }) => latest < Infinity && !listed.includes(part)).map(({ part }) => part)}`,
     ]);
   }
 
@@ -153,6 +157,7 @@ export class Owner {
     const [key = this.#key, ...otherKeys] = keysIn(items);
     if (key !== this.#key) this.#oldKey = this.#key;
     this.#key = key;
+    for (const one of keysIn(items)) this.#keys.add(one);
     const id = this.#app.lastId;
     const fresh = { id, key: id };
     switch (action) {
@@ -176,6 +181,7 @@ export class Owner {
       case 'cancel':
         return keysIn(items).length > 0 ? { name: action, key } : undefined;
       case 'rotate':
+        return items.passcode && { name: action, key, item: fresh, keys: [...this.#keys] };
       case 'replace':
         return items.passcode && { name: action, key, item: fresh };
       case 'replaceByLogin':
@@ -183,6 +189,7 @@ export class Owner {
         return { name: action, item: this.#replacement };
       case 'remove secret':
         return { name: 'set', part: 'secrets', item: { id: -id, key } };
+      case 'remove passcode':
       case 'remove code':
       case 'remove passkey':
       case 'remove contacts': {
@@ -203,7 +210,7 @@ export class Owner {
     return action === 'finishStartOver' ? { name: action, item: fresh } : { name: action };
   }
 
-  async #perform({ vault, network }: Device, call: Call, cut?: Cut) {
+  async #perform({ vault, network, storage }: Device, call: Call, cut?: Cut) {
     const arm = ({ messages }: { messages: number }): void => {
       Object.assign(network, {
         requestsLeft: Math.ceil(messages / 2),
@@ -221,6 +228,8 @@ export class Owner {
     const result = await this.#app.perform(vault, call);
     const isCut = network.requestsLeft <= 0;
     arm({ messages: Infinity });
+    // The key is back even if its confirmation is lost. The next start of the app sends that.
+    if (isCut && result.startsWith('key')) await newDevice(this.#service, this.#name, 0, storage);
     if (isCut) await this.#service.untilAgreed();
     return { result, isCut };
   }
@@ -236,7 +245,6 @@ function viewOf({ items, guesses }: Account): View {
       contacts: contacts?.id,
       secrets: secrets && secrets.id > 0 ? secrets.id : undefined,
     },
-    earlierKeys: passcode && (passcode.earlierKeys ?? []),
     guessesLeft: passcode && guesses.left,
   };
 }

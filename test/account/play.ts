@@ -14,6 +14,12 @@ export interface Failure {
   readonly report: string;
 }
 
+/** An assertion's message shows only the beginning of a long list. */
+function difference({ actual, expected }: Error & { actual?: unknown; expected?: unknown }): string {
+  if (!Array.isArray(actual) || !Array.isArray(expected)) return '';
+  return [...new Set(actual).symmetricDifference(new Set(expected))].join('\n');
+}
+
 /** Accounts are independent, so the others go on after a failure. */
 export async function play(size: number, steps: readonly Step[]): Promise<readonly Failure[]> {
   const operator = await Operator.begin(size);
@@ -28,7 +34,7 @@ export async function play(size: number, steps: readonly Step[]): Promise<readon
         result !== 'skipped' && (!('user' in step) || name === undefined || step.user === name),
     );
     const lines = own.map(({ step, result }) => `  ${JSON.stringify(step)}, // ${result}`);
-    const cause = error instanceof Error ? `${error.message}\n${error.cause ?? ''}` : error;
+    const cause = error instanceof Error ? `${error.message}\n${difference(error)}` : error;
     failures.push({
       steps: own.map(({ step }) => step),
       report: `${size} nodes:\n${lines.join('\n')}\n${cause}`,

@@ -1,10 +1,11 @@
 /** The fleets of a story as devices see them: the first one, and the one that succeeds it. */
 import { join } from 'node:path';
-import { vi } from 'vitest';
+import { expect, vi } from 'vitest';
 import { openToken } from '../../src/hsm/pkcs11/token.ts';
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
 import type { Proof } from '../../src/protocol/quorum/record.ts';
+import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { TestFleet } from '../node/fleet.ts';
 import { entryOf, type SparedFleet, untilVoting } from '../node/snapshot/spared-fleet.ts';
 
@@ -61,22 +62,25 @@ export class Service {
     for (const nodes of this.fleets) {
       const running = [...nodes.fleet.nodes.keys()].filter((site) => nodes.isUp(site));
       await vi.waitFor(async () => {
-        const all = await Promise.all(running.map((site) => statementsAt(nodes, site)));
-        if (new Set(all).size > 1) throw new Error('the nodes do not come to hold the same records');
+        const all = await Promise.all(running.map((site) => nodes.store(site).changesAfter(0, 1000)));
+        // A node that has signed a lock takes no earlier success that a returning node brings.
+        const locked = new Set(
+          all.flatMap(({ changes }) => changes.filter(({ proof }) => proof.lock).map(({ slot }) => slot)),
+        );
+        const [first, ...others] = all.map(({ changes }) =>
+          changes.flatMap(({ slot, proof }) => statementsIn(proof, locked.has(slot))).sort(),
+        );
+        for (const other of others) expect(other, 'the records of two nodes').toEqual(first);
       }, POLL);
     }
   }
 }
 
-async function statementsAt(nodes: TestFleet, site: number): Promise<string> {
-  const { changes } = await nodes.store(site).changesAfter(0, 1000);
-  return changes
-    .flatMap(({ proof }) => statementsIn(proof))
-    .sort()
-    .join();
+function statementsIn({ activeRegistration, confirmation }: Proof, isLocked: boolean): string[] {
+  const active = activeRegistration && decodeMessage('unlock/activate', activeRegistration.activation.bytes);
+  const success = confirmation && !isLocked && decodeMessage('unlock/confirm', confirmation.confirm.bytes);
+  return [
+    ...(active ? [`${active.slot} has generation ${active.generation}: ${active.digest}`] : []),
+    ...(success ? [`${success.slot} has success ${success.attempt}`] : []),
+  ];
 }
-
-const statementsIn = ({ activeRegistration, confirmation }: Proof): string[] =>
-  [activeRegistration?.activation, confirmation?.confirm].flatMap((signed) =>
-    signed ? toHex(signed.bytes) : [],
-  );

@@ -4,6 +4,7 @@ import { PARTS } from './model/account.ts';
 
 const WITH_KEY = [
   ...PARTS,
+  'remove passcode',
   'remove code',
   'remove passkey',
   'remove contacts',
@@ -67,11 +68,14 @@ export interface FleetStep {
 
 export type Step = UserStep | FleetStep;
 
-const afterwards = { isStuck: fc.constantFrom(false, false, true), isRepeated: fc.boolean() };
+const afterwards = {
+  isStuck: fc.constantFrom(false, false, true),
+  isRepeated: fc.constantFrom(false, false, true),
+};
 const cut: fc.Arbitrary<Cut> = fc.oneof(
   fc.record({ messages: fc.nat(40), afterVotes: fc.constant(false), ...afterwards }),
   fc.record({
-    messages: fc.constantFrom(0, 0, 1, 1, 2, 3, 4, 5, 7),
+    messages: fc.constantFrom(0, 0, 0, 0, 1, 1, 2, 3, 4, 5, 7),
     afterVotes: fc.constant(true),
     ...afterwards,
   }),
@@ -80,6 +84,22 @@ const cut: fc.Arbitrary<Cut> = fc.oneof(
 const fleetStep = (...events: FleetStep['event'][]): fc.Arbitrary<FleetStep> =>
   fc.record({ event: fc.constantFrom(...events), site: fc.nat(4) });
 
+/** What gives an action something to work on. */
+const COMPANIONS: Partial<Record<Action, readonly Action[]>> = {
+  'remove passcode': ['code'],
+  'remove code': ['code'],
+  'remove passkey': ['passkey'],
+  'remove contacts': ['contacts'],
+  'remove secret': ['secrets'],
+  delete: ['delete'],
+  'delete with an old key': ['delete with an old key', 'code', 'replace'],
+  startOver: ['finishStartOver'],
+  finishStartOver: ['startOver'],
+  recoverWithCode: ['code'],
+  recoverWithPasskey: ['passkey'],
+  recoverWithContacts: ['contacts', 'recoverWithContacts'],
+};
+
 /**
  * Each person keeps to a few actions, so that those meet each other often (swarm testing). Accounts are cheap and
  * fleets are dear, so several people live through one story.
@@ -87,20 +107,13 @@ const fleetStep = (...events: FleetStep['event'][]): fc.Arbitrary<FleetStep> =>
 function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
   const some = (actions: readonly Action[], count: number) =>
     fc.shuffledSubarray([...actions], { minLength: count, maxLength: count });
-  return fc.tuple(some(WITH_KEY, 3), some(WITH_WAIT, 1), some(OTHERS, 2)).map((chosen) => {
-    const actions = chosen.flat();
-    const startsOver = actions.some((action) => /startOver/i.test(action));
+  const deletions = some(['delete', 'delete with an old key', 'rotate', 'cancel'], 1);
+  return fc.tuple(some(WITH_KEY, 1), deletions, some(WITH_WAIT, 1), some(OTHERS, 1)).map((chosen) => {
+    const actions = chosen.flat().flatMap((action) => [action, ...(COMPANIONS[action] ?? [])]);
     return fc.record({
       user: fc.constant(user),
       device: fc.constantFrom('phone', 'phone', 'tablet', 'next phone', 'new'),
-      action: fc.constantFrom<Action>(
-        'passcode',
-        'recover',
-        ...actions,
-        ...(startsOver ? (['startOver', 'finishStartOver'] as const) : []),
-        ...(actions.includes('recoverWithContacts') ? (['contacts'] as const) : []),
-        ...actions.flatMap((action) => PARTS.filter((part) => action.toLowerCase().endsWith(part))),
-      ),
+      action: fc.constantFrom<Action>('passcode', 'passcode', 'recover', 'recover', ...actions),
       cut: fc.option(cut, { nil: undefined, freq: 2 }),
     });
   });
@@ -131,7 +144,11 @@ export function story(users: number): fc.Arbitrary<Step[]> {
       only('eight days', 'four days'),
       steps(2),
       only('return'),
-      steps(3),
+      steps(2),
+      // Then the repaired node is part of every quorum.
+      only('heal', 'heal', 'old disk', 'takeover'),
+      only('outage'),
+      steps(1),
     ];
     const beginning = names.map((user): Step => ({ user, device: 'phone', action: 'passcode' }));
     return fc

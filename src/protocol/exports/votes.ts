@@ -15,7 +15,14 @@ export {
   withVote,
 } from '../quorum/counters.ts';
 export { REPORTED_ERA_MAX, serialOf } from '../quorum/eras.ts';
-export { countedVersion, type Precedence, precedenceOf, versionOf } from '../quorum/precedence.ts';
+export {
+  countedVersion,
+  type Precedence,
+  precedenceOf,
+  type RecordVersion,
+  storedVersion,
+  versionOf,
+} from '../quorum/precedence.ts';
 export { registrationOf, verifyProvenRegistration } from '../quorum/proofs.ts';
 export { isByLaterTokens, type SiteToken, sideOfRestore, votersOf } from '../quorum/restore-order.ts';
 export { isAfterSnapshot, type SnapshotVotes, withVotes } from '../quorum/snapshot-votes.ts';

@@ -3,12 +3,17 @@
  * devices all ask here.
  */
 
+import type { Fleet } from '../fleet/fleet.ts';
 import { isRemoval, type Registration } from '../registration/registration.ts';
+import { registrationOf } from './proofs.ts';
+import type { Proof } from './record.ts';
 import { type Certificate, isByLaterTokens, type SiteToken, sideOfRestore } from './restore-order.ts';
 
 export interface RecordVersion extends Certificate {
   readonly generation: number;
-  readonly deletesAccount: boolean;
+  readonly isPasscode: boolean;
+  /** It is a removal, or it is locked. */
+  readonly isClosed: boolean;
 }
 
 export interface Contest {
@@ -18,7 +23,7 @@ export interface Contest {
   /** The latest restore. Without it, the candidate counts as from before. */
   readonly restore?: { readonly tokens: readonly SiteToken[] } | undefined;
   /** The records in all slots of the account. */
-  readonly account?: readonly Certificate[];
+  readonly account?: readonly RecordVersion[];
   /** Only at a returning node, which may not know the restore: those of them that the other nodes have too. */
   readonly agreed?: readonly Certificate[];
   /** Set if the owner may rely on the restored key by now. */
@@ -41,20 +46,28 @@ export function precedenceOf(contest: Contest): Precedence {
     if (account.some((record) => sideOfRestore(restore, record) === 'after')) return 'overruled';
   }
   // Recovering a key changes nothing in its account, so only the time tells that it may be in use again.
-  const deletesKey = candidate.deletesAccount && inForce !== undefined && !inForce.deletesAccount;
-  return deletesKey && isHoldOver ? 'too-late' : 'wins';
+  if (!isHoldOver || !candidate.isClosed || inForce === undefined || inForce.isClosed) return 'wins';
+  const hasPasscode = account.some(({ isPasscode, isClosed }) => isPasscode && !isClosed);
+  return candidate.isPasscode || !hasPasscode ? 'too-late' : 'wins';
 }
 
-export function versionOf({ votes }: Certificate, registration: Registration): RecordVersion {
+export function versionOf(
+  { votes }: Certificate,
+  registration: Registration,
+  isLocked = false,
+): RecordVersion {
   const { generation, core } = registration;
-  return {
-    votes,
-    generation,
-    deletesAccount: core.place.method.kind === 'passcode' && isRemoval(registration),
-  };
+  const isPasscode = core.place.method.kind === 'passcode';
+  return { votes, generation, isPasscode, isClosed: isLocked || isRemoval(registration) };
+}
+
+/** @returns undefined if the slot has no registration */
+export function storedVersion(fleet: Fleet, proof: Proof | undefined): RecordVersion | undefined {
+  const proven = proof?.activeRegistration;
+  return proven && versionOf(proven, registrationOf(proven, fleet), proof.lock !== undefined);
 }
 
 /** For a record of which only a token's counters are known. @returns undefined for an empty slot */
 export function countedVersion(generation: number): RecordVersion | undefined {
-  return generation === 0 ? undefined : { votes: [], generation, deletesAccount: false };
+  return generation === 0 ? undefined : { votes: [], generation, isPasscode: false, isClosed: false };
 }

@@ -22,9 +22,10 @@ export type Items = { readonly [P in Part]?: Item | undefined };
 export interface Announcement {
   readonly call: 'startOver' | 'replaceByLogin' | 'deleteByLogin' | 'recoverWithContacts';
   readonly part: Part;
+  /** It waits at least until this day. */
   readonly until: number;
-  /** A repair or a cut call may have ended it, or made it wait longer. */
-  readonly isDoubtful?: boolean;
+  /** It waits at most until this day. Infinite after a repair or a cut call, which may have ended it. */
+  readonly latest: number;
   /** The contacts have got the key. */
   readonly isAnswered?: boolean;
 }
@@ -46,8 +47,8 @@ export interface Account {
   readonly guesses: Guesses;
   readonly day: number;
   readonly announced: readonly Announcement[];
-  /** What calls that were cut have left for `resume`. */
-  readonly unfinished: readonly Known[];
+  /** What calls that were cut have left for `resume`, which makes a part only while that is as in `before`. */
+  readonly unfinished: readonly (Known & { readonly before?: Items })[];
   /** Until this day a restored account takes no change from its key. */
   readonly holdUntil: number;
   /** The account is in a fleet that takes no new registration. */
@@ -108,7 +109,14 @@ export function changed(account: Account, items: Items, device?: string): Accoun
   };
 }
 
-export const doubted = (announcement: Announcement): Announcement => ({ ...announcement, isDoubtful: true });
+export const uncertain = ({ items }: Known): Known => ({ items, device: undefined });
+
+export const doubted = (announcement: Announcement): Announcement => ({ ...announcement, latest: Infinity });
+
+export const only = (items: Items, isKept: (part: Part) => boolean): Items =>
+  Object.fromEntries(
+    PARTS.filter((part) => part in items && isKept(part)).map((part) => [part, items[part]]),
+  );
 
 /** All accounts in which each part is as it is, or as in one of the others that name it. */
 export function mixtures(items: Items, others: readonly Items[]): Items[] {

@@ -10,8 +10,10 @@ import {
   type Items,
   keysIn,
   mixtures,
+  only,
   type Part,
   partsIn,
+  uncertain,
   WAIT_DAYS,
 } from './account.ts';
 
@@ -21,7 +23,9 @@ export const DELAY_AFTER = 2;
 export type Call =
   | { readonly name: 'set'; readonly part: Part; readonly item: Item }
   | { readonly name: 'remove'; readonly part: Part; readonly key: number }
-  | { readonly name: 'rotate' | 'replace'; readonly key: number; readonly item: Item }
+  | { readonly name: 'replace'; readonly key: number; readonly item: Item }
+  /** The person gives all keys that they have had, so that nothing is left behind. */
+  | { readonly name: 'rotate'; readonly key: number; readonly item: Item; readonly keys: readonly number[] }
   | { readonly name: 'finishStartOver' | 'replaceByLogin'; readonly item: Item }
   | { readonly name: 'delete' | 'cancel' | 'move' | 'checkKey' | 'read'; readonly key: number }
   | { readonly name: 'recover' | 'recoverWithCode' | 'recoverWithContacts'; readonly id: number }
@@ -54,8 +58,7 @@ export function complete(account: Account, device: string, call: Call): Outcome[
       if (account.mustMove || (passcode === undefined && call.part !== 'passcode'))
         return same('not-allowed');
       if (call.part === 'secrets' && secrets && !opens(secrets)) return same('not-allowed');
-      const item =
-        call.part === 'passcode' ? { ...call.item, earlierKeys: passcode?.earlierKeys } : call.item;
+      const item = call.part === 'passcode' ? { ...passcode, ...call.item } : call.item;
       return byKey(item.key, { ...items, [call.part]: item });
     }
     case 'remove':
@@ -63,8 +66,7 @@ export function complete(account: Account, device: string, call: Call): Outcome[
     case 'delete':
       return byKey(call.key, {});
     case 'rotate': {
-      if (passcode === undefined || !partsIn(items).every((part) => opens(items[part]!)))
-        return same('not-allowed');
+      if (passcode === undefined) return same('not-allowed');
       const earlierKeys = [passcode.key, ...(passcode.earlierKeys ?? [])];
       const kept = filled && { ...filled, key: call.item.key };
       return byKey(call.key, { passcode: { ...call.item, earlierKeys }, secrets: kept }, moved);
@@ -72,7 +74,11 @@ export function complete(account: Account, device: string, call: Call): Outcome[
     case 'replace': {
       if (account.mustMove) return same('not-allowed');
       const handOver = (item?: Item) => (item?.key === call.key ? { ...item, key: call.item.key } : item);
-      const next = { passcode: call.item, secrets: handOver(secrets), contacts: handOver(contacts) };
+      const next = {
+        passcode: call.item,
+        secrets: handOver(secrets),
+        contacts: handOver(contacts),
+      };
       return byKey(call.key, { ...items, ...next });
     }
     case 'move':
@@ -92,7 +98,9 @@ export function complete(account: Account, device: string, call: Call): Outcome[
       ];
     case 'resume': {
       const own = account.unfinished.filter((change) => change.device === device);
-      const wanted = own.map((change) => change.items);
+      const wanted = own.map(({ items: next, before = items }) =>
+        only(next, (part) => !differences(items, before).includes(part)),
+      );
       return mixtures(items, wanted).map((next) => ['done', changed(account, next)]);
     }
 
@@ -102,10 +110,10 @@ export function complete(account: Account, device: string, call: Call): Outcome[
       const delayed = guesses.wrong >= DELAY_AFTER ? same('delayed') : [];
       if (call.id === passcode.id)
         return [[`key ${passcode.key}`, { ...account, guesses: ALL_GUESSES }], ...delayed];
-      return [
-        ['wrong', { ...account, guesses: { left: guesses.left - 1, wrong: guesses.wrong + 1 } }],
-        ...delayed,
-      ];
+      const counted = { left: guesses.left - 1, wrong: guesses.wrong + 1 };
+      // A device forgets a passcode that it sees locked.
+      const later = counted.left === 0 ? account.later.map(uncertain) : account.later;
+      return [['wrong', { ...account, guesses: counted, later }], ...delayed];
     }
     case 'recoverWithCode':
       if (code === undefined) return same('nothing');
@@ -122,7 +130,7 @@ export function complete(account: Account, device: string, call: Call): Outcome[
 
     case 'cancel': {
       const isLate = announced.some(({ isAnswered }) => isAnswered);
-      const isOpen = announced.some(({ isAnswered, isDoubtful }) => isAnswered && isDoubtful);
+      const isOpen = announced.some(({ isAnswered, latest }) => isAnswered && latest === Infinity);
       const results = isOpen ? ['too late', 'done'] : [isLate ? 'too late' : 'done'];
       return results.map((result) => [result, { ...account, announced: [] }]);
     }
@@ -154,10 +162,11 @@ export function complete(account: Account, device: string, call: Call): Outcome[
       const done: Outcome = ['done', changed(moved, { passcode: call.item }, device)];
       const waits = announced.filter((one) => one.call === 'startOver');
       if (waits.length < partsIn(items).length) return same('not-allowed');
-      const doubts = waits.some(({ isDoubtful }) => isDoubtful)
-        ? [...same('not-allowed'), ...same('waiting')]
-        : [];
-      return [...(waits.some(({ until }) => account.day < until) ? same('waiting') : [done]), ...doubts];
+      return [
+        ...(waits.every(({ until }) => account.day >= until) ? [done] : []),
+        ...(waits.some(({ latest }) => account.day < latest) ? same('waiting') : []),
+        ...(waits.some(({ latest }) => latest === Infinity) ? same('not-allowed') : []),
+      ];
     }
   }
 }
@@ -171,12 +180,17 @@ function afterWait(
 ): Outcome[] {
   const known = account.announced.find((one) => one.call === call && one.part === part);
   const others = account.announced.filter((one) => one !== known);
-  const fresh = { call, part, until: account.day + WAIT_DAYS, ...(known && { isDoubtful: true }) };
-  const anew: Outcome = ['waiting', { ...account, announced: [...others, fresh] }];
-  if (known === undefined) return [anew];
-  const waiting: Outcome = ['waiting', account];
-  const outcome = account.day < known.until ? waiting : finish(known);
-  return known.isDoubtful ? [outcome, waiting, anew] : [outcome];
+  const inAWeek = account.day + WAIT_DAYS;
+  const waits = {
+    call,
+    part,
+    until: inAWeek,
+    ...known,
+    latest: Math.min(known?.latest ?? Infinity, inAWeek),
+  };
+  const waiting: Outcome = ['waiting', { ...account, announced: [...others, waits] }];
+  if (known === undefined || account.day < known.until) return [waiting];
+  return account.day < known.latest ? [finish(known), waiting] : [finish(known)];
 }
 
 /** A call that lost its connection. Each part is as before, or as the call would have left it. */
@@ -187,7 +201,7 @@ export function cutShort(account: Account, device: string, call: Call): Account[
       differences(next.items, account.items).map((part) => [part, next.items[part]]),
     );
     const announced = next.announced.map(doubted);
-    const unfinished = [...account.unfinished, { device, items }];
+    const unfinished = [...account.unfinished, { device, items, before: account.items }];
     // A key's passcode comes first, and goes last.
     const isInOrder = (mixture: Items): boolean =>
       differences(mixture, account.items).length === 0 ||

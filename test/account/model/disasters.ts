@@ -1,6 +1,7 @@
 /** What an account loses when something happens to its fleet. */
 import {
   type Account,
+  ALL_GUESSES,
   differences,
   doubted,
   GUESSES,
@@ -9,6 +10,7 @@ import {
   mixtures,
   PARTS,
   partsIn,
+  uncertain,
   WAIT_DAYS,
   withItems,
 } from './account.ts';
@@ -43,53 +45,69 @@ export function restoreBesideSurvivor(account: Account): Account {
 
 export function restore(account: Account): Account {
   const { items, guesses } = account.snapshot!;
-  const undone = [...account.undone, ...account.later];
   return restoreBesideSurvivor({
     ...account,
     items,
     guesses,
-    undone,
+    undone: [...account.undone.map(uncertain), { items, device: undefined }, ...account.later],
     announced: [],
+    unfinished: account.unfinished.map(({ device, items }) => ({ device, items })),
     atDisaster: { items: account.items, guesses: account.guesses },
   });
 }
 
 /**
- * After a restore, a device or a node from before it may bring back what was in force, and nothing else. A device
- * must bring back the passcode that it has set. A deletion comes back only from a device, during the hold.
+ * After a restore, a device may bring back what was in force, and nothing else. No part goes back in time, and the
+ * device must bring back what it has changed. After the hold it takes nothing from an account without a passcode.
  */
-export function bringBack(account: Account, device?: string): Account[] {
+export function bringBack(account: Account, device: string): Account[] {
   const { items, undone } = account;
-  const mayDelete = items.passcode === undefined || (device !== undefined && account.day < account.holdUntil);
-  const own = device === undefined ? -1 : undone.findLastIndex((state) => state.device === device);
-  const isDeleted = undone.slice(Math.max(own, 0)).some((state) => state.items.passcode === undefined);
-  const mayStay = own < 0 || (isDeleted && !mayDelete);
-  const states = [{ items }, ...undone].map(
-    (state): Items => Object.fromEntries(PARTS.map((part) => [part, state.items[part]])),
-  );
-  return states.flatMap(({ passcode }, i) => {
-    if ((passcode === undefined && !mayDelete) || (i <= own && !mayStay)) return [];
-    const isOther = differences({ passcode }, { passcode: items.passcode }).length > 0;
-    const guesses = isOther ? { left: GUESSES_AFTER_DISASTER, wrong: 0 } : account.guesses;
-    // No removal comes back without the passcode of its time.
-    return mixtures(items, states.slice(0, i + 1)).map((next) =>
-      withItems({ ...account, guesses }, { ...next, passcode }),
+  const isHoldOver = account.day >= account.holdUntil;
+  const mayBeRefused = isHoldOver && undone.some((state) => state.items.passcode === undefined);
+  let all = [items];
+  for (const part of PARTS) {
+    const isSame = (state: Items, other: Items): boolean => !differences(state, other).includes(part);
+    const inForce = undone.findIndex((state) => isSame(state.items, items));
+    const own = undone.findLastIndex(
+      (state, i) => state.device === device && !isSame(state.items, undone[i - 1]!.items),
     );
-  });
+    const states = undone.slice(Math.max(inForce, mayBeRefused ? 0 : own));
+    const values = new Set(states.map((state) => state.items[part]));
+    all = all.flatMap((next) => [...values].map((value) => ({ ...next, [part]: value })));
+  }
+  const isAllowed = (next: Items): boolean =>
+    !isHoldOver || next.passcode !== undefined || partsIn(items).every((part) => next[part] !== undefined);
+  return all.filter(isAllowed).map((next) => withLate(account, next));
 }
 
 /**
- * A node that was absent also brings what it has counted: further wrong guesses, or a success. That changes nothing
- * once the owner has their guesses again.
+ * A node that was absent brings back the account as it was at the disaster, unless that has no passcode that works. It also
+ * brings the guesses that it has counted, unless the owner has had all of theirs again.
  */
 export function returnNode(account: Account): Account[] {
   const { items, guesses } = account.atDisaster!;
-  return bringBack(account).flatMap((back) => {
+  const isUnchanged = account.undone.length > 0;
+  const isClosed = items.passcode === undefined || guesses.left === 0;
+  const mayStay = isClosed && partsIn(account.items).length > 0;
+  const kept = (next: Items): boolean => partsIn(account.items).every((part) => next[part] !== undefined);
+  // A passcode that works is never given up for one that does not.
+  const takesLock = (next: Items): boolean =>
+    account.items.passcode !== undefined && differences(next, account.items).includes('passcode');
+  const whole = mayStay
+    ? mixtures(account.items, [items]).filter((next) => kept(next) && !takesLock(next))
+    : [items];
+  return (isUnchanged ? whole : [account.items]).flatMap((next) => {
+    const back = withLate(account, next);
     const { left } = back.guesses;
-    if (left > GUESSES_AFTER_DISASTER || back.items.passcode?.id !== items.passcode?.id) return repair(back);
+    if (left > GUESSES_AFTER_DISASTER || next.passcode?.id !== items.passcode?.id) return repair(back);
     const counts = [0, 1, 2, 3].filter((count) => count >= Math.min(left, guesses.left));
     return counts.map((count) => repair({ ...back, guesses: { left: count, wrong: 0 } }));
   });
+}
+
+function withLate(account: Account, items: Items): Account {
+  const isOther = differences(items, account.items).includes('passcode');
+  return withItems({ ...account, guesses: isOther ? cut(ALL_GUESSES) : account.guesses }, items);
 }
 
 /** The operator begins a new fleet, to which each account has to move. */

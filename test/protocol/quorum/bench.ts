@@ -54,6 +54,7 @@ export class BenchMember extends MemoryMember {
   hasRoom = true;
   opensShares = true;
   membership: Membership = 'full';
+  readmission: Member['readmission'];
   /** Time since the last counted guess. The test sets it. */
   sinceCountedMs = 0;
   /** How long a device may not guess at a recovery code. */
@@ -108,6 +109,7 @@ export class BenchMember extends MemoryMember {
       coolingOff,
       accountsMax,
       lockDelayMs,
+      ...(this.readmission && { readmission: this.readmission }),
     };
   }
 

@@ -10,10 +10,11 @@ import {
   skippedIn,
 } from '../../../src/protocol/quorum/member/readmission.ts';
 import type { SlotRecord } from '../../../src/protocol/quorum/record.ts';
-import type { Member } from '../../../src/protocol/quorum/requests.ts';
+import { isRefusal, type Member } from '../../../src/protocol/quorum/requests.ts';
 import { votedUpTo } from '../../../src/protocol/quorum/resync/limits.ts';
 import type { Registration } from '../../../src/protocol/registration/registration.ts';
-import { ALL_METHODS, PASSCODE } from '../../../src/protocol/registration/slot.ts';
+import { ALL_METHODS, PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
+import { Bench } from './bench.ts';
 
 const BARE = { place: {} as never } as SlotRecord;
 const registration = (generation: number, guesses = 10, tombstone = false) =>
@@ -116,6 +117,25 @@ describe('the era of a passcode', () => {
       }),
     );
   });
+
+  it.each([
+    [PASSCODE, [true, true, true, true, false]],
+    [RECOVERY_CODE, [true, false, false, false, false]],
+  ])(
+    'gets a vote only up to the era of the member, so that a later readmission raises it (%#)',
+    (method, votes) => {
+      const getsVote = (era: number): boolean => {
+        const bench = new Bench();
+        const first = bench.deal(1);
+        bench.activateEverywhere(first);
+        const [voter] = bench.members;
+        voter.readmission = { recorded: 3, announced: 3 };
+        const next = bench.deal(inEra(2, era), false, { method });
+        return !isRefusal(voter.handle(bench.register(next, bench.replacing(next, first))));
+      };
+      expect([0, 1, 2, 3, 4].map(getsVote)).toEqual(votes);
+    },
+  );
 
   it('leaves half of all generations, whatever number an entry has', () => {
     expect([2047, 2048, 2 ** 32 - 1].map((era) => inEra(5, era))).toEqual([2047 * 2 ** 20 + 5, 5, 5]);

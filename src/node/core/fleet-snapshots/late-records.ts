@@ -21,6 +21,7 @@ import {
   precedenceOf,
   registrationOf,
   sideOfRestore,
+  storedVersion,
   verifyProvenRegistration,
   versionOf,
   votersOf,
@@ -121,18 +122,18 @@ export class LateRecords {
     const { place } = registration.core;
     const slots = accountSlots(place).map(slotId);
     const records = await Promise.all(slots.map((slot) => this.#driver.load(slot)));
-    const stored = records[slots.indexOf(registration.slot)]?.activeRegistration;
+    const account = records.map((record) => storedVersion(fleet, record));
     const candidate = versionOf(late, registration);
     // What one member has taken in time, all must take from it.
     const isHoldOver =
       from === 'client' &&
-      candidate.deletesAccount &&
+      candidate.isClosed &&
       !(await this.#driver.run(slots, (member) => isOnHold(member, place), place.tenant));
     return precedenceOf({
       candidate,
-      inForce: stored ? versionOf(stored, registrationOf(stored, fleet)) : countedVersion(active),
+      inForce: account[slots.indexOf(registration.slot)] ?? countedVersion(active),
       restore,
-      account: records.flatMap((record) => record?.activeRegistration ?? []),
+      account: account.filter((version) => version !== undefined),
       isHoldOver,
     });
   }

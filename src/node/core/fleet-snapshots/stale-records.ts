@@ -3,15 +3,15 @@
  * returns"). It runs only inside a resynchronisation, which then gives those slots the others' counts.
  */
 import { fail, type Id } from '#protocol/base';
-import { accountSlots, type ProvenRegistration, perform } from '#protocol/member';
-import { slotId } from '#protocol/registration';
+import { accountSlots, perform } from '#protocol/member';
+import { ALL_METHODS, KEY_HISTORY, slotId } from '#protocol/registration';
 import type { MergedSlot } from '#protocol/resync';
 import {
   countedVersion,
   NEW_COUNTERS,
   precedenceOf,
-  registrationOf,
-  versionOf,
+  type RecordVersion,
+  storedVersion,
   weakQuorum,
 } from '#protocol/votes';
 import type { MemberDependencies } from '../member/dependencies.ts';
@@ -66,27 +66,33 @@ export class StaleRecords {
 
   /** @returns the slots to drop because of this one's record */
   async #staleWith(slot: Id): Promise<readonly Id[]> {
-    const own = (await this.#driver.load(slot))?.activeRegistration;
-    if (own === undefined) return [];
-    const registration = registrationOf(own, this.#dependencies.fleet);
-    const slots = accountSlots(registration.core.place).map(slotId);
+    const record = await this.#driver.load(slot);
+    const candidate = storedVersion(this.#dependencies.fleet, record);
+    if (record === undefined || candidate === undefined) return [];
+    const slots = accountSlots(record.place).map(slotId);
+    const { restore, absence } = this.#driver;
     const precedence = precedenceOf({
-      candidate: versionOf(own, registration),
+      candidate,
       inForce: countedVersion(this.#ahead.get(slot)?.target.active ?? 0),
-      restore: this.#driver.restore.latest,
+      // With an older entry, it knows only of restores that came before its own records.
+      restore: restore.latest?.entry === absence.missedEntry ? restore.latest : undefined,
       account: await this.#recordsIn(slots),
       agreed: await this.#recordsIn(slots.filter((other) => !this.#ahead.has(other))),
       // This token cannot know for how long the owner has had a restored key back.
       isHoldOver: true,
     });
     if (precedence === 'overruled') return [slot];
+    if (precedence !== 'too-late') return [];
     // The passcode last, so that a run after a crash finds the deletion again.
-    return precedence === 'too-late' ? slots.filter((other) => this.#ahead.has(other)).reverse() : [];
+    const inOrder = [...ALL_METHODS, KEY_HISTORY]
+      .map((method) => slotId({ ...record.place, method }))
+      .reverse();
+    return inOrder.filter((other) => this.#ahead.has(other));
   }
 
-  async #recordsIn(slots: readonly Id[]): Promise<readonly ProvenRegistration[]> {
+  async #recordsIn(slots: readonly Id[]): Promise<readonly RecordVersion[]> {
     const records = await Promise.all(slots.map((slot) => this.#driver.load(slot)));
-    return records.flatMap((record) => record?.activeRegistration ?? []);
+    return records.flatMap((record) => storedVersion(this.#dependencies.fleet, record) ?? []);
   }
 
   async #addUnlisted(stop: AbortSignal): Promise<void> {

@@ -224,7 +224,9 @@ describe('an importer', () => {
   test('notes the latest vote of each node, but none that is forged', async () => {
     const { votes } = (await record(2, ['c1', 'b1'])).activeRegistration;
     const forged = { activeRegistration: { ...first.activeRegistration, votes } };
-    const { run, driver } = await spareFor(partWith('a0', [forged], [first], [forged]), partWith('b0'));
+    const { send, run, driver } = await spareFor(partWith('a0', [forged], [first], [forged]), partWith('b0'));
+    // The second import finds the record stored.
+    await send();
     await run();
     const { sequence } = tokenOf('a0');
     expect(driver.restore.snapshotVotes).toEqual([sequence, sequence, 0n]);

@@ -58,5 +58,15 @@ test.each<[string, Contest, string]>([
     { candidate: deletion, ...afterHold, inForce: earlierDeletion },
     'wins',
   ],
-  ['the removal of a recovery code', { candidate: removal, ...afterHold }, 'wins'],
+  ['the removal of a recovery code', { candidate: removal, ...afterHold, account: [restored] }, 'wins'],
+  [
+    'the same without a passcode',
+    { candidate: removal, ...afterHold, account: [earlierDeletion] },
+    'too-late',
+  ],
+  [
+    'a locked passcode',
+    { candidate: { ...late, isClosed: true }, ...afterHold, account: [restored] },
+    'too-late',
+  ],
 ])('%s', (_, contest, precedence) => expect(precedenceOf(contest)).toBe(precedence));

@@ -3,12 +3,13 @@ import { describe, expect, test, vi } from 'vitest';
 import { StaleRecords } from '../../../../src/node/core/fleet-snapshots/stale-records.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import type { MergedSlot } from '../../../../src/protocol/exports/resync.ts';
-import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
+import { KEY_HISTORY, RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { type LoneMember, memberOf } from './member.ts';
 import {
   type Certified,
   headOf,
   helloOf,
+  locked,
   record,
   restoreBy,
   signedBy,
@@ -26,6 +27,8 @@ const oldCode = await record(1, OLD, { method: RECOVERY_CODE });
 const newCode = await record(1, NEW, { method: RECOVERY_CODE });
 const deletion = await record(2, OLD, { isDeletion: true });
 const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
+const oldKeys = await record(1, OLD, { method: KEY_HISTORY });
+const noKeys = await record(2, OLD, { method: KEY_HISTORY, isDeletion: true });
 const running = new AbortController().signal;
 
 test.each<[TokenName, number, boolean, boolean]>([
@@ -106,6 +109,9 @@ test.each<[string, Certified[], Certified[], Certified[], number, number]>([
   ['the deletion of a restored account', [deletion, removal], [oldCode, first], [oldCode, first], 2, 2],
   ['the deletion of an account that the others lack', [deletion], [], [deletion], 0, 0],
   ['the removal of a recovery code', [first, removal], [first, oldCode], [first, removal], 0, 0],
+  ['a later passcode that is locked', [locked(second), removal], [oldCode, first], [oldCode, first], 2, 2],
+  ['the same with earlier keys', [deletion, noKeys], [oldKeys, first], [oldKeys, first], 2, 2],
+  ['the removal of the only method', [removal], [oldCode], [oldCode], 1, 1],
   ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
 ])('%s', async (_, own, peers, left, dropped, toRaise) => {
   const { stale, lists, holds, parts, driver } = await returning(own, peers);
@@ -155,12 +161,21 @@ test('nor does a success that is forged, of another registration, or without its
   const unsigned = { ...genuine.confirm, signature: genuine.votes[0]!.signature };
   for (const proof of [
     { ...first, confirmation: { ...genuine, confirm: unsigned } },
-    { ...first, confirmation: { ...genuine, votes: genuine.votes.slice(1) } },
+    { ...first, confirmation: { ...genuine, votes: genuine.votes.slice(0, 1) } },
     { ...first, ...success(other, 8, NEW) },
     { confirmation: genuine },
   ])
     await service.teach(proof).catch(() => undefined);
   expect(driver.absence.overwritten.size).toBe(0);
+});
+
+test('it brings no deletion if its entry has only an earlier restore', async () => {
+  const { stale, lists, driver, entry, holds } = await returning([deletion], [first], restoreBy(NEW, 3));
+  driver.absence.beginReturn();
+  entry.restored = restoreBy(['a0', 'c0'], 2);
+  await stale.dropIfOverwritten(lists[0]!);
+  await stale.dropInChangedAccounts(running);
+  expect(await holds(first)).toBe(true);
 });
 
 test('a forged change drops nothing', async () => {
