@@ -17,7 +17,9 @@ export interface Failure {
 /** An assertion's message shows only the beginning of a long list. */
 function difference({ actual, expected }: Error & { actual?: unknown; expected?: unknown }): string {
   if (!Array.isArray(actual) || !Array.isArray(expected)) return '';
-  return [...new Set(actual).symmetricDifference(new Set(expected))].join('\n');
+  return [...actual, ...expected]
+    .filter((one) => !actual.includes(one) || !expected.includes(one))
+    .join('\n');
 }
 
 /** Accounts are independent, so the others go on after a failure. */
