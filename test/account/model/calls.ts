@@ -8,6 +8,7 @@ import {
   doubted,
   type Item,
   type Items,
+  type Known,
   keysIn,
   mixtures,
   only,
@@ -35,6 +36,14 @@ export type Outcome = readonly [result: string, account: Account];
 
 /** A call that runs to its end. */
 export function complete(account: Account, device: string, call: Call): Outcome[] {
+  // A first passcode that was cut may keep the account for its key, for an hour.
+  const isTaken = ({ items: { passcode } }: Known): boolean =>
+    passcode !== undefined && 'item' in call && passcode.key !== call.item.key;
+  const mayWait = partsIn(account.items).length === 0 && account.unfinished.some(isTaken);
+  return [...outcomesOf(account, device, call), ...(mayWait ? [['waiting', account] as const] : [])];
+}
+
+function outcomesOf(account: Account, device: string, call: Call): Outcome[] {
   const { items, guesses, announced } = account;
   const { passcode, code, passkey, contacts, secrets } = items;
   const same = (result: string): Outcome[] => [[result, account]];
