@@ -119,6 +119,29 @@ function stepsOf(user: string): fc.Arbitrary<fc.Arbitrary<UserStep>> {
   });
 }
 
+/** Each person does one of these on their phone, or nothing. Random steps alone seldom come at the moments that matter. */
+function everybody(
+  names: readonly string[],
+  ...habits: readonly (readonly Action[])[]
+): fc.Arbitrary<Step[]> {
+  const stepsFor = (user: string) =>
+    fc
+      .tuple(fc.constantFrom(...habits), fc.option(cut, { nil: undefined, freq: 2 }))
+      .map(([actions, first]) =>
+        actions.map(
+          (action, i): Step => ({ user, device: 'phone', action, cut: i === 0 ? first : undefined }),
+        ),
+      );
+  return fc.tuple(...names.map(stepsFor)).map((all) => all.flat());
+}
+
+const inOrder = (...parts: fc.Arbitrary<Step[]>[]): fc.Arbitrary<Step[]> =>
+  fc.tuple(...parts).map((all) => all.flat());
+const oneOf = (...events: FleetStep['event'][]): fc.Arbitrary<Step[]> =>
+  fleetStep(...events).map((one) => [one]);
+const sometimes = (part: fc.Arbitrary<Step[]>): fc.Arbitrary<Step[]> =>
+  fc.oneof(fc.constant([]), fc.constant([]), part);
+
 /** @param users how many people take part */
 export function story(users: number): fc.Arbitrary<Step[]> {
   const names = Array.from({ length: users }, (_, i) => `user ${i + 1}`);
@@ -129,36 +152,47 @@ export function story(users: number): fc.Arbitrary<Step[]> {
     );
     const steps = (perUser: number) =>
       fc.array(step, { minLength: perUser * users, maxLength: (perUser + 1) * users });
-    const only = (...events: FleetStep['event'][]) => fleetStep(...events).map((one) => [one]);
-    const sometimes = (...parts: fc.Arbitrary<Step[]>[]) =>
-      fc.oneof(
-        fc.constant([]),
-        fc.constant([]),
-        fc.tuple(...parts).map((all) => all.flat()),
-      );
-    const disaster = [
-      only('snapshot'),
+    const disaster = inOrder(
+      oneOf('snapshot'),
+      steps(1),
+      everybody(
+        names,
+        [],
+        ['delete'],
+        ['delete'],
+        ['rotate'],
+        ['passcode'],
+        ['remove code'],
+        ['passcode', 'lock'],
+      ),
+      oneOf(...RESTORES),
+      steps(0),
+      oneOf('eight days', 'eight days', 'four days'),
+      everybody(names, [], ['read'], ['read'], ['resume']),
+      steps(0),
+      oneOf('return'),
+      steps(1),
+      everybody(names, ['recover'], ['recover'], ['passcode', 'read'], ['code', 'read']),
+      // The repaired node is then part of most quorums.
+      oneOf('heal', 'heal', 'old disk', 'takeover'),
+      oneOf('outage'),
+      everybody(names, [], ['recover']),
+    );
+    return inOrder(
+      fc.constant(names.slice(1).map((user): Step => ({ user, device: 'phone', action: 'passcode' }))),
+      everybody(
+        names,
+        [],
+        ['code', 'secrets'],
+        ['code', 'replace', 'delete with an old key'],
+        ['code', 'startOver'],
+        ['contacts'],
+      ),
       steps(3),
-      only(...RESTORES),
+      disaster,
       steps(1),
-      only('eight days', 'four days'),
-      steps(2),
-      only('return'),
-      steps(2),
-      // Then the repaired node is part of every quorum.
-      only('heal', 'heal', 'old disk', 'takeover'),
-      only('outage'),
-      steps(1),
-    ];
-    const beginning = names.map((user): Step => ({ user, device: 'phone', action: 'passcode' }));
-    return fc
-      .tuple(
-        fc.subarray(beginning, { minLength: users - 1 }),
-        steps(4),
-        ...disaster,
-        sometimes(...disaster),
-        sometimes(only('new fleet'), steps(3)),
-      )
-      .map((parts) => parts.flat());
+      sometimes(disaster),
+      sometimes(inOrder(oneOf('new fleet'), steps(3))),
+    );
   });
 }
