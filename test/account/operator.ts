@@ -1,10 +1,10 @@
 /** Does to real cores what docs/operate/disaster-recovery.md allows, one repair after the other. */
 import { expect, vi } from 'vitest';
-import { RESTORE_SLOTS, TokenLimits } from '../../src/node/core/counters/token-limits.ts';
+import { TokenLimits } from '../../src/node/core/counters/token-limits.ts';
 import type { TestFleet } from '../node/fleet.ts';
 import { Disaster, type Fate } from '../node/snapshot/disaster.ts';
 import { untilVoting } from '../node/snapshot/spared-fleet.ts';
-import type { Account } from './model/account.ts';
+import { type Account, WAIT_DAYS } from './model/account.ts';
 import { DELAY_AFTER } from './model/calls.ts';
 import {
   passDays,
@@ -142,13 +142,16 @@ export class Operator {
 
   /** Restored tokens save the time only now and then, and would lose these days in a restart. */
   async #pass(days: number): Promise<(account: Account) => Account> {
+    const disaster = this.#disaster;
+    const onHold = this.#clock.days < WAIT_DAYS ? this.#clock.sites : [];
+    await disaster.letPass(0, onHold);
     this.service.pass(1000 * DAY_SECONDS * days);
     this.#clock.days += days;
-    for (const site of this.#clock.sites) {
-      const savedSeconds = async () =>
-        (await this.#nodes.token(site).counters.read(RESTORE_SLOTS.clock)).tried;
-      await vi.waitUntil(async () => (await savedSeconds()) >= DAY_SECONDS * this.#clock.days, POLL);
-    }
+    for (const site of onHold)
+      await vi.waitUntil(
+        async () => (await disaster.savedSeconds(site)) >= DAY_SECONDS * this.#clock.days,
+        POLL,
+      );
     return (account) => passDays(account, days);
   }
 
@@ -206,7 +209,6 @@ export class Operator {
     this.#oldDisks.clear();
     disaster.fates = disaster.fates.map((_, other) => (other === site ? fate : 'spare'));
     await disaster.restoreAtOnce();
-    await disaster.letPass(0);
     this.#clock = { sites: disaster.sites('spare'), days: 0 };
     if (fate !== 'absent') await this.#endReadmission();
     await this.#addSpares(disaster.sites('spare'));

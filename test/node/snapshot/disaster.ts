@@ -107,15 +107,22 @@ export class Disaster {
   }
 
   /** A token's clock starts a moment after its first vote, so this repeats until all have noted the time. */
-  async letPass(ms: number): Promise<void> {
+  async letPass(ms: number, sites = this.sites('spare')): Promise<void> {
     const { first: nodes } = this.fleet;
-    const hasNoted = async (site: number): Promise<boolean> => {
-      nodes.laterMs += 3_600_000;
-      return (await nodes.token(site).counters.read(RESTORE_SLOTS.clock)).tried > 0;
-    };
-    for (const site of this.sites('spare'))
-      await vi.waitUntil(() => hasNoted(site), { timeout: 60_000, interval: 500 });
+    for (const site of sites) {
+      const before = await this.savedSeconds(site);
+      const hasNoted = async (): Promise<boolean> => {
+        nodes.laterMs += 3_600_000;
+        return (await this.savedSeconds(site)) > before;
+      };
+      await vi.waitUntil(hasNoted, { timeout: 60_000, interval: 500 });
+    }
     nodes.laterMs += ms;
+  }
+
+  /** The time since the restore, as that site's token has saved it. */
+  async savedSeconds(site: number): Promise<number> {
+    return (await this.fleet.first.token(site).counters.read(RESTORE_SLOTS.clock)).tried;
   }
 
   async startSpare(site: number): Promise<void> {
