@@ -157,6 +157,9 @@ export class App {
     const id = 'id' in call ? call.id : 0;
     const got = await this.#tryMethod(vault, call.name, id);
     if (got.kind === 'opened') return `key ${this.#idOf(got.key)}`;
+    // While a node is down, the delay of a single other one holds a guess up, but clients believe only that of several.
+    if (got.kind === 'unfinished' && got.refusals.some(({ refusal }) => refusal.refused === 'rate-limited'))
+      return 'delayed';
     if (got.kind === 'waiting' && call.name === 'recover') return 'delayed';
     return got.kind === 'last-guess' ? 'locked' : got.kind;
   }

@@ -203,7 +203,7 @@ export class Operator {
     const disaster = this.#disaster;
     const { takenOver } = this.#snapshot!;
     const site = takenOver ?? given;
-    const fate = takenOver !== undefined && wanted === 'spare' ? 'absent' : wanted;
+    const fate = takenOver === undefined ? wanted : 'absent';
     this.#snapshot = undefined;
     this.#absent = fate === 'absent' ? site : undefined;
     this.#oldDisks.clear();

@@ -1,6 +1,11 @@
 /** A token that resynchronises commits only what a certificate, a readmission or enough members support. */
 import { beforeEach, expect, it } from 'vitest';
-import { GENERATION_STEP, NEW_COUNTERS, UNPROVEN } from '../../../src/protocol/quorum/counters.ts';
+import {
+  ALL_SKIPPED,
+  GENERATION_STEP,
+  NEW_COUNTERS,
+  UNPROVEN,
+} from '../../../src/protocol/quorum/counters.ts';
 import { isUnproven } from '../../../src/protocol/quorum/resync/limits.ts';
 import {
   afterResync,
@@ -83,6 +88,18 @@ it('a raise is noted in the record only for a readmission, and only in its own g
   c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 4));
   expect(record()).toBeUndefined();
 });
+
+it.each([
+  [7, 7, 7, ALL_SKIPPED],
+  [8, 7, 8, 0n],
+  [7, 7, 6, UNPROVEN],
+])(
+  'the token notes whether %i numbers were all skipped (%i skipped, %i supported)',
+  (tried, skipped, supported, guess) => {
+    c.run(raiseSlot(target({ tried, skipped }, { tried: supported }), 4));
+    expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried, guess });
+  },
+);
 
 it('a vote is followed one step beyond the generation in force, and a new generation begins without doubt', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({

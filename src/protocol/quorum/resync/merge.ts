@@ -14,6 +14,7 @@ import { decodeMessage } from '../../statements/message.ts';
 import { type Signed, tryVerify } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
 import {
+  ALL_SKIPPED,
   afterActivation,
   afterVote,
   type Counters,
@@ -246,7 +247,14 @@ export function* raiseSlot(target: Target, readmitted: number): Machine<boolean>
   const state: SlotState = yield* perform('load', { slot });
   if (!isWithinSupport(state.counters, target)) return false;
   const counters = afterResync(state.counters, target);
-  if (counters !== state.counters) yield* perform('commit', { slot, counters });
+  // As after its own raise, the token notes that none of these numbers was a guess. A heal would lose a note in the store.
+  const isRaised = byPosition(target, state.counters) > 0 && counters.guess !== UNPROVEN;
+  const isAllSkipped = isRaised && skipped > 0 && skipped === tried - counters.cleared;
+  if (counters !== state.counters)
+    yield* perform('commit', {
+      slot,
+      counters: isAllSkipped ? { ...counters, guess: ALL_SKIPPED } : counters,
+    });
   const { record } = state;
   // Note that the reported count already includes the readmission. Otherwise this member would raise it again, and
   // take away guesses that a success has refilled since.
