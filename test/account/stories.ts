@@ -140,7 +140,7 @@ const inOrder = (...parts: fc.Arbitrary<Step[]>[]): fc.Arbitrary<Step[]> =>
 const oneOf = (...events: FleetStep['event'][]): fc.Arbitrary<Step[]> =>
   fleetStep(...events).map((one) => [one]);
 const sometimes = (part: fc.Arbitrary<Step[]>): fc.Arbitrary<Step[]> =>
-  fc.oneof(fc.constant([]), fc.constant([]), part);
+  fc.oneof(fc.constant<Step[]>([]), fc.constant<Step[]>([]), part);
 
 /** @param users how many people take part */
 export function story(users: number): fc.Arbitrary<Step[]> {
@@ -166,6 +166,7 @@ export function story(users: number): fc.Arbitrary<Step[]> {
         ['passcode', 'lock'],
       ),
       oneOf(...RESTORES),
+      everybody(names, [], [], [], [], ['delete'], ['rotate']),
       steps(0),
       oneOf('eight days', 'eight days', 'four days'),
       everybody(names, [], ['read'], ['read'], ['resume']),

@@ -107,7 +107,7 @@ export class Disaster {
   }
 
   /** A token's clock starts a moment after its first vote, so this repeats until all have noted the time. */
-  async letPass(ms: number, sites = this.sites('spare')): Promise<void> {
+  async letPass(ms: number, sites: readonly number[] = this.sites('spare')): Promise<void> {
     const { first: nodes } = this.fleet;
     for (const site of sites) {
       const before = await this.savedSeconds(site);
