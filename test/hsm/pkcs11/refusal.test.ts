@@ -2,6 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { probeObjectFormat } from '../../../src/hsm/counters/object-format.ts';
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
 import { HsmError, Module, P11, Session } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
 import { probeToken } from '../../../src/hsm/pkcs11/capabilities/probe.ts';
@@ -10,7 +11,7 @@ import { readBack } from '../../../src/hsm/pkcs11/keys/keys.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
 import { evaluateShare, opens } from '../../../src/hsm/pkcs11/shares/client-share.ts';
 import { copyShare } from '../../../src/hsm/pkcs11/shares/copy.ts';
-import { agreeOnHost, P256_PARAMS } from '../../../src/hsm/pkcs11/shares/key-agreement.ts';
+import { agreeOnHost, HIDDEN, P256_PARAMS } from '../../../src/hsm/pkcs11/shares/key-agreement.ts';
 import { wrapOnHost } from '../../../src/hsm/pkcs11/shares/readout.ts';
 import type { OpenCall } from '../../../src/hsm/pkcs11/shares/share.ts';
 import {
@@ -23,6 +24,7 @@ import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { openerOf } from '../../../src/hsm/provisioning/drill.ts';
 import { tryMisuse } from '../../../src/hsm/provisioning/misuse.ts';
+import { labelOf, sweep, TEMPORARY } from '../../../src/hsm/provisioning/temporary.ts';
 import { compress, uncompress } from '../../../src/platform/openssl/curve.ts';
 import { NO_ID } from '../../../src/protocol/base/bytes.ts';
 import { refused } from '../../refusal.ts';
@@ -181,6 +183,37 @@ describe("on a Luna's double", () => {
     expect(() => opens(opener, testCall(opener.point, 'aes-cbc'))).toThrow(HsmError);
   });
 
+  test('an HSM that evaluates the test share wrongly blames no share', () => {
+    const opener = openerOf(session, suite);
+    const { unwrap } = Session.prototype;
+    // Whatever opens becomes another key, so the control ends without an error, but with a wrong result.
+    vi.spyOn(session, 'unwrap').mockImplementation((mechanism, wrapping, wrapped, template) => {
+      const key = unwrap.call(session, mechanism, wrapping, wrapped, template);
+      if (template[P11.CKA_CLASS] !== P11.CKO_PRIVATE_KEY) return key;
+      session.destroy(key);
+      const { publicKey, privateKey } = session.generateKeyPair(
+        { mechanism: P11.CKM_EC_KEY_PAIR_GEN },
+        { [P11.CKA_TOKEN]: false, [P11.CKA_EC_PARAMS]: P256_PARAMS },
+        { ...HIDDEN, [P11.CKA_DERIVE]: true },
+      );
+      session.destroy(publicKey);
+      return privateKey;
+    });
+    expect(evaluateShare(opener, testCall(opener.point, 'aes-cbc'), TEST_ELEMENT)).toHaveLength(64);
+    for (const share of badShares(opener.point))
+      expect(() => evaluateShare(opener, share, TEST_ELEMENT)).toThrow(HsmError);
+  });
+
+  test('a time-out in unwrapping a copy is not followed by another template', () => {
+    const opener = openerOf(session, suite);
+    const timeout = new HsmError('C_UnwrapKey', { code: P11.CKR_DEVICE_ERROR }, 'a key', 20_000);
+    const unwrap = vi.spyOn(session, 'unwrap').mockImplementationOnce(() => {
+      throw timeout;
+    });
+    expect(() => opens(opener, testCallThroughCopy(opener.point))).toThrow(timeout);
+    expect(unwrap).toHaveBeenCalledOnce();
+  });
+
   test('a call that fails after five seconds is no refusal', () => {
     const opener = openerOf(session, suite);
     let nowMs = 0;
@@ -209,6 +242,32 @@ describe("on a Luna's double", () => {
       return hasBegun;
     };
     expect(probe).toThrow(HsmError);
+  });
+
+  test('counters go into no kind of object whose value comes back cut short', () => {
+    const { read } = Session.prototype;
+    const cut: number[] = [];
+    vi.spyOn(session, 'read').mockImplementation((object, type, ...rest) =>
+      read.call(session, object, type, ...rest).subarray(0, cut.includes(type) ? -1 : undefined),
+    );
+    expect(probeObjectFormat(session).name).toBe('data');
+    cut.push(P11.CKA_VALUE);
+    expect(probeObjectFormat(session).name).toBe('key');
+    cut.push(P11.CKA_ID);
+    expect(() => probeObjectFormat(session)).toThrow(refused('token-unsuitable'));
+  });
+
+  test("the clean-up destroys none of a node's keys if searches ignore labels", () => {
+    const labels = () => session.find({ [P11.CKA_TOKEN]: true }).map((object) => labelOf(session, object));
+    const before = labels().sort();
+    expect(before).toContain(NODE_KEYS.sealing.label);
+    session.create({ ...TEMPORARY, [P11.CKA_CLASS]: P11.CKO_DATA, [P11.CKA_PRIVATE]: true });
+    const { find } = Session.prototype;
+    vi.spyOn(session, 'find').mockImplementation(({ [P11.CKA_LABEL]: _, ...rest }) =>
+      find.call(session, rest),
+    );
+    sweep(session);
+    expect(labels().sort()).toEqual(before);
   });
 
   describe('with a sealing key that also signs, and can be changed and copied', () => {
