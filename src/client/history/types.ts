@@ -176,7 +176,7 @@ export interface BackedUp {
   readonly rivals: readonly SnapshotInfo[];
   /** With `marks`: what its parent had, and it lacks. */
   readonly gone?: readonly GoneItem[];
-  /** With `marks`: the ids of the rivals that are from before a large loss. Name them in `replaces` to confirm it. */
+  /** With `marks`: the ids of the snapshots that are from before a large loss. Name them in `replaces` to confirm it. */
   readonly held?: readonly string[];
   /** The items that could not be read, or that a restore has yet to bring. */
   readonly skipped: readonly SkippedItem[];

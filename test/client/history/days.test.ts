@@ -69,6 +69,13 @@ it("keeps a day's last good snapshot beside a damaged one", async () => {
   expect(await phone.prune(2)).toHaveLength(3);
 });
 
+it('keeps no snapshot for its day if its manifest does not open', async () => {
+  const phone = new Phone();
+  const [third, second, first] = await backUpOn(phone, [1, 2, 3]);
+  phone.site.flip(`manifests/${second}`);
+  expect(await phone.prune(30)).toEqual([third, first]);
+});
+
 it('downloads no earlier day in a night, but a check does', async () => {
   const site = new Site();
   const read: string[] = [];

@@ -62,3 +62,11 @@ it('stores the last copy of an unreadable item anew', async () => {
   for (const pack of packs) phone.site.objects.delete(pack);
   expect(await phone.site.restored()).toEqual(contentOf(ALL));
 });
+
+it('reads an item again although its version is known', async () => {
+  const phone = new Phone();
+  const photoOf = (text: string) => ({ name: 'a', version: '1', data: noise(text, 500) });
+  await phone.backUp([photoOf('regretted')]);
+  await phone.backUp([photoOf('redacted')], { repack: true });
+  expect(await phone.site.restored()).toEqual(contentOf([photoOf('redacted')]));
+});

@@ -96,3 +96,18 @@ describe("the parent's copy", () => {
     );
   });
 });
+
+it.each([false, true])('names a held snapshot that a former phone continues (pruned: %s)', async (prunes) => {
+  const { phone: former, id } = await usedPhone();
+  const phone = former.successor();
+  const rival = await former.backUp();
+  const items = ALL.slice(0, 2);
+  expect(await phone.backUp(items)).toMatchObject({ held: [id], rivals: [{ id: rival.id }] });
+  if (prunes) expect(await former.prune()).not.toContain(id);
+  expect((await phone.backUp(items)).held).toEqual([id]);
+  // The former phone's further messages are another question.
+  expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({
+    held: [],
+    rivals: [{ id: rival.id }],
+  });
+});

@@ -129,7 +129,7 @@ export const historyMethods = {
       ],
       held: [
         optional(list(string)),
-        'With marks: the rivals from before a large loss. `replaces` confirms it.',
+        'With marks: the snapshots from before a large loss. `replaces` confirms it.',
       ],
     }),
     async run({ history }, { items, ...options }) {

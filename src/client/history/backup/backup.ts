@@ -123,6 +123,8 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
   const { isDefault, continues, held } = lineage;
   const continued = catalogue.ancestry.withAncestors(continues);
   const rivals = catalogue.ancestry.heads.filter((head) => !continued.has(head));
+  // A held snapshot is no head while a former phone continues it.
+  const inRivals = catalogue.ancestry.withAncestors(rivals);
   const infos = catalogue.entries
     .filter((entry) => rivals.includes(entry.id))
     .map((entry) => describeEntry(catalogue, entry));
@@ -130,7 +132,7 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
     id,
     isDefault,
     skipped,
-    ...(gone && { gone, held: rivals.filter((rival) => held?.includes(rival)) }),
+    ...(gone && { gone, held: (held ?? []).filter((heldId) => inRivals.has(heldId)) }),
     rivals: isDefault ? infos.map((info) => ({ ...info, isDefault: false, isRival: true })) : infos,
   };
 }

@@ -71,7 +71,7 @@ public struct BackedUp: Sendable, Equatable {
   public var uploadedBytes: Int
   /// With marks: what its parent had, and it lacks.
   public var gone: [GoneItem]?
-  /// With marks: the rivals from before a large loss. `replaces` confirms it.
+  /// With marks: the snapshots from before a large loss. `replaces` confirms it.
   public var held: [String]?
 
   public init(

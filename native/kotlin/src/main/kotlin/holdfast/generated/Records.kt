@@ -52,7 +52,7 @@ public data class BackedUp(
     public val uploadedBytes: Long,
     /** With marks: what its parent had, and it lacks. */
     public val gone: List<GoneItem>? = null,
-    /** With marks: the rivals from before a large loss. `replaces` confirms it. */
+    /** With marks: the snapshots from before a large loss. `replaces` confirms it. */
     public val held: List<String>? = null,
 )
 
