@@ -1,7 +1,7 @@
 /**
  * A tiny messenger that backs up its SQLite history, with the key in a Holdfast vault.
  *
- *   node message-history.ts PROFILE USER DEVICE CLOUD say TEXT | show | backup | restore
+ *   node message-history.ts PROFILE USER DEVICE CLOUD say TEXT | show | backup | drop-days | restore
  *
  * DEVICE is the folder of this device, and CLOUD stands for your storage. The passcode comes from standard
  * input. It logs in at a development fleet, which lets everybody in.
@@ -83,16 +83,22 @@ async function copyDatabase(copy: string): Promise<string[]> {
   return rows.map(({ mark }) => String(mark));
 }
 
+function explainFullStorage(cause: Error & { code?: string }): never {
+  if (cause.code !== 'disk-full') throw cause;
+  const advice = 'Get more space, or run drop-days to give up the backups of earlier days';
+  throw new Error(`The storage is full. ${advice}`, { cause });
+}
+
 /** Backs up a copy, never the file that the app writes to. */
 async function backUp(): Promise<void> {
   const history = await connectHistory();
   const copy = join(device, 'copy.db');
   const marks = await copyDatabase(copy);
-  const { keyChecked, missing, rivals, lockedOut, skipped, checkDue } = await history.backup(
-    [fileItem('history.db', copy, { inPlace: true })],
-    { marks, skipUnreadable: true },
-  );
+  const { keyChecked, missing, rivals, lockedOut, skipped, gone, checkDue } = await history
+    .backup([fileItem('history.db', copy, { inPlace: true })], { marks, skipUnreadable: true })
+    .catch(explainFullStorage);
   rmSync(copy);
+  for (const { name } of gone ?? []) process.stderr.write(`${name} has shrunk since the last backup\n`);
   if (!keyChecked) process.stderr.write('No fleet answered, so the key may have been replaced\n');
   if (missing.length > 0) process.stderr.write('The storage has lost earlier backups\n');
   if (rivals.length > 0) process.stderr.write('Another backup has messages that this device lacks\n');
@@ -119,5 +125,6 @@ mkdirSync(device, { recursive: true, mode: 0o700 });
 if (command === 'say') open().prepare('INSERT INTO messages (text) VALUES (?)').run(text);
 else if (command === 'show') show();
 else if (command === 'backup') await backUp();
+else if (command === 'drop-days') await (await connectHistory()).prune({ keep: 1 });
 else if (command === 'restore') await restore();
-else throw new Error('Expected say, show, backup or restore');
+else throw new Error('Expected say, show, backup, drop-days or restore');

@@ -19,6 +19,7 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
  * @param marks those in this copy of the database, to which the app has just added one
  * @param restoring whether a new phone has yet to fetch some photos, which would otherwise count as deleted
  * @param tell shows the person what is gone, and the rivals
+ * @throws at a full quota, with what the person can do
  */
 export async function backUp(
   history: History,
@@ -31,17 +32,27 @@ export async function backUp(
   const items: Item[] = [{ name: 'messages.db', data: database, inPlace: true }];
   for (const [id, photo] of photos)
     items.push({ name: `media/${id}`, version: id, data: () => photo.stream() });
-  await tell(await history.backup(items, { marks, restoring, skipUnreadable: true }));
-  await history.prune({ keep: 7, keepDays: 30 });
+  const result = await history.backup(items, { marks, restoring, skipUnreadable: true }).catch((error) => {
+    if (error.code !== 'disk-full') throw error;
+    const advice = restoring ? 'Finish the restore first' : 'Get more space, or delete earlier backups';
+    throw new Error(`The backup storage is full. ${advice}`, { cause: error });
+  });
+  await tell(result);
+  // A prune could remove the snapshot that the photos still come from.
+  if (!restoring) await history.prune({ keep: 7, keepDays: 30 });
 }
 
-/** On a new phone, the chats come first. A photo is fetched when the person scrolls to it, or in the background. */
-export async function restore(history: History) {
-  const snapshot = await history.open();
+/**
+ * On a new phone, the chats come first. A photo is fetched when the person scrolls to it, or in the background.
+ * @param id what the first call returned. Save it before the database, and pass it until all photos are there.
+ */
+export async function restore(history: History, id?: string) {
+  const snapshot = await history.open({ id });
   return {
+    id: snapshot.info.id,
     rivals: snapshot.rivals,
     database: await snapshot.read('messages.db'),
-    photo: (id: string) => snapshot.read(`media/${id}`),
+    photo: (photoId: string) => snapshot.read(`media/${photoId}`),
   };
 }
 

@@ -1,9 +1,10 @@
 /** What the sample of docs/integrate/history.md does about restores, a full quota, and telling the person. */
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { afterEach, expect, it, vi } from 'vitest';
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { BackedUp, HistoryStorage } from '../../../src/client/history/index.ts';
-import { DAY_MS } from './marked.ts';
-import { importPage, newFolder } from './samples.ts';
+import { DAY_MS, idsOf, Phone } from './marked.ts';
+import { importPage, importSample, newFolder } from './samples.ts';
 import { KEY, noise, Site } from './site.ts';
 import { cutAfter } from './stories.ts';
 
@@ -22,6 +23,7 @@ async function phoneOf(site: Site, ...photos: string[]) {
     await app.copySqlite(database, `${home}/copy.db`);
   }
   return {
+    home,
     media,
     person,
     restore: (id?: string, storage = site.storage) => app.restore(historyIn(storage), home, id),
@@ -49,6 +51,61 @@ it.each([0, 1, 8])('resumes the restore of a rival after %i backups', async (bac
   expect(readdirSync(phone.media)).toEqual(['a', 'b']);
   rmSync(`${phone.media}/a`);
   expect(await phone.backUp()).toMatchObject({ skipped: [], gone: [{ name: 'media/a' }] });
+});
+
+it('begins no other restore until the unfinished one is moved aside', async () => {
+  const site = new Site();
+  const other = await (await phoneOf(site, 'other')).backUp();
+  const { id } = await (await phoneOf(site, 'a')).backUp();
+  const phone = await phoneOf(site);
+  await phone.cutRestore(id);
+  await expect(phone.restore(other.id)).rejects.toThrow('Another restore is unfinished');
+  expect(await phone.backUp()).toMatchObject({ gone: [], skipped: [{ name: 'media/a', kept: true }] });
+  renameSync(`${phone.home}/data`, `${phone.home}/aside`);
+  expect((await phone.restore(other.id)).failed).toEqual([]);
+  expect(readdirSync(phone.media)).toEqual(['other']);
+});
+
+it('prunes nothing during a restore, even at a full quota', async () => {
+  const site = new Site();
+  const { id } = await (await phoneOf(site, 'a')).backUp();
+  const phone = await phoneOf(site);
+  await phone.cutRestore();
+  for (let count = 0; count < 8; count += 1) await phone.backUp();
+  phone.person.mayDropDays.mockResolvedValue(true);
+  await expect(phone.backUp(site.withQuota(site.bytes()))).rejects.toThrow('Finish the restore');
+  expect(idsOf(await site.device().list())).toContain(id);
+});
+
+it('takes no other snapshot in the place of one that has vanished', async () => {
+  const site = new Site();
+  await (await phoneOf(site, 'other')).backUp();
+  const { id } = await (await phoneOf(site, 'a')).backUp();
+  const phone = await phoneOf(site);
+  await phone.cutRestore(id);
+  const during = await phone.backUp();
+  await site.device().delete({ id });
+  await expect(phone.restore()).rejects.toMatchObject({ code: 'missing' });
+  expect(readdirSync(phone.media)).toEqual([]);
+  renameSync(`${phone.home}/data`, `${phone.home}/aside`);
+  await phone.restore(during.id);
+  expect(readdirSync(phone.media)).toEqual(['a']);
+});
+
+it("keeps the example messenger's snapshot during a restore, and advises at a full quota", async () => {
+  const app = await importSample(readFileSync('examples/messenger.ts', 'utf8'));
+  const site = new Site();
+  const phone = new Phone(site);
+  const backUp = (restoring: boolean, history = phone.history) => {
+    phone.marks.push(crypto.randomUUID());
+    return app.backUp(history, noise('database', 500), new Map(), phone.marks, restoring, () => {});
+  };
+  await backUp(false);
+  const { id } = await app.restore(phone.history);
+  for (let count = 0; count < 8; count += 1) await backUp(true);
+  expect((await app.restore(phone.history, id)).id).toBe(id);
+  const full = site.device({ ...phone.options, storage: site.withQuota(site.bytes()) });
+  await expect(backUp(false, full)).rejects.toThrow('Get more space');
 });
 
 it('keeps an item that the restore could not bring, and erases nothing meanwhile', async () => {
@@ -89,4 +146,34 @@ it('gives up the earlier days at a full quota only if the person agrees', async 
   phone.person.mayDropDays.mockResolvedValue(true);
   await phone.backUp(full);
   expect(site.names('snapshots/')).toHaveLength(2);
+});
+
+it('the example program says that its database has shrunk, and what to do at a full quota', async () => {
+  const site = new Site();
+  const device = newFolder();
+  writeFileSync(`${device}/backup.key`, KEY);
+  const source = readFileSync('examples/message-history.ts', 'utf8')
+    .replace('process.argv.slice(2)', 'given.args')
+    .replace('connect({ profile, login })', 'given.vault')
+    .replace('folderStorage(cloud)', 'given.storage');
+  function run(command: string, storage = site.storage) {
+    vi.stubGlobal('given', { args: ['', '', device, '', command], vault: site.vault, storage });
+    return importSample(source);
+  }
+  const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    warn.mockRestore();
+    vi.unstubAllGlobals();
+  });
+  using database = new DatabaseSync(`${device}/history.db`);
+  database.exec('CREATE TABLE drafts AS SELECT zeroblob(9000)');
+  await run('backup');
+  database.exec('DROP TABLE drafts; VACUUM');
+  await run('backup');
+  expect(warn).toHaveBeenCalledWith('history.db has shrunk since the last backup\n');
+  await run('backup');
+  await expect(run('backup', site.withQuota(site.bytes()))).rejects.toThrow('run drop-days');
+  const before = site.names('snapshots/').length;
+  await run('drop-days');
+  expect(site.names('snapshots/').length).toBeLessThan(before);
 });

@@ -1,10 +1,13 @@
 /** The sample of docs/integrate/react-native.md, and what `connect` adds there. */
 import '../../client/fast-signatures.ts';
+import { readdirSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
+import type { BackupOptions } from '../../../src/client/history/index.ts';
 import { generateKey } from '../../../src/client/index.ts';
 import { connect } from '../../../src/client/react-native/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { startStore } from '../../backup/s3/object-store.ts';
+import { ALL, usedPhone } from '../../client/history/marked.ts';
 import { handlerFor } from '../../client/history/metered.ts';
 import { importPage, newFolder } from '../../client/history/samples.ts';
 import { digestsOf, writeData } from '../scenario.ts';
@@ -16,6 +19,12 @@ const { profile, login, fetch: toFleet } = new MemoryFleet().optionsFor('dana');
 function newPhone(fetch: (url: string, init: RequestInit) => Promise<unknown>) {
   const folder = newFolder();
   return { profile, login, folder, libraries: librariesWith(folder, fetch) };
+}
+
+function newHost() {
+  const restoring = vi.fn(async (): Promise<string | null> => null);
+  const setRestoring = async (id: string | null) => void restoring.mockResolvedValue(id);
+  return { restoring, setRestoring, tell: vi.fn(), mayDropDays: vi.fn(async () => false) };
 }
 
 it('restores on a new phone what the old one has backed up', async () => {
@@ -40,11 +49,7 @@ it('restores on a new phone what the old one has backed up', async () => {
   const before = { data: newFolder() };
   const after = { data: newFolder() };
   writeData(before, 1);
-  const host = {
-    isRestoring: vi.fn(async () => false),
-    setRestoring: async (isSet: boolean) => void host.isRestoring.mockResolvedValue(isSet),
-    tell: vi.fn(),
-  };
+  const host = newHost();
   const marks: string[] = [];
   const backUp = (history: unknown, media: string) => {
     marks.push(crypto.randomUUID());
@@ -53,12 +58,35 @@ it('restores on a new phone what the old one has backed up', async () => {
   await backUp(await unlock(), `${before.data}/media`);
 
   const history = await unlock();
-  await expect(app.restore(history, `${before.data}/messages.db/folder`, host)).rejects.toThrow();
-  await backUp(history, newFolder());
+  const [{ id }] = await history.list();
+  const setRestoring = (noted: string) =>
+    host.setRestoring(noted).then(() => Promise.reject(new Error('cut')));
+  await expect(app.restore(history, after.data, { ...host, setRestoring })).rejects.toThrow('cut');
+  expect([await host.restoring(), readdirSync(after.data)]).toEqual([id, []]);
+  for (let count = 0; count < 8; count += 1) await backUp(history, newFolder());
   expect(host.tell).toHaveBeenLastCalledWith(expect.objectContaining({ isDefault: true, gone: [] }));
+  // The default now lacks the photos.
+  await history.backup([], { marks: [...marks, crypto.randomUUID()] });
   await app.restore(history, `file://${after.data}/`, host);
-  expect(await host.isRestoring()).toBe(false);
+  expect(await host.restoring()).toBeNull();
   expect(digestsOf(after)).toEqual(digestsOf(before));
+});
+
+it('gives up the earlier days at a full quota only if the person agrees, and not during a restore', async () => {
+  const app = await importPage('react-native');
+  const { phone, site } = await usedPhone();
+  for (phone.day of [1, 2, 3]) await phone.backUp();
+  const full = site.device({ ...phone.options, storage: site.withQuota(site.bytes()) });
+  const history = { ...full, backup: (_: unknown, options: BackupOptions) => full.backup(ALL, options) };
+  const host = newHost();
+  const backUp = () => app.backUp(history, 'copy.db', 'media', [...phone.marks, crypto.randomUUID()], host);
+  await expect(backUp()).rejects.toMatchObject({ code: 'disk-full' });
+  host.mayDropDays.mockResolvedValue(true);
+  host.restoring.mockResolvedValueOnce('an id');
+  await expect(backUp()).rejects.toThrow('Finish the restore');
+  expect(site.names('snapshots/')).toHaveLength(4);
+  await backUp();
+  expect(site.names('snapshots/')).toHaveLength(2);
 });
 
 it('stores the key that the phone has, if the vault has none', async () => {
