@@ -14,6 +14,7 @@ import {
   restoreBesideSurvivor,
   returnNode,
   succeed,
+  takeOver,
   takeSnapshot,
 } from './model/disasters.ts';
 import { DELAY_MS, NEXT_LABELS, POLL, Service } from './service.ts';
@@ -163,7 +164,7 @@ export class Operator {
     await this.#disaster.startSpare(site);
     await untilVoting(this.#nodes, [site]);
     await this.#addSpares([site]);
-    return repair;
+    return takeOver;
   }
 
   async #addSpares(sites: readonly number[]): Promise<void> {

@@ -60,7 +60,7 @@ export interface Account {
   readonly undone: readonly Known[];
   readonly atDisaster?: Pick<Account, 'items' | 'guesses'>;
   /** The snapshot that was restored, until a passcode is set. */
-  readonly restored?: Account['snapshot'];
+  readonly restored?: (NonNullable<Account['snapshot']> & { readonly mayBeForgotten?: boolean }) | undefined;
 }
 
 export const ALL_GUESSES: Guesses = { left: GUESSES, wrong: 0 };

@@ -30,6 +30,10 @@ export function repair(account: Account): Account {
   return { ...account, guesses: { left, wrong: GUESSES - left }, announced: account.announced.map(doubted) };
 }
 
+/** A later token has not seen the snapshot that was restored. */
+export const takeOver = (account: Account): Account =>
+  repair({ ...account, restored: account.restored && { ...account.restored, mayBeForgotten: true } });
+
 export const readmit = (account: Account): Account => ({ ...account, guesses: cut(account.guesses) });
 
 export function takeSnapshot(account: Account): Account {
@@ -119,7 +123,8 @@ export const succeed = (account: Account): Account => ({
 /** What the notice of a restore may say of the passcode: that it is later than the snapshot, or not. */
 export function noticesOf({ items: { passcode }, restored }: Account): string[] {
   if (passcode === undefined || restored === undefined) return ['none'];
-  if (passcode.id === restored.items.passcode?.id) return ['snapshot'];
+  const unknown = restored.mayBeForgotten ? ['unknown'] : [];
+  if (passcode.id === restored.items.passcode?.id) return ['snapshot', ...unknown];
   const wasBegun = restored.unfinished.some(({ items }) => items.passcode?.id === passcode.id);
-  return wasBegun ? ['snapshot', 'later', 'unknown'] : ['later'];
+  return wasBegun ? ['snapshot', 'later', 'unknown'] : ['later', ...unknown];
 }
