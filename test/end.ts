@@ -16,19 +16,23 @@ export async function end(
 ): Promise<void> {
   if (child?.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   const gone = new Promise((resolve) => child.once('exit', resolve));
-  const descendants = signal === 'SIGKILL' ? descendantsOf(child.pid) : [];
+  const descendants = signal === 'SIGKILL' ? stopTree(child.pid) : [];
   child.kill(signal);
   for (const pid of descendants) unlessGone(() => process.kill(pid, signal));
   await gone;
   while (descendants.some(isRunning)) await pause(10);
 }
 
-/** Leaves out daemons, which have a process group of their own. */
-function descendantsOf(pid: number): number[] {
+/**
+ * Stops each process before it lists its children, so that none forks unseen.
+ * @returns the descendants, without daemons, which have a process group of their own
+ */
+function stopTree(pid: number): number[] {
+  unlessGone(() => process.kill(pid, 'SIGSTOP'));
   const group = statusOf(pid)?.group;
   return (unlessGone(() => childrenOf(pid)) ?? [])
     .filter((child) => statusOf(child)?.group === group)
-    .flatMap((child) => [child, ...descendantsOf(child)]);
+    .flatMap((child) => [child, ...stopTree(child)]);
 }
 
 /** An orphan stays a zombie if nobody reaps it. Its other threads may still be in their last system call. */
