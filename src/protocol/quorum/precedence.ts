@@ -12,7 +12,7 @@ import { type Certificate, isByLaterTokens, type SiteToken, sideOfRestore } from
 export interface RecordVersion extends Certificate {
   readonly generation: number;
   readonly isPasscode: boolean;
-  /** It is a removal, or it is locked. */
+  /** It is a removal, or it is locked. The earlier keys are no way into an account, so they never count. */
   readonly isClosed: boolean;
 }
 
@@ -57,8 +57,9 @@ export function versionOf(
   isLocked = false,
 ): RecordVersion {
   const { generation, core } = registration;
-  const isPasscode = core.place.method.kind === 'passcode';
-  return { votes, generation, isPasscode, isClosed: isLocked || isRemoval(registration) };
+  const { kind } = core.place.method;
+  const isClosed = kind !== 'key-history' && (isLocked || isRemoval(registration));
+  return { votes, generation, isPasscode: kind === 'passcode', isClosed };
 }
 
 /** @returns undefined if the slot has no registration */
@@ -68,6 +69,6 @@ export function storedVersion(fleet: Fleet, proof: Proof | undefined): RecordVer
 }
 
 /** For a record of which only a token's counters are known. @returns undefined for an empty slot */
-export function countedVersion(generation: number): RecordVersion | undefined {
-  return generation === 0 ? undefined : { votes: [], generation, isPasscode: false, isClosed: false };
+export function countedVersion(generation: number, isClosed = false): RecordVersion | undefined {
+  return generation === 0 ? undefined : { votes: [], generation, isPasscode: false, isClosed };
 }

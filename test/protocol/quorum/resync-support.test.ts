@@ -101,6 +101,11 @@ it.each([
   },
 );
 
+it('no number counts as skipped without a readmission', () => {
+  c.run(raiseSlot(target({ tried: 7, skipped: 7 }, { tried: 7 }), 0));
+  expect(c.counters.get(deal.registration.slot)).toMatchObject({ tried: 7, guess: 0n });
+});
+
 it('a vote is followed one step beyond the generation in force, and a new generation begins without doubt', () => {
   expect(afterResync(NEW_COUNTERS, target({ voted: 999, active: 40 }))).toMatchObject({
     voted: 40 + GENERATION_STEP,

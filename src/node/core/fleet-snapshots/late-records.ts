@@ -90,7 +90,8 @@ export class LateRecords {
   }
 
   /** For a returning token: notes a peer's registration or success that its own record, from before the restore, keeps out. */
-  async noteChange({ activeRegistration, confirmation }: Proof): Promise<void> {
+  async noteChange(proof: Proof): Promise<void> {
+    const { activeRegistration, confirmation } = proof;
     if (activeRegistration === undefined) return;
     const { fleet } = this.#dependencies;
     const registration = registrationOf(activeRegistration, fleet);
@@ -105,9 +106,13 @@ export class LateRecords {
       own.digest === registration.digest
         ? confirmation !== undefined && voidsGuesses(this.#dependencies, confirmation, record)
         : own.generation >= registration.generation && precedenceOf(contest) === 'overruled';
-    if (!isKeptOut) return;
-    verifyProvenRegistration(this.#dependencies, activeRegistration);
-    this.#driver.absence.overwritten.add(registration.slot);
+    const isClosed =
+      own.generation > registration.generation &&
+      (contest.inForce.isClosed || isLocked(this.#dependencies, proof));
+    if (!isKeptOut && !isClosed) return;
+    const { slot, generation } = verifyProvenRegistration(this.#dependencies, activeRegistration);
+    if (isKeptOut) this.#driver.absence.overwritten.add(slot);
+    else this.#driver.absence.closed.set(slot, generation);
   }
 
   /** @param active the generation that the token counts */

@@ -71,9 +71,10 @@ export class StaleRecords {
     if (record === undefined || candidate === undefined) return [];
     const slots = accountSlots(record.place).map(slotId);
     const { restore, absence } = this.#driver;
+    const active = this.#ahead.get(slot)?.target.active ?? 0;
     const precedence = precedenceOf({
       candidate,
-      inForce: countedVersion(this.#ahead.get(slot)?.target.active ?? 0),
+      inForce: countedVersion(active, absence.closed.get(slot) === active),
       // With an older entry, it knows only of restores that came before its own records.
       restore: restore.latest?.entry === absence.missedEntry ? restore.latest : undefined,
       account: await this.#recordsIn(slots),

@@ -249,7 +249,7 @@ export function* raiseSlot(target: Target, readmitted: number): Machine<boolean>
   const counters = afterResync(state.counters, target);
   // As after its own raise, the token notes that none of these numbers was a guess. A heal would lose a note in the store.
   const isRaised = byPosition(target, state.counters) > 0 && counters.guess !== UNPROVEN;
-  const isAllSkipped = isRaised && skipped > 0 && skipped === tried - counters.cleared;
+  const isAllSkipped = readmitted > 0 && isRaised && skipped > 0 && skipped === tried - counters.cleared;
   if (counters !== state.counters)
     yield* perform('commit', {
       slot,

@@ -7,7 +7,7 @@ import {
   versionOf,
 } from '../../../../src/protocol/quorum/precedence.ts';
 import { registrationOf } from '../../../../src/protocol/quorum/proofs.ts';
-import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
+import { KEY_HISTORY, RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { FLEET, record, restoreBy, type TokenName } from './sites.ts';
 
 const OLD: TokenName[] = ['a0', 'b0'];
@@ -26,6 +26,7 @@ const deletion = await version(4, OLD, { isDeletion: true });
 const earlierDeletion = await version(2, OLD, { isDeletion: true });
 const newDeletion = await version(4, NEW, { isDeletion: true });
 const removal = await version(4, OLD, { isDeletion: true, method: RECOVERY_CODE });
+const noEarlierKeys = await version(4, OLD, { isDeletion: true, method: KEY_HISTORY });
 const afterHold = { inForce: restored, restore, isHoldOver: true };
 
 test.each<[string, Contest, string]>([
@@ -68,5 +69,10 @@ test.each<[string, Contest, string]>([
     'a locked passcode',
     { candidate: { ...late, isClosed: true }, ...afterHold, account: [restored] },
     'too-late',
+  ],
+  [
+    'the earlier keys of a deleted account',
+    { candidate: noEarlierKeys, ...afterHold, account: [earlierDeletion] },
+    'wins',
   ],
 ])('%s', (_, contest, precedence) => expect(precedenceOf(contest)).toBe(precedence));

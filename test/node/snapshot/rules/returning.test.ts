@@ -29,6 +29,7 @@ const deletion = await record(2, OLD, { isDeletion: true });
 const removal = await record(2, OLD, { method: RECOVERY_CODE, isDeletion: true });
 const oldKeys = await record(1, OLD, { method: KEY_HISTORY });
 const noKeys = await record(2, OLD, { method: KEY_HISTORY, isDeletion: true });
+const lockedThird = locked(third);
 const running = new AbortController().signal;
 
 test.each<[TokenName, number, boolean, boolean]>([
@@ -111,6 +112,8 @@ test.each<[string, Certified[], Certified[], Certified[], number, number]>([
   ['the removal of a recovery code', [first, removal], [first, oldCode], [first, removal], 0, 0],
   ['a later passcode that is locked', [locked(second), removal], [oldCode, first], [oldCode, first], 2, 2],
   ['the same with earlier keys', [deletion, noKeys], [oldKeys, first], [oldKeys, first], 2, 2],
+  ['a locked passcode after a deletion', [lockedThird, oldCode], [deletion], [lockedThird, oldCode], 0, 0],
+  ['the same after a lock', [lockedThird, oldCode], [locked(first)], [lockedThird, oldCode], 0, 0],
   ['the removal of the only method', [removal], [oldCode], [oldCode], 1, 1],
   ['a change that came after the lists', [third, newCode], [first], [first, newCode], 1, 1],
 ])('%s', async (_, own, peers, left, dropped, toRaise) => {
