@@ -45,6 +45,11 @@ export class Owner {
     if (action === 'lock') return this.#lock(wanted);
     if (this.#callFor(action) === undefined) return undefined;
     const role = DEVICES[action] ?? wanted;
+    // What such a device brings back has no share for the later token (docs/spec/restore.md, "Limits").
+    const isTooLate = this.#possible.some(
+      ({ undone, restored }) => undone.length > 0 && restored?.mayBeForgotten,
+    );
+    if (isTooLate && role !== 'new') return undefined;
     const device = await this.#connect(role);
     if (role !== 'new' && this.#possible.some(({ undone }) => undone.length > 0)) {
       await device.vault.status();
