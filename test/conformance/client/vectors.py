@@ -136,7 +136,7 @@ def registrations(given):
 def value_of(form, value):
     """Numbers of 64 bits are texts, words are words, all else that is a text is hex."""
     if isinstance(value, list):
-        return [value_of(form, one) for one in value]
+        return [value_of(form.removeprefix('list of '), one) for one in value]
     if isinstance(value, dict):
         return {name: value_of(form, one) for name, one in value.items()}
     if form == 'u64':

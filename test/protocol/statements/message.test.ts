@@ -116,6 +116,7 @@ describe.each(messageTypes)('%s', (type: MessageType) => {
       const special: Record<string, readonly unknown[]> = {
         operation: ['delete', ''],
         tokens: [[{ node: node.id, incarnation: -1 }], [{ node: node.id, incarnation: 0x1_0000_0000 }]],
+        sequences: [[-1n], [1n << 64n]],
         copies: [[{ ...SAMPLES['unlock/copies'].copies[0], wrapped: new Uint8Array(39) }]],
       };
       for (const bad of special[name] ?? wrong[typeof value] ?? []) {
