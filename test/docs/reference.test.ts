@@ -9,6 +9,7 @@ import { afterAll, expect, test } from 'vitest';
 import * as node from '../../src/node/core/config/config.ts';
 import * as exchange from '../../src/node/exchange/config.ts';
 import { operatorConfigSchema } from '../../src/operator/config.ts';
+import { EFFECTS, effectsOf } from '../../src/operator/deployment/plan/effects.ts';
 import { deploymentSchema } from '../../src/operator/deployment/schema.ts';
 import { EXIT_CODES } from '../../src/platform/terminal/report.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
@@ -35,8 +36,30 @@ test.each([
   expectGenerated(`docs/reference/${name}-configuration.md`, 'Keys', configurationList(schema)),
 );
 
-test('the reference lists every key of the deployment file', () =>
-  expectGenerated('docs/reference/deployment-file.md', 'Keys', configurationList(deploymentSchema)));
+function effectNotes(key: string): string[] {
+  const { effects, byRuntime = {} } = EFFECTS[key] ?? expect.fail(`${key} has no row in plan/effects.ts`);
+  const inRuntimes = Object.entries(byRuntime).map(([runtime, own]) => ` With \`${runtime}\`: ${own}.`);
+  const inner = Object.entries(EFFECTS).filter(([name]) => name.startsWith(`${key}.`));
+  const exceptions = [...Map.groupBy(inner, ([, row]) => row.effects.join(', '))].map(
+    ([own, rows]) => ` For ${rows.map(([name]) => `\`${name.slice(key.length + 1)}\``).join(', ')}: ${own}.`,
+  );
+  return [`**Effect:** ${effects.join(', ')}.${inRuntimes.join('')}${exceptions.join('')}`];
+}
+
+test('the reference lists every key of the deployment file, and each has an effect', () =>
+  expectGenerated(
+    'docs/reference/deployment-file.md',
+    'Keys',
+    configurationList(deploymentSchema, effectNotes),
+  ));
+
+test('each row of the table of effects is for a key of the deployment file', () => {
+  const keys = [...configurationList(deploymentSchema).matchAll(/^- `(.+?)`/gm)].map(([, key]) => key);
+  const isKnown = (name: string) => keys.some((key) => `${name}.`.startsWith(`${key}.`));
+  expect(Object.keys(EFFECTS).filter((name) => !isKnown(name))).toEqual([]);
+  expect(effectsOf('sites[].node.public.drainMs', 'systemd')).toEqual(['server']);
+  expect(effectsOf('tls.acme.email', 'kubernetes')).toEqual(['core']);
+});
 
 test('the reference lists every exit code and error code', () => {
   const rows = Object.entries(codes).map(([code, { http, next }]) => `| \`${code}\` | ${http} | ${next} |`);

@@ -14,11 +14,14 @@ interface Described {
   readonly atMost?: string;
 }
 
-function* items(described: Described, prefix: string): Generator<string> {
+/** @returns more lines about a key, such as `sites[].url` */
+type Notes = (key: string) => readonly string[];
+
+function* items(described: Described, prefix: string, notes: Notes): Generator<string> {
   for (const [name, key] of Object.entries(described.properties ?? {})) {
     if (key.description === undefined && key.items?.properties !== undefined)
-      yield* items(key.items, `${prefix}${name}[].`);
-    else if (key.description === undefined) yield* items(key, `${prefix}${name}.`);
+      yield* items(key.items, `${prefix}${name}[].`, notes);
+    else if (key.description === undefined) yield* items(key, `${prefix}${name}.`, notes);
     else {
       const presence = described.required?.includes(name)
         ? 'required'
@@ -28,6 +31,7 @@ function* items(described: Described, prefix: string): Generator<string> {
       const kind = key.enum === undefined ? key.type : key.enum.map((word) => `\`${word}\``).join(' or ');
       yield wrapped('- ', `\`${prefix}${name}\` (${kind}, ${presence}): ${key.description}`);
       if (key.atMost !== undefined) yield wrapped('  - ', `**At most:** ${key.atMost}.`);
+      for (const note of notes(`${prefix}${name}`)) yield wrapped('  - ', note);
     }
   }
 }
@@ -89,8 +93,8 @@ export function describeSchema(schema: Parts): Described {
   };
 }
 
-export function configurationList(schema: Schema): string {
-  return [...items(describeSchema(schema), '')].join('\n');
+export function configurationList(schema: Schema, notes: Notes = () => []): string {
+  return [...items(describeSchema(schema), '', notes)].join('\n');
 }
 
 function describeVariants(options: readonly Parts[]): Record<string, Described> {

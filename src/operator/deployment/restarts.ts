@@ -3,7 +3,14 @@ import { createHash } from 'node:crypto';
 import type { Files } from './layout.ts';
 
 /** The keys of node.json that only the server reads. Of `public`, the core reads `tlsKeyFile`. */
-const SERVER_KEYS = ['peer', 'peers', 'peerCalls', 'metrics', 'lostSharesAccepted', 'snapshotSecretDigest'];
+export const SERVER_KEYS = [
+  'peer',
+  'peers',
+  'peerCalls',
+  'metrics',
+  'lostSharesAccepted',
+  'snapshotSecretDigest',
+];
 /** The files that are read whenever they are needed. */
 const REREAD_FILES = /\.(succession|shares)\.json$/;
 
