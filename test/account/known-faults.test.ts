@@ -17,6 +17,8 @@ test('accounts do what the model says', { timeout: 600_000 }, async () => {
     ...on('coded', 'phone', 'passcode', 'code', 'remove passcode'),
     ...on('locked', 'phone', 'passcode'),
     ...on('replaced', 'phone', 'passcode', 'code', 'replace', 'delete with an old key'),
+    { user: 'replaced', device: 'phone', action: 'passcode', cut: { messages: 0, afterVotes: true } },
+    ...on('replaced', 'tablet', 'delete'),
     fleet('snapshot'),
     ...on('coded', 'tablet', 'delete'),
     ...on('locked', 'phone', 'passcode', 'lock'),

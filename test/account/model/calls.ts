@@ -40,7 +40,23 @@ export function complete(account: Account, device: string, call: Call): Outcome[
   const isTaken = ({ items: { passcode } }: Known): boolean =>
     passcode !== undefined && 'item' in call && passcode.key !== call.item.key;
   const mayWait = partsIn(account.items).length === 0 && account.unfinished.some(isTaken);
-  return [...outcomesOf(account, device, call), ...(mayWait ? [['waiting', account] as const] : [])];
+  const outcomes = outcomesOf(account, device, call);
+  const refusals = outcomes.flatMap(([, next]) => refusalsAfterCut(account, device, call, next.items));
+  return [...outcomes, ...refusals, ...(mayWait ? [['waiting', account] as const] : [])];
+}
+
+/** A replaced key keeps its last method while the change of another method is cut short. */
+function refusalsAfterCut(account: Account, device: string, { name }: Call, next: Items): Outcome[] {
+  const { items, unfinished } = account;
+  const parts = differences(next, items);
+  const endsKey = keysIn(items).length > 1 && keysIn(items).some((key) => !keysIn(next).includes(key));
+  const isCut = unfinished.some((change) => Object.keys(change.items).some((part) => part !== parts[0]));
+  if (!endsKey || !isCut || name === 'delete' || name === 'rotate') return [];
+  const left = { device, items: only(next, (part) => parts.includes(part)), before: items };
+  return [
+    ['not-allowed', account],
+    ['no-quorum', { ...account, unfinished: [...unfinished, left] }],
+  ];
 }
 
 function outcomesOf(account: Account, device: string, call: Call): Outcome[] {

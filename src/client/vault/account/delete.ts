@@ -8,7 +8,7 @@ import {
   unlessLost,
   withOldMethodName,
 } from '#protocol/base';
-import { type Owner, ownerOf } from '#protocol/client';
+import { hasOpenVote, type Owner, ownerOf } from '#protocol/client';
 import {
   ALL_METHODS,
   KEY_HISTORY,
@@ -34,6 +34,7 @@ import {
   skipFleet,
 } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
+import { overwriteVotes, readSlots } from './slots.ts';
 
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions {
@@ -71,9 +72,19 @@ export async function deleteWithKey(account: Account, key: BackupKey): Promise<v
   const registrations = (current ? [current] : held).flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
+  for (const at of inAllFleets(account)) await closeOpenVotes(at, held, key);
   for (const { secondsLeft, onHold } of await deleteHeld(held, { owners: [ownerOf(key)] }))
     if (secondsLeft !== undefined)
       requireDeposited({ kind: 'waiting', secondsLeft, ...(onHold && { onHold }) });
+}
+
+/** Nodes let no key go while another stays, and a change that was cut short has left votes. */
+async function closeOpenVotes(at: Account, held: readonly Held[], key: BackupKey): Promise<void> {
+  const registrations = held.flatMap((slot) => (slot.at === at && slot.registration) || []);
+  const own = registrations.filter((registration) => keeps(registration, key));
+  if (own.length === 0 || own.length === registrations.length) return;
+  for (const slot of await readSlots(at))
+    if (hasOpenVote(slot)) requireDeposited(await overwriteVotes(slot, [key], key));
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
