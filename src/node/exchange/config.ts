@@ -20,6 +20,21 @@ export const configSchema = v.strictObject({
   port: documented(port, 'Port to listen on; 0 takes any free one.', DENY),
   url: documented(v.httpUrl(), 'Where devices reach the exchange.', DENY),
   issuer: documented(v.httpUrl(), 'The OpenID provider.', ANYONE),
+  signAs: v.optional(
+    v.strictObject({
+      issuer: documented(
+        v.optional(word),
+        "`iss` of the access tokens, as the nodes' configuration spells it. Account ids depend on it, so keep it when the provider changes. Default: `issuer`.",
+        'keep everybody out',
+      ),
+      subjectFrom: documented(
+        v.optional(word),
+        "The claim of the provider's ID tokens that has the account's subject. Only administrators may be able to write it. A login without it is refused. Default: `subjectClaim`.",
+        'let people log in as each other, by a claim that they can write',
+      ),
+    }),
+    {},
+  ),
   jwksUrl: documented(
     v.optional(v.httpUrl()),
     "URL of the provider's public keys, if it has no `/.well-known/openid-configuration`.",
@@ -62,7 +77,7 @@ export const configSchema = v.strictObject({
   ),
   subjectClaim: documented(
     v.optional(word, 'sub'),
-    "The claim that the nodes' `subjectClaim` names. Access tokens get it from the ID token.",
+    "The claim that the nodes' `subjectClaim` names. Access tokens have the account's subject in it.",
     'keep everybody out',
   ),
   allowAnonymous: documented(

@@ -1,7 +1,7 @@
 /**
- * Binds access tokens to the client keys of devices, for a provider that cannot do so (DPoP, RFC 9449). A device
- * sends a token request with a proof of its key, and gets an access token for that key. It brings one of two
- * things:
+ * Signs access tokens for the logins of a provider, under a name that can outlast the provider. A device sends a
+ * token request with a proof of its key (DPoP, RFC 9449), and gets an access token for that key. It brings one
+ * of two things:
  *
  * - An ID token that its app holds already (RFC 8693). The exchange checks its audience and age.
  * - A code or a refresh token. The exchange asks the provider, and replaces the access token in the answer.
@@ -15,6 +15,7 @@ import { verifyDpopProof } from '#platform/http';
 import { propertiesOf } from '#protocol/base';
 import { nonceNamesKey } from '#protocol/registration';
 import * as v from '#protocol/schema';
+import { isSubject, SUBJECT_BYTES_MAX } from '../core/login/access-token.ts';
 import { existingAccountAudience } from '../core/login/guests.ts';
 import type { Config } from './config.ts';
 import type { Keys } from './keys.ts';
@@ -113,11 +114,11 @@ async function relayGrant(
   if (clientId === undefined || request.get('client_id') !== clientId) return OTHER_CLIENT;
   const form = new URLSearchParams(request);
   if (request.has('refresh_token')) {
-    const refresh = await unsealRefreshToken(keys, request.get('refresh_token') ?? '', jkt);
+    const refresh = await unsealRefreshToken(dependencies, request.get('refresh_token') ?? '', jkt);
     if (refresh === undefined)
       return refusal(
         'invalid_grant',
-        'the refresh token belongs to another key, or this exchange did not issue it',
+        'the refresh token belongs to another key, or this exchange did not issue it for this provider',
       );
     form.set('refresh_token', refresh);
   }
@@ -141,7 +142,9 @@ async function relayGrant(
     ...others,
     id_token: idToken,
     ...(await accessTokenOf(dependencies, claims, clientId, jkt)),
-    ...(refresh !== undefined && { refresh_token: await keys.seal({ refresh, jkt }) }),
+    ...(refresh !== undefined && {
+      refresh_token: await keys.seal({ refresh, jkt, provider: config.issuer }),
+    }),
   };
   return { status: 200, body: tokens };
 }
@@ -171,39 +174,50 @@ async function relay(
 const isAnonymous = (claims: JWTPayload): boolean =>
   claims['is_anonymous'] === true || propertiesOf(claims['firebase'])['sign_in_provider'] === 'anonymous';
 
+const issuerOf = ({ signAs, issuer }: Config): string => signAs.issuer ?? issuer;
+export const subjectSource = ({ signAs, subjectClaim }: Config): string => signAs.subjectFrom ?? subjectClaim;
+
 /** @returns why a true ID token gets no access token */
-function whyUnfit({ subjectClaim, allowAnonymous }: Config, claims: JWTPayload): string | undefined {
-  if (isAnonymous(claims) && allowAnonymous === false)
+function whyUnfit(config: Config, claims: JWTPayload): string | undefined {
+  if (isAnonymous(claims) && config.allowAnonymous === false)
     return 'the login is anonymous, and this exchange has allowAnonymous set to false';
-  return claims[subjectClaim] === undefined
-    ? `the ID token lacks the claim ${subjectClaim}: ask for a scope that has it`
-    : undefined;
+  const name = subjectSource(config);
+  // No other claim stands in for it. (Attack: a new provider gives somebody the `sub` that the old one had given
+  // to the owner of an account.)
+  if (claims[name] === undefined)
+    return `the ID token lacks the claim ${name}: ask for a scope that has it, or have an administrator set it`;
+  return isSubject(claims[name])
+    ? undefined
+    : `the claim ${name} of the ID token must be a text of 1 to ${SUBJECT_BYTES_MAX} bytes`;
 }
 
-/**
- * The access token keeps the provider's issuer and subject, so the account id is the same without an exchange.
- * It also keeps how the person signed in, for the nodes' `requiredClaims`.
- */
-async function accessTokenOf(
-  { config, keys }: Dependencies,
+/** Besides whose account it is, the access token says how the person signed in, for the nodes' `requiredClaims`. */
+export async function accessTokenOf(
+  { config, keys }: Pick<Dependencies, 'config' | 'keys'>,
   login: JWTPayload,
   client: string | undefined,
   jkt: string,
 ) {
-  const kept = ['sub', config.subjectClaim, 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);
+  const kept = ['sub', 'aal', 'acr', 'amr'].map((claim) => [claim, login[claim]]);
   const mayCreateAccount = config.allowAnonymous === true || !isAnonymous(login);
   const aud = mayCreateAccount ? config.audience : existingAccountAudience(config.audience);
-  const own = { iss: config.issuer, aud, client_id: client, cnf: { jkt } };
-  const claims = { ...Object.fromEntries(kept), ...own };
+  const subject = { [config.subjectClaim]: login[subjectSource(config)] };
+  const own = { iss: issuerOf(config), aud, client_id: client, cnf: { jkt } };
+  const claims = { ...Object.fromEntries(kept), ...subject, ...own };
   const accessToken = await keys.sign(claims, `${ACCESS_TOKEN_SECONDS}s`);
   return { access_token: accessToken, token_type: 'DPoP', expires_in: ACCESS_TOKEN_SECONDS };
 }
 
-/** @returns the refresh token of the provider, if it was issued for this key */
-async function unsealRefreshToken(keys: Keys, sealed: string, jkt: string): Promise<string | undefined> {
+/** @returns the refresh token of the provider, if this provider issued it for this key */
+async function unsealRefreshToken(
+  { config, keys }: Dependencies,
+  sealed: string,
+  jkt: string,
+): Promise<string | undefined> {
   try {
-    const { refresh, jkt: owner } = await keys.open(sealed);
-    return owner === jkt ? String(refresh) : undefined;
+    // A token that names no provider is from a release that always signed under the provider's name.
+    const { refresh, jkt: owner, provider = issuerOf(config) } = await keys.open(sealed);
+    return owner === jkt && provider === config.issuer ? String(refresh) : undefined;
   } catch (error) {
     if (error instanceof errors.JOSEError) return undefined;
     throw error;

@@ -38,10 +38,20 @@ export interface Keys {
   open(sealed: string): Promise<Readonly<Record<string, unknown>>>;
 }
 
-/** @throws `configuration` if the file is damaged */
+const FILE = 'keys.json';
+
+/** Makes the keys if there are none. @throws `configuration` if the file is damaged */
 export async function keysIn(folder: string): Promise<Keys> {
-  const file = join(folder, 'keys.json');
+  const file = join(folder, FILE);
   if (!existsSync(file)) writeAtomically(file, JSON.stringify(await newKeys()));
+  return existingKeysIn(folder);
+}
+
+/** @throws `configuration` if the file is missing or damaged */
+export async function existingKeysIn(folder: string): Promise<Keys> {
+  const file = join(folder, FILE);
+  if (!existsSync(file))
+    fail('configuration', `${file} is missing: the first start of the exchange makes it`);
   const read = v.examine(keyFile, parseOrUndefined(readFileSync(file, 'utf8')));
   if (!read.success)
     return fail(

@@ -1,12 +1,12 @@
-/** Runs an exchange from a configuration. `holdfast exchange start` calls it. */
+/** Runs an exchange from a configuration. `holdfast exchange` calls it. */
 
 import { setDefaultCACertificates } from 'node:tls';
 import type { Address } from '#platform/http';
 import { openLogOutput } from '#platform/server';
 import { readCertificates, readSecret } from '#platform/system';
 import type { Config } from './config.ts';
-import { exchangeFor } from './exchange.ts';
-import { keysIn } from './keys.ts';
+import { accessTokenOf, exchangeFor, subjectSource } from './exchange.ts';
+import { existingKeysIn, keysIn } from './keys.ts';
 import { startExchangeListener } from './listener.ts';
 import { providerAt } from './provider.ts';
 
@@ -35,4 +35,20 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
     logger,
   });
   return { address, close: () => close(config.shutdownMs) };
+}
+
+/**
+ * Signs an access token without a login at the provider, for whoever can read the exchange's keys.
+ * @param login claims that say how the person signed in
+ */
+export async function signAsExchange(
+  config: Config,
+  user: string,
+  nonce: string,
+  login: object,
+): Promise<string> {
+  const keys = await existingKeysIn(config.dataDir);
+  const client = config.clientId ?? config.idTokens.audiences[0];
+  const claims = { ...login, [subjectSource(config)]: user };
+  return (await accessTokenOf({ config, keys }, claims, client, nonce)).access_token;
 }

@@ -10,10 +10,13 @@ import { afterAll, expect, test } from 'vitest';
 import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
 import { beginSignIn, finishSignIn } from '../../../src/backup/web/sign-in.ts';
 import { clientKeyOf, generateClientKeyPair } from '../../../src/client/login/client-key.ts';
+import { nonceFor } from '../../../src/client/login/id-token.ts';
 import { accessTokenVerifier } from '../../../src/node/core/login/access-token.ts';
 import { issuerKeys } from '../../../src/node/core/login/issuer-keys.ts';
 import { type ConfigFile, readConfig } from '../../../src/node/exchange/config.ts';
-import { startExchange } from '../../../src/node/exchange/main.ts';
+import { exchangeFor } from '../../../src/node/exchange/exchange.ts';
+import { keysIn } from '../../../src/node/exchange/keys.ts';
+import { signAsExchange, startExchange } from '../../../src/node/exchange/main.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
 import { verifyDpopProof } from '../../../src/platform/http/dpop.ts';
 import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
@@ -83,6 +86,45 @@ test('through the exchange, nodes accept logins from a provider that cannot bind
 test('a stolen refresh token gives no access token for another key', async () => {
   const { login } = await signIn('bob');
   expect(await refreshLogin(provider, await generateClientKeyPair(), login)).toBeUndefined();
+});
+
+test("a refresh token never goes to another provider, also one that an earlier release sealed without the provider's name", async () => {
+  const { key, login } = await signIn('dave');
+  const sealing = await keysIn(join(folder, 'data'));
+  const { refresh, jkt } = await sealing.open(login.refresh ?? '');
+  const unnamed = await sealing.seal({ refresh: String(refresh), jkt: String(jkt) });
+  const relayed: unknown[] = [];
+  const recorder = {
+    hasKeys: async () => true,
+    verify: async () => undefined,
+    relay: async (...call: unknown[]) => void relayed.push(call),
+  };
+  const { publicKey, privateKey } = key;
+  const proof = await new SignJWT({ htm: 'POST', htu: `${url}/token` })
+    .setIssuedAt()
+    .setProtectedHeader({ alg: 'ES256', typ: 'dpop+jwt', jwk: await exportJWK(publicKey) })
+    .sign(privateKey);
+  for (const [now, count] of [
+    ['https://new.example.org', 0],
+    [issuer, 2],
+  ] as const) {
+    const changed = exchangeFor({ ...readConfig(file), issuer: now, signAs: { issuer } }, recorder, sealing);
+    for (const token of [login.refresh ?? '', unnamed])
+      await changed.token(
+        new URLSearchParams({ client_id: 'vault', grant_type: 'refresh_token', refresh_token: token }),
+        proof,
+      );
+    expect(relayed).toHaveLength(count);
+  }
+});
+
+test('`exchange sign` gives an access token for any user, and makes no keys of its own', async () => {
+  const { publicKey } = await clientKeyOf(await generateClientKeyPair());
+  const token = await signAsExchange(readConfig(file), 'erin', nonceFor(publicKey), {});
+  const { place } = await accessTokens.check(token, PASSCODE, publicKey);
+  expect(place.account).toBe(accountId('example.org', issuer, 'erin'));
+  const elsewhere = { ...readConfig(file), dataDir: folder };
+  await expect(signAsExchange(elsewhere, 'erin', '', {})).rejects.toThrow('keys.json is missing');
 });
 
 test('a busy provider does not sign anybody out', async () => {

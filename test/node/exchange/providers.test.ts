@@ -45,6 +45,7 @@ interface Changes {
   readonly realIssuer?: string;
   readonly node?: object;
   readonly exchange?: object;
+  readonly profile?: object;
   readonly byFile?: boolean;
 }
 
@@ -66,6 +67,8 @@ const sections = readPage('docs/integrate/providers.md').matchAll(
 );
 const BLOCKS = new Map([...sections].map(([, name = '', tried, json = '']) => [name, { tried, json }]));
 
+const THROUGH_EXCHANGE = ['Keycloak', 'Okta', 'Auth0'];
+
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-providers-'));
 const played = await startProviders();
 afterAll(() => {
@@ -80,7 +83,7 @@ async function deploy(name: string, { realIssuer = '', byFile = false, ...change
   const json = (BLOCKS.get(name)?.json ?? '')
     .replaceAll('https://login.example.org/holdfast', `http://127.0.0.1:${port}`)
     .replaceAll('https://login.example.org', realIssuer)
-    .replace(/https:\/\/(?!holdfast)/g, played.base);
+    .replace(/https:\/\/(?!holdfast)/g, played.base + (THROUGH_EXCHANGE.includes(name) ? 'plain/' : ''));
   const block = JSON.parse(json) as Block;
   const { accountService, profile } = byFile ? generated(block) : block;
   const exchange = block.exchange && { ...block.exchange, ...changes.exchange };
@@ -101,7 +104,7 @@ async function deploy(name: string, { realIssuer = '', byFile = false, ...change
     logEvent: () => undefined,
   });
   onTestFinished(stop);
-  const app = parseProfile({ tenant: 'example', ...profile });
+  const app = parseProfile({ tenant: 'example', ...profile, ...changes.profile });
   return {
     profile,
     exchange: app.exchange,
@@ -151,13 +154,19 @@ const IN_APPS = [
   'Cognito',
   'Supabase',
   'Entra',
+  ...THROUGH_EXCHANGE,
 ];
-const IN_COMMAND = ['Google with the command', 'Okta', 'Keycloak', 'Auth0'];
+const IN_COMMAND = [
+  'Google with the command',
+  ...THROUGH_EXCHANGE.flatMap((name) => [name, `${name} with DPoP`]),
+];
 
 test('every block is tested, and says against what', () => {
   expect(new Set(BLOCKS.keys())).toEqual(new Set([...IN_APPS, ...IN_COMMAND, 'oidc-provider']));
   for (const [name, { tried }] of BLOCKS)
-    expect(tried).toMatch(name in PLAYED ? /^Tried against its (documentation|source)/ : /the real one/);
+    expect(tried).toMatch(
+      name in PLAYED && name !== 'Keycloak' ? /^Tried against its (documentation|source)/ : /the real one/,
+    );
 });
 
 const bothWays = (names: string[]) =>
@@ -215,7 +224,7 @@ test('oidc-provider: a client with a secret signs in, through an exchange or wit
 });
 
 test('a profile that lacks what the provider needs fails at the sign-in, and says what', async () => {
-  await expect(byCommand(await deploy('Auth0'), { audience: undefined })).rejects.toThrow(
+  await expect(byCommand(await deploy('Auth0 with DPoP'), { audience: undefined })).rejects.toThrow(
     /is opaque: the profile needs the nodes' audience/,
   );
 });
@@ -327,10 +336,28 @@ test('Entra: an ID token without the claim for the account names the cause', asy
   await expect((await door('Entra', {}))({ oid: undefined })).rejects.toThrow('lacks the claim oid');
 });
 
+test.each(['sub', 'oid'])(
+  'after a change of provider, only the claim with the old subject leads to an account, with %s at the nodes',
+  async (subjectClaim) => {
+    const signAs = { issuer: 'https://old-login.example.org', subjectFrom: 'old' };
+    const node = { issuer: signAs.issuer, subjectClaim };
+    const enter = await door('Firebase', {
+      exchange: { signAs, subjectClaim },
+      node,
+      profile: { subjectClaim },
+    });
+    const others = { sub: '42', oid: '42' };
+    expect(await enter({ ...others, old: '7' })).toBe(accountId('example.org', signAs.issuer, '7'));
+    await expect(enter(others)).rejects.toThrow('lacks the claim old');
+    for (const old of [null, '', 42, ['42'], { id: '42' }, 'ä'.repeat(128), '\ud800'])
+      await expect(enter({ ...others, old })).rejects.toThrow('the claim old of the ID token must be a text');
+  },
+);
+
 test.each([-3_600_000, 40_000])(
   'Keycloak: a clock that is off by %i ms is named as the cause',
   async (ms) => {
-    const deployed = await deploy('Keycloak');
+    const deployed = await deploy('Keycloak with DPoP');
     const { now } = Date;
     const moved = vi.spyOn(Date, 'now').mockImplementation(() => now() + ms);
     onTestFinished(() => moved.mockRestore());

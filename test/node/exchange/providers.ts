@@ -76,6 +76,14 @@ const google: Played = {
   },
 };
 
+/** Its host is below `plain/`, because the same provider is also played with DPoP. */
+const withoutDpop = (issuer: string, user: string, clientId: string): Played => ({
+  issuer: `plain/${issuer}`,
+  user,
+  inApp: () => ({ aud: clientId }),
+  flow: { clientId, access: () => undefined },
+});
+
 export const PLAYED: Readonly<Record<string, Played>> = {
   Apple: {
     issuer: 'appleid.apple.com',
@@ -108,7 +116,10 @@ export const PLAYED: Readonly<Record<string, Played>> = {
     // Each application sees another `sub`.
     inApp: () => ({ aud: 'APPLICATION-ID', sub: crypto.randomUUID(), oid: PLAYED['Entra']?.user }),
   },
-  Okta: {
+  Okta: withoutDpop('example.okta.com/oauth2/default', '00u47ijy7sRLaeSdC0g7', '0oa1example'),
+  Keycloak: withoutDpop('keycloak.example.org/realms/example', crypto.randomUUID(), 'vault'),
+  Auth0: withoutDpop('example.auth0.com/', 'auth0|6553da60a54af58e29493993', 'AbC1example'),
+  'Okta with DPoP': {
     issuer: 'example.okta.com/oauth2/default',
     user: '00u47ijy7sRLaeSdC0g7',
     flow: {
@@ -123,12 +134,12 @@ export const PLAYED: Readonly<Record<string, Played>> = {
       }),
     },
   },
-  Keycloak: {
+  'Keycloak with DPoP': {
     issuer: 'keycloak.example.org/realms/example',
     user: 'f1b7c1de-0c4e-4d0b-9d2a-6f3e5a7b8c9d',
     flow: { clientId: 'vault', needs: 'pkce', access: () => ({ aud: [AUDIENCE, 'account'], azp: 'vault' }) },
   },
-  Auth0: {
+  'Auth0 with DPoP': {
     issuer: 'example.auth0.com/',
     user: 'auth0|6553da60a54af58e29493993',
     flow: {

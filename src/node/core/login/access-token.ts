@@ -77,7 +77,13 @@ const CACHE_MAX = 4096;
 const CACHE_MS = 60_000;
 const CLOCK_TOLERANCE_SECONDS = 5;
 /** Limit of registration/slot.ts. */
-const SUBJECT_BYTES_MAX = 255;
+export const SUBJECT_BYTES_MAX = 255;
+
+export const isSubject = (value: unknown): value is string =>
+  typeof value === 'string' &&
+  value !== '' &&
+  value.isWellFormed() &&
+  Buffer.byteLength(value) <= SUBJECT_BYTES_MAX;
 
 /** How an access token names its client key. */
 interface Binding {
@@ -213,12 +219,7 @@ async function verify(accessToken: string, service: Issuer, namespace: string, n
   }).catch(refuse);
   const { [subjectClaim]: sub, exp } = payload;
   const binding = bindingOf(payload, boundByNonce);
-  if (
-    typeof sub !== 'string' ||
-    sub === '' ||
-    !sub.isWellFormed() ||
-    Buffer.byteLength(sub) > SUBJECT_BYTES_MAX
-  ) {
+  if (!isSubject(sub)) {
     return fail('pass-refused', `expected a subject of 1 to ${SUBJECT_BYTES_MAX} bytes of well-formed text`);
   }
   const client = payload['azp'] ?? payload['client_id'] ?? payload['cid'];
