@@ -70,7 +70,7 @@ for flag in "$@"; do
     --chromium) tools+=(chromium-headless-shell) ;;
     --browsers) tools+=(firefox-esr webkit2gtk-driver xvfb) ;;
     --go) tools+=(golang-go golang-golang-x-mod-dev openssh-client); debian_14=yes ;;
-    --python) tools+=(python3-cryptography python3-argon2); ml_dsa=yes ;;
+    --python) tools+=(python3-cryptography python3-argon2 python3-jwt); ml_dsa=yes ;;
     --postgres) tools+=(postgresql) ;;
     --modules) tools+=(libnss3 libnss3-tools mount p11-kit p11-kit-modules swtpm libtpm2-pkcs11-1); opencryptoki=yes ;;
     --kryoptic) tools+=(libclang1-14 libclang-common-14-dev libsqlite3-dev); kryoptic=yes ;;

@@ -74,7 +74,7 @@ export {
   type TrustState,
   type TrustStore,
 } from './device-state/trust-store.ts';
-export type { TextStorage } from './device-state/versioned-json.ts';
+export { memoryTexts, type TextStorage } from './device-state/versioned-json.ts';
 export {
   LearnedFleet,
   type LearnFleetOptions,
@@ -138,6 +138,7 @@ export type { Key, VaultPolicy } from './vault/account/account.ts';
 export { AccountManager } from './vault/account/account-manager.ts';
 export type { CancelOptions, CancelResult, SkippedChange } from './vault/account/announcements.ts';
 export type { DeleteOptions, Deletion } from './vault/account/delete.ts';
+export type { AnnouncedDeletion, DeletionState } from './vault/account/delete-by-handle.ts';
 export type { AccountHealth, KeyAccess } from './vault/account/health.ts';
 export type { AccountItem } from './vault/account/items.ts';
 export type { Overview, RecoveryMethod } from './vault/account/overview.ts';

@@ -59,6 +59,8 @@ function withConflict({ account, client }: Vault, { device }: Person): Promise<v
   return pendingStore.save(reconciledKeyOf(account.id), { reconciled: { tokens: [], conflicts } });
 }
 
+const handles = new WeakMap<Person, string>();
+
 export const CASES: readonly Case[] = [
   {
     method: 'startOver',
@@ -335,6 +337,21 @@ export const CASES: readonly Case[] = [
     method: 'account.delete',
     call: ({ account }, { owner }, options) => account.delete({ ...options, owners: [owner] }),
     after: async (_, { other }) => expect(await other.client.activeMethods()).toEqual([]),
+  },
+  {
+    method: 'account.announceDeletion',
+    before: withCode,
+    call: ({ account }, _, options) => account.announceDeletion('request', options),
+    after: async (_, { other }) => expect(await other.announced()).toHaveLength(2),
+  },
+  {
+    method: 'account.finishDeletion',
+    before: async ({ account }, person) => {
+      handles.set(person, Object(await account.announceDeletion('request')).handle);
+      person.fleet.advance(7 * DAY_MS);
+    },
+    call: ({ account }, person, options) => account.finishDeletion(handles.get(person) ?? '', options),
+    after: (got) => expect(got).toEqual({ kind: 'done' }),
   },
   {
     method: 'account.resume',

@@ -1,15 +1,21 @@
 /**
  * A thief registers first, and two people of the tenant free the account for its owner, with the commands
- * that people type.
+ * that people type. A backend that signs logins deletes an account.
+ * @needs python
  */
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import type { AccountStatus } from '../../src/backup/device/account/status.ts';
+import { generateKey, type LoginRequest, memoryTexts } from '../../src/client/index.ts';
+import { connect } from '../../src/client/node/index.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { Device } from '../cli/person.ts';
+import { importPage } from '../client/history/samples.ts';
+import { codeBlocks, readPage } from '../docs/pages.ts';
 import { TestFleet, waitingForAll, withTenant } from './fleet.ts';
 
 /** The tenant's waiting time. Signing and showing the act takes less, even on a busy machine. */
@@ -17,6 +23,9 @@ const WAITS_SECONDS = 120;
 const THIEFS = '271828';
 const OWNERS = '938461';
 const set = ['passcode', 'set', '--cooling-off', '5'];
+
+const LOGIN_PAGE = 'docs/integrate/login.md';
+const SIGNER = { issuer: 'https://users.example.org', audience: 'https://holdfast.example.org' };
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-freed-'));
 const at = (name: string) => join(folder, name);
@@ -32,13 +41,26 @@ let erin: Device;
 let eraser: Device;
 let erased: Promise<unknown>;
 
+/** Follows the manual up to the nodes' configuration. The keys come from Python, and must fit TypeScript's tokens too. */
+function signerService() {
+  execFileSync('sh', ['-c', /openssl genpkey .*/.exec(readPage(LOGIN_PAGE))![0]], { cwd: folder });
+  writeFileSync(at('signer.py'), codeBlocks(LOGIN_PAGE, 'python')[0]!);
+  const script =
+    "import json, signer; print(json.dumps(signer.Signer(open('signer.pem', 'rb').read(), '', '').jwks))";
+  writeFileSync(at('jwks.json'), execFileSync('/usr/bin/python3', ['-c', script], { cwd: folder }));
+  return { ...SIGNER, jwksFile: at('jwks.json'), clients: ['vault'] };
+}
+
 beforeAll(async () => {
   const keyOf = async (name: string) => (await holdfast('tenant', 'key', at(name))).out.trim();
   const rights = { erasureKeys: [await keyOf('ann'), await keyOf('bob')], supportKeys: [await keyOf('sue')] };
   const coolingOff = { minSeconds: 0, maxSeconds: WAITS_SECONDS };
-  fleet = await TestFleet.up(3, (name, config) =>
-    name === 'accounts' ? config : withTenant(waitingForAll(config), { ...rights, coolingOff }),
-  );
+  const signer = signerService();
+  fleet = await TestFleet.up(3, (name, config) => {
+    if (name === 'accounts') return config;
+    const accountServices = [...Object(config['tenants'])[0].accountServices, signer];
+    return withTenant(waitingForAll(config), { ...rights, coolingOff, accountServices });
+  });
   issuer = fleet.config('accounts')['issuer'];
   const device = async (name: string, user = 'carol') => {
     const made = new Device(join(fleet.folder, name));
@@ -188,3 +210,22 @@ it('an account is erased after the waiting time, and can start over', async () =
     recoveryCode: false,
   });
 }, 400_000);
+
+it("a backend deletes an account with the manual's signers, by the SDK and by the command", async () => {
+  const user = 'frank';
+  const { createSigner } = await importPage('login');
+  const signer = await createSigner(readFileSync(at('signer.pem'), 'utf8'), SIGNER.issuer, SIGNER.audience);
+  const profile = join(fleet.folder, 'profile.json');
+  const login = ({ nonce }: LoginRequest) => signer.sign(user, nonce);
+  const phone = await connect({ profile, login, storage: memoryTexts(), policy: { coolingOffSeconds: 3 } });
+  await phone.store(OWNERS, generateKey());
+
+  const python = ['sh', '-c', `cd '${folder}' && /usr/bin/python3 signer.py ${user}`];
+  const run = (...args: string[]) =>
+    holdfast('tenant', 'delete', '--profile', profile, ...args, '--', ...python);
+  const announced = JSON.parse((await run('--request', '1')).out);
+  expect([announced.kind, (await phone.announced()).length]).toEqual(['waiting', 1]);
+  await sleep(announced.secondsLeft * 1000);
+  expect(JSON.parse((await run('--handle', announced.handle)).out)).toEqual({ kind: 'done' });
+  expect((await phone.status()).kind).toBe('nothing');
+});

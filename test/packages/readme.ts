@@ -69,6 +69,7 @@ console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await
 /** The samples of history.md and the messenger's backups, with the fleet in memory. */
 export const historyDocument = (): string => `${codeBlocks('docs/integrate/history.md', 'ts').join('\n')}
 ${codeBlocks('docs/integrate/history-server.md', 'ts').join('\n')}
+${codeBlocks('docs/integrate/delete-account.md', 'ts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';
 import * as messenger from './messenger.js';
 

@@ -39,6 +39,12 @@ export interface TextStorage {
   readonly setItem: (name: string, text: string) => unknown;
 }
 
+/**
+ * Makes a `storage` that forgets everything, for a backend that connects for one of its users.
+ * @returns an empty storage
+ * @example
+ * const ofUser = await connect({ profile, login: () => login(), storage: memoryTexts() });
+ */
 export function memoryTexts(): TextStorage {
   const texts = new Map<string, string>();
   return { getItem: (name) => texts.get(name), setItem: (name, text) => texts.set(name, text) };

@@ -104,7 +104,7 @@ export class VaultClient {
    * const ofPasscode = events.filter(({ slot }) => slot === client.slot(PASSCODE));
    */
   slot(method: RecoveryMethodId): Id {
-    return slotId(this.#place(method));
+    return slotId(this.place(method));
   }
 
   /**
@@ -202,8 +202,7 @@ export class VaultClient {
    * @param method `PASSCODE` or `RECOVERY_CODE`
    * @param input the result of `normalisePasscode` or `readRecoveryCode`
    * @param options whether to return the secret before the nodes know of the success
-   * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess
-   * was made
+   * @returns `opened` with the secret, `wrong` with the number of guesses left, or the reason why no guess was made
    * @throws `no-quorum` if too few nodes answer; `record-lost`
    * @example
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
@@ -301,6 +300,11 @@ export class VaultClient {
     return (await this.#depositor(old.core.place.method)).depositPlaceholder(old, options);
   }
 
+  /** @internal The generation that a deposit would take now. */
+  async nextGeneration(method: RecoveryMethodId): Promise<number> {
+    return this.run(method, (await import('./on-demand.ts')).fetchNextGeneration);
+  }
+
   /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
   hasOwner(): Promise<boolean | undefined> {
     return this.run(PASSCODE, fetchHasOwner);
@@ -348,8 +352,7 @@ export class VaultClient {
 
   /**
    * Checks whether the fleet takes registrations. Call it before you ask a person for a passcode.
-   * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
-   *   fleet's bundle failed
+   * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if its bundle failed a check
    * @example
    * client.requireRegistering();
    * const passcode = await choosePasscode(await askForPasscode());
@@ -372,7 +375,7 @@ export class VaultClient {
   /** Pages that only recover never load the code for deposits, so it is imported here. */
   async #depositor(method: RecoveryMethodId): Promise<Depositor> {
     const { Depositor } = await import('./on-demand.ts');
-    return new Depositor(this, this.#session, this.#place(method), this.#at(method).run);
+    return new Depositor(this, this.#session, this.place(method), this.#at(method).run);
   }
 
   #at(method: RecoveryMethodId): SlotClient {
@@ -387,10 +390,11 @@ export class VaultClient {
   }
 
   #clientAt(method: RecoveryMethodId): Client {
-    return { fleet: this.#session.fleet, place: this.#place(method), verify: this.#verify };
+    return { fleet: this.#session.fleet, place: this.place(method), verify: this.#verify };
   }
 
-  #place(method: RecoveryMethodId): SlotAddress {
+  /** @internal */
+  place(method: RecoveryMethodId): SlotAddress {
     return { ...this.#account, method };
   }
 }

@@ -4,6 +4,7 @@ export { usePrimitives } from '#protocol/native';
 export { dismissConflicts } from '../fleet-restore/records.ts';
 export { announced, cancelAll, cancelWithKey } from './account/announcements.ts';
 export { deleteAccount, deleteWithKey, removeMethod } from './account/delete.ts';
+export { announceDeletion, finishDeletion } from './account/delete-by-handle.ts';
 export { readHealth } from './account/health.ts';
 export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './account/key-state.ts';
 export { readMethods, readOverview } from './account/overview.ts';

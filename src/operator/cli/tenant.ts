@@ -1,6 +1,4 @@
-/**
- * `holdfast tenant`: lets two people of a tenant erase an account, or reset one that a stranger registered.
- */
+/** `holdfast tenant`: deletes, erases or resets the account of one of a tenant's users. */
 
 import { existsSync } from 'node:fs';
 import { Command } from 'commander';
@@ -12,6 +10,7 @@ import { randomSecretScalar } from '#protocol/curve';
 import { parseEntry } from '#protocol/fleet';
 import { readClaim, signReset } from '#protocol/registration';
 import { publicKeyOf } from '#protocol/statements';
+import { deleteCommand } from './tenant-delete.ts';
 
 const WEEK_SECONDS = 7 * 86_400;
 
@@ -27,7 +26,7 @@ interface ResetOptions {
 
 export function tenantCommands(): Command {
   const group = new Command('tenant').description(
-    'Erase an account, or reset one that a stranger registered: two people of the tenant sign it',
+    "Delete a user's account, or reset one that a stranger registered",
   );
   group
     .command('key')
@@ -83,5 +82,5 @@ Examples:
         ),
       );
     });
-  return group;
+  return group.addCommand(deleteCommand());
 }

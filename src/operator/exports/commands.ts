@@ -38,7 +38,7 @@ export const operatorCommands: Commands = {
     load: async () => (await import('../cli/token.ts')).tokenCommands(),
   },
   tenant: {
-    about: "reset or erase a user's account",
+    about: "delete, reset or erase a user's account",
     load: async () => (await import('../cli/tenant.ts')).tenantCommands(),
   },
 };

@@ -14,7 +14,14 @@ export {
 } from '../device/open-secret.ts';
 export { homeOf } from '../fleet/home.ts';
 export { type Announced, cancel, type Objected, type Objector } from '../quorum/client/cancel.ts';
-export { type Authority, type Deposited, deposit, type Permission } from '../quorum/client/deposit.ts';
+export {
+  type Authority,
+  type Deposited,
+  deposit,
+  fetchNextGeneration,
+  type Permission,
+  signActivation,
+} from '../quorum/client/deposit.ts';
 export type {
   Call,
   CallResult,

@@ -74,17 +74,21 @@ it("brings back one user's history that a login has deleted and overwritten", as
 });
 
 it("deletes no version before the vault's deletion is done", async () => {
-  const { deleteHistories } = await importPage('history-server');
+  const { deleteAccount } = await importPage('delete-account');
   const fleet = new MemoryFleet();
-  const vault = await fleet.connect('erin');
-  await vault.store('83120465', KEY);
+  await (await fleet.connect('erin')).store('83120465', KEY);
   await phoneOf('erin').backUp();
   const versions = () => store.ask('GET', '/histories?versions&prefix=erin');
-  const onlyLogin = await fleet.connect('erin');
-  await onlyLogin.account.delete({});
-  expect(await deleteHistories(handler, 'erin', onlyLogin)).toBe(false);
-  expect(await versions()).toContain('<Key>');
-  await vault.delete(KEY);
-  expect(await deleteHistories(handler, 'erin', onlyLogin)).toBe(true);
+  const row = { id: '1', user: 'erin' };
+  const save = async (saved: object) => void Object.assign(row, saved);
+  const backend = { optionsFor: (user: string) => fleet.optionsFor(user), histories: handler, save };
+  for (const days of [0, 6]) {
+    fleet.advance(days * 86_400_000);
+    await deleteAccount(row, backend);
+    expect(await versions()).toContain('<Key>');
+  }
+  fleet.advance(86_400_000);
+  await deleteAccount(row, backend);
+  expect(row).toHaveProperty('outcome', 'done');
   expect(await versions()).not.toContain('<Key>');
 });

@@ -87,9 +87,11 @@ const waiting = [list(methodKind), 'What is announced, and the owner can still c
 
 /** With the backup key, `methods`, `usesKey`, `vault.checkKey` and `vault.cancel` do the same. */
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';
+/** A device deletes an account with `delete`. */
+type ForBackends = 'announceDeletion' | 'finishDeletion';
 
 export const accountMethods: Record<
-  Exclude<MethodNames<AccountManager>, ForOwnerKeys> | 'usesKey',
+  Exclude<MethodNames<AccountManager>, ForOwnerKeys | ForBackends> | 'usesKey',
   Method<{ readonly vault: Vault }>
 > = {
   overview: method({

@@ -10,6 +10,7 @@ import type { MovePlan } from '../move/move-plan.ts';
 import type { CallOptions, KeyState, RotationState } from '../results.ts';
 import type { CancelResult } from './announcements.ts';
 import type { DeleteOptions, Deletion } from './delete.ts';
+import type { AnnouncedDeletion, DeletionState } from './delete-by-handle.ts';
 import type { AccountHealth } from './health.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
 import { type Resumed, resume } from './resume.ts';
@@ -209,6 +210,32 @@ export class AccountManager {
     return this.#connection.inTurn(options, async (account) =>
       (await changes()).deleteAccount(account, options),
     );
+  }
+
+  /**
+   * Announces the deletion of all that the account has now, for a backend that signs logins. The owner can cancel it.
+   * @param requestId your name for this request, such as the id of its row. If the call throws, repeat it with the
+   *   same id. After `cancelled` or `changed`, a new request needs a new id.
+   * @returns a handle for `finishDeletion`, and the state; `nothing` if no fleet has a key for this login
+   * @throws `no-quorum` if any fleet is unreachable
+   * @example
+   * const announced = await vault.account.announceDeletion('request 4711');
+   * if (announced.kind === 'waiting') await database.put('handle', announced.handle);
+   */
+  announceDeletion(requestId: string, options: CallOptions = {}): Promise<AnnouncedDeletion> {
+    return this.#connection.inTurn(options, async (at) => (await changes()).announceDeletion(at, requestId));
+  }
+
+  /**
+   * Carries out an announced deletion if its waiting time is over. Any process can call it, with a login for the account.
+   * @param handle from `announceDeletion`
+   * @returns `waiting`; or `done`, `cancelled` or `changed`, which are final: store them, and call no more
+   * @throws `not-allowed` for the handle of another account; `no-quorum` if any fleet is unreachable
+   * @example
+   * const isGone = (await vault.account.finishDeletion(text)).kind === 'done';
+   */
+  finishDeletion(handle: string, options: CallOptions = {}): Promise<DeletionState> {
+    return this.#connection.inTurn(options, async (at) => (await changes()).finishDeletion(at, handle));
   }
 
   /**

@@ -11,7 +11,7 @@ import type { Spares } from '../../fleet/spares.ts';
 import { parseRegistration, type Registration } from '../../registration/registration.ts';
 import { incarnationOf } from '../../statements/chain.ts';
 import type { Message } from '../../statements/message.ts';
-import { keyId, type Signed, signMessage } from '../../statements/signed.ts';
+import { keyId, type Sign, type Signed, signMessage } from '../../statements/signed.ts';
 import { maxFaulty, weakQuorum } from '../certificate.ts';
 import { GENERATION_STEP } from '../counters.ts';
 import { FOR_DEPOSIT } from '../eras.ts';
@@ -118,11 +118,7 @@ export function* deposit(
     const { reports, registration: active } = status;
     if (client.place.method.kind === 'passcode' && active?.core.tombstone !== false)
       owners ??= yield* perform('owners', {});
-    const next = nextWithin(
-      GENERATION_STEP,
-      reports.map((report) => Math.max(report.voted, report.generation)),
-      client.fleet,
-    );
+    const next = generationAfter(client, status);
     const hasOwnerKey =
       owner !== undefined && active !== undefined && equalBytes(owner.publicKey, active.core.ownerKey);
     if (pending !== undefined && pending === earlier && hasOwnerKey) {
@@ -169,6 +165,16 @@ export function* deposit(
     'no-quorum',
     'the nodes voted for other registrations each time: is another device registering?',
   );
+}
+
+/** Returns the generation that a deposit would take now. */
+export function* fetchNextGeneration(client: Client): ClientMachine<number> {
+  return generationAfter(client, yield* fetchStatus(client, FOR_DEPOSIT));
+}
+
+function generationAfter({ fleet }: Client, { reports }: SlotStatus): number {
+  const used = reports.map((report) => Math.max(report.voted, report.generation));
+  return nextWithin(GENERATION_STEP, used, fleet);
 }
 
 /** Sends the registration. Returns the votes for it that verify, and the refusals. */
@@ -245,11 +251,7 @@ function* deal(
   assert(registration.generation === generation, 'the dealt registration has another generation');
   const { slot, digest } = registration;
   const fields = { fleet: client.fleet.id, slot, generation, digest };
-  const activation = signMessage(
-    'unlock/activate',
-    { ...fields, signer: keyId(registration.core.unlockKey) },
-    sign,
-  );
+  const activation = signActivation(client.fleet, registration, sign);
   const approver = owner ?? authority?.opened.owner ?? own;
   const approval =
     approver && signMessage('owner/approve', { ...fields, signer: keyId(approver.publicKey) }, approver.sign);
@@ -261,6 +263,13 @@ function* deal(
   const pending = { registration: encoded, activation, ...proofs, ...(note !== undefined && { note }) };
   yield* savePending(pending);
   return pending;
+}
+
+/** @param sign with the registration's unlock key */
+export function signActivation(fleet: Client['fleet'], registration: Registration, sign: Sign): Signed {
+  const { slot, generation, digest, core } = registration;
+  const fields = { fleet: fleet.id, slot, generation, digest, signer: keyId(core.unlockKey) };
+  return signMessage('unlock/activate', fields, sign);
 }
 
 function* activate(

@@ -1,0 +1,62 @@
+/** `holdfast tenant delete`: `announceDeletion` and `finishDeletion` of the SDK, for a backend in any language. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { Command, Option } from 'commander';
+import type { AccountManager, LoginRequest } from '#client';
+import { printJson } from '#platform/output';
+import { fail } from '#protocol/base';
+
+interface DeleteOptions {
+  readonly profile: string;
+  readonly request?: string;
+  readonly handle?: string;
+}
+
+const SIGNER_TIMEOUT_MS = 60_000;
+
+export function deleteCommand(): Command {
+  return new Command('delete')
+    .description('announce the deletion of an account, or carry it out after the waiting time; prints JSON')
+    .argument(
+      '<signer...>',
+      "a command that prints the user's access token; it gets the nonce in the variable NONCE",
+    )
+    .requiredOption('--profile <file>', 'the profile of your app')
+    .addOption(
+      new Option('--request <id>', 'announce it, under your id for this request').conflicts('handle'),
+    )
+    .option('--handle <text>', 'carry it out: what the announcement has printed')
+    .addHelpText(
+      'after',
+      `
+"kind" is waiting, done, cancelled, changed or nothing. The exit code is 0 for each of them.
+
+Examples:
+  holdfast tenant delete --profile profile.json --request 4711 -- python3 signer.py carol
+  holdfast tenant delete --profile profile.json --handle HANDLE -- python3 signer.py carol`,
+    )
+    .action(async (signer: string[], { profile, request, handle }: DeleteOptions) => {
+      if (request !== undefined)
+        printJson(await (await accountOf(profile, signer)).announceDeletion(request));
+      else if (handle !== undefined)
+        printJson(await (await accountOf(profile, signer)).finishDeletion(handle));
+      else fail('malformed', 'expected --request to announce a deletion, or --handle to carry it out');
+    });
+}
+
+async function accountOf(profile: string, signer: readonly string[]): Promise<AccountManager> {
+  const { connect } = await import('#client/node');
+  // A storage that lasts would keep the records of a deleted account.
+  const { memoryTexts } = await import('#client');
+  return (await connect({ profile, storage: memoryTexts(), login: (request) => run(signer, request) }))
+    .account;
+}
+
+/** Not as an argument, because a nonce can begin with a dash. */
+async function run([program = '', ...args]: readonly string[], { nonce }: LoginRequest): Promise<string> {
+  const options = { env: { ...process.env, NONCE: nonce }, timeout: SIGNER_TIMEOUT_MS };
+  const { stdout } = await promisify(execFile)(program, args, options).catch((error: Error) =>
+    fail('pass-refused', `the signer has failed: ${error.message.trim()}`, {}, error),
+  );
+  return stdout.trim();
+}

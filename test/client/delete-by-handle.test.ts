@@ -1,0 +1,119 @@
+/** A backend deletes an account by a handle. vault-faults.test.ts cuts these calls at every step. */
+import './fast-signatures.ts';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { Secret } from '../../src/protocol/base/secret.ts';
+import { ownerOf } from '../../src/protocol/device/open-secret.ts';
+import { runs } from '../sweep.ts';
+import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+
+const WEEK_MS = 7 * DAY_MS;
+const key = generateKey();
+
+/** Each call of the backend comes from a new process. */
+async function announced(prepare?: (phone: Vault, fleet: MemoryFleet) => Promise<unknown>) {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, key);
+  await phone.addRecoveryCode(key);
+  await prepare?.(phone, fleet);
+  const backend = async () => (await fleet.connect('dana')).account;
+  const announce = async (id = '1') => (await backend()).announceDeletion(id);
+  const first = await announce();
+  if (first.kind !== 'waiting') throw new Error(`expected a wait, and got ${first.kind}`);
+  const finish = async (handle = first.handle) => (await (await backend()).finishDeletion(handle)).kind;
+  return { fleet, phone, first, announce, finish };
+}
+
+const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
+
+test('it waits, deletes everything in all fleets, and never touches a later key', async () => {
+  const { fleet, first, announce, finish } = await announced(async (phone, replaced) => {
+    await phone.setSecret(key, 'seed', Uint8Array.of(1));
+    replaced.replace();
+  });
+  expect(first.secondsLeft).toBe(WEEK_MS / 1000);
+  fleet.advance(WEEK_MS - 1000);
+  expect(await announce()).toEqual({ ...first, secondsLeft: 1 });
+  const phone = await fleet.connect('dana');
+  expect([await finish(), (await phone.announced()).length]).toEqual(['waiting', 3]);
+  fleet.advance(1000);
+  expect(await Promise.all([finish(), finish()])).toEqual(['done', 'done']);
+  expect([await kindsIn(phone), await announce('2')]).toEqual([[], { kind: 'nothing' }]);
+
+  const newPhone = await fleet.connect('dana');
+  await newPhone.store(NEW_PIN, generateKey());
+  expect([await finish(), await newPhone.announced()]).toEqual(['changed', []]);
+});
+
+test('an objection to one method stops all, also for a repeated announcement', async () => {
+  const { fleet, phone, announce, finish } = await announced();
+  const change = (await phone.announced()).find(({ method }) => method.kind === 'passcode')!;
+  const registration = (await phone.account.registration(PASSCODE))!;
+  const owner = ownerOf(new Secret(Uint8Array.from(Buffer.from(key, 'hex'))));
+  fleet.stop(3);
+  await phone.client.cancel(PASSCODE, change, { registration, owner });
+  fleet.start(3);
+  fleet.stop(1);
+  fleet.advance(WEEK_MS);
+  expect([await finish(), (await announce()).kind]).toEqual(['cancelled', 'cancelled']);
+  expect(await phone.client.holds(RECOVERY_CODE)).toBe('registration');
+  expect((await announce('2')).kind).toBe('waiting');
+});
+
+test('a handle announces nothing that the nodes do not know, and is refused if it is damaged or for another account', async () => {
+  const { fleet, phone, first, announce, finish } = await announced();
+  const [prefix, json] = first.handle.split('.');
+  const unknown = Buffer.from(json!, 'base64url').toString().replace('"requestId":"1"', '"requestId":"2"');
+  expect(await finish(`${prefix}.${Buffer.from(unknown).toString('base64url')}`)).toBe('changed');
+  expect(await phone.announced()).toHaveLength(2);
+  for (const handle of ['', first.handle.slice(0, -4), `${prefix}.e30`])
+    await expect(finish(handle)).rejects.toMatchObject({ code: 'malformed' });
+  await expect(announce('')).rejects.toMatchObject({ code: 'malformed' });
+  const { account } = await fleet.connect('erin');
+  await expect(account.finishDeletion(first.handle)).rejects.toThrow('belongs to another account');
+  expect(await account.announceDeletion('1')).toEqual({ kind: 'nothing' });
+  const elsewhere = await new MemoryFleet().connect('dana');
+  expect(await elsewhere.account.finishDeletion(first.handle)).toEqual({ kind: 'changed' });
+});
+
+test('an account with two keys is deleted too', async () => {
+  const { fleet, phone, finish } = await announced((own) =>
+    own.store(NEW_PIN, generateKey(), { replace: key }),
+  );
+  const kinds: string[] = [];
+  for (const _ of [1, 2]) {
+    fleet.advance(WEEK_MS);
+    kinds.push(await finish());
+  }
+  expect([kinds, await kindsIn(phone)]).toEqual([['waiting', 'done'], []]);
+});
+
+const ACTS = {
+  waiting: (phone: Vault) => phone.recover(PIN),
+  cancelled: (phone: Vault) => phone.cancel(key),
+  'changed passcode': (phone: Vault) => phone.store(NEW_PIN, key),
+  'changed secrets': (phone: Vault) => phone.setSecret(key, 'seed', Uint8Array.of(1)),
+  'changed all': (phone: Vault) => phone.delete(key),
+};
+
+test('whatever the owner does and wherever a call is cut, only an untouched account is deleted', async () => {
+  const names = Object.keys(ACTS) as (keyof typeof ACTS)[];
+  const cuts = fc.tuple(fc.constantFrom('request', 'reply'), fc.nat(24));
+  const law = fc.asyncProperty(fc.constantFrom(...names), cuts, async (act, [fault, after]) => {
+    const { fleet, phone, first, finish } = await announced();
+    await ACTS[act](phone);
+    const before = await kindsIn(phone);
+    fleet.advance(WEEK_MS);
+    const device = new Device(fleet, 'dana');
+    const { account } = await device.connect();
+    device.fail(fault, after);
+    await account.finishDeletion(first.handle).catch((error) => expect(error.code).toBe('no-quorum'));
+    const expected = act === 'waiting' ? ['done', []] : [act.split(' ')[0], before];
+    expect([await finish(), await kindsIn(phone)]).toEqual(expected);
+  });
+  const examples = names.map((name): [typeof name, ['reply', number]] => [name, ['reply', 15]]);
+  await fc.assert(law, { seed: 98, examples, numRuns: runs(7, 200) });
+});
