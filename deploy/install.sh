@@ -39,6 +39,7 @@ printf '%s\n' "$node" "$before" >$etc/installed
 echo "$stage" >$etc/stage
 install -m 0644 holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
 systemd-sysusers /etc/sysusers.d/holdfast.conf
+install -D -m 0644 needrestart.conf /etc/needrestart/conf.d/holdfast.conf
 
 # A release is never changed in its folder, because a running node loads files from there.
 if [ ! -d "$target" ]; then

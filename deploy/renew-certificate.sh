@@ -1,6 +1,5 @@
 #!/bin/sh
 # Has an ACME authority sign the node's request, in the Compose service "certificate" (docs/operate/certificates.md).
-# It renews each week, so that a certificate of 45 days outlasts a month of failures.
 #
 #   renew-certificate.sh            renews if that is due
 #   renew-certificate.sh --force    renews now
@@ -19,8 +18,9 @@ cd /var/lib/holdfast-acme
 exec 9>lock
 flock 9
 order=$(cat $etc/tls.csr $etc/acme.env)
-recent=$(find "${certificate%/*}" -name tls.pem -mtime -7)
-if [ "${1-}" != --force ] && [ -n "$recent" ] && [ "$order" = "$(cat last-order 2>/dev/null)" ]; then exit; fi
+if [ "${1-}" != --force ] && [ "$order" = "$(cat last-order 2>/dev/null)" ]; then
+  sh $etc/certificate-is-due.sh $certificate || exit 0
+fi
 
 set -a
 ACME_SERVER=https://acme-v02.api.letsencrypt.org/directory

@@ -1,5 +1,5 @@
 /** What `holdfast doctor` has found: the result of each check, and what people must do by which date. */
-import { EXPIRIES, HoldfastError, REMEDIES } from '#protocol/base';
+import { EXPIRIES, HoldfastError, REMEDIES, warningMs } from '#protocol/base';
 
 export type Level = 'ok' | 'warning' | 'error';
 
@@ -61,9 +61,13 @@ export class Report {
     }
   }
 
-  expiresAt(dueMs: number, kind: keyof typeof EXPIRIES, duty: Pick<Duty, 'what' | 'otherwise'>): void {
-    const { problem, warnDays } = EXPIRIES[kind];
-    this.dueAt(dueMs, warnDays * DAY_MS, { ...duty, command: REMEDIES[problem] });
+  expiresAt(
+    dueMs: number,
+    kind: keyof typeof EXPIRIES,
+    duty: Pick<Duty, 'what' | 'otherwise'>,
+    lifeMs?: number,
+  ): void {
+    this.dueAt(dueMs, warningMs(kind, lifeMs), { ...duty, command: REMEDIES[EXPIRIES[kind].problem] });
   }
 
   /** @param warnMs how long before `dueMs` somebody should begin */

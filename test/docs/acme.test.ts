@@ -16,7 +16,9 @@ const pebble = {
   httpPort: 80,
 };
 
-test('the service certifies the request, and does so again at each start', async ({ skip }) => {
+test('the service certifies the request at each start, and the timer starts it when due', async ({
+  skip,
+}) => {
   const obstacle = await whyNoSandbox();
   skip(obstacle !== undefined, obstacle);
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-acme-'));
@@ -31,8 +33,8 @@ test('the service certifies the request, and does so again at each start', async
   );
   await host.boot();
   for (const line of [
-    'install -D -m 0644 -t /etc/holdfast acme.env && echo 127.0.0.1 node-1.example >>/etc/hosts',
-    'cp holdfast-certificate.service /etc/systemd/system && systemd-sysusers ~/holdfast.sysusers.conf',
+    'install -D -m 0644 -t /etc/holdfast acme.env certificate-is-due.sh && echo 127.0.0.1 node-1.example >>/etc/hosts',
+    'cp holdfast-certificate* /etc/systemd/system && systemd-sysusers ~/holdfast.sysusers.conf',
     `openssl req -x509 ${NEW_KEY} -subj /CN=Pebble -addext subjectAltName=IP:127.0.0.1 -keyout pebble.key -out ${pebble.certificate}`,
     `openssl req ${NEW_KEY} -subj /CN=node-1.example -addext subjectAltName=DNS:node-1.example -keyout tls.key -out /etc/holdfast/tls.csr`,
     'systemd-run --setenv=PEBBLE_VA_NOSLEEP=1 --setenv=PEBBLE_WFE_NONCEREJECT=0 pebble -config ~/pebble.json',
@@ -49,4 +51,15 @@ test('the service certifies the request, and does so again at each start', async
   expect(second.checkHost('node-1.example')).toBeDefined();
   expect(second.publicKey.equals(first.publicKey)).toBe(true);
   expect(second.serialNumber).not.toBe(first.serialNumber);
+
+  const { Triggers: check = '' } = await host.show('holdfast-certificate.timer');
+  const serialAfterCheck = async () => {
+    await host.type(
+      `systemctl start ${check} && while systemctl list-jobs | grep -q holdfast; do sleep 1; done`,
+    );
+    return new X509Certificate(readFileSync(join(host.root, 'etc/holdfast/tls.pem'))).serialNumber;
+  };
+  expect(await serialAfterCheck()).toBe(second.serialNumber);
+  await host.type('touch -d "8 days ago" /etc/holdfast/tls.pem');
+  expect(await serialAfterCheck()).not.toBe(second.serialNumber);
 });

@@ -200,7 +200,9 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     expectShown(await second.type(REMAINING.command), REMAINING.lines);
     await expectRefusal(first, REFUSED.command, REFUSED.lines[0]!);
     await expectRefusal(second, RETIRE.command, 'the oldest fleet is retired first');
-    const others = second.file.sites.map(({ metrics }: { metrics: string }) => `http://${metrics}`);
+    const others = second.file.sites.map(
+      ({ name, metrics }: Record<string, string>) => `${name}=http://${metrics}`,
+    );
     await expectRefusal(first, `${RETIRE.command} --metrics ${others.join(' ')}`, 'cannot be counted');
     await first.stop(['node-3'], ['server']);
     await expectRefusal(first, `${RETIRE.command} --abandon 1`, 'node-3 does not answer');

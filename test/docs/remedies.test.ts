@@ -14,6 +14,7 @@ const ALERTS = 'deploy/alerts.yml';
 const HEADINGS: Partial<Record<Problem, string>> = {
   'certificate-expired': '`certificate-ends` or `certificate-expired`',
   'node-silent': 'A node does not answer',
+  'metrics-absent': 'Prometheus gets no metrics',
   'not-ready': 'A node is not ready',
   'too-few-peers': 'A node reaches too few others',
   'metrics-unreadable': 'The metrics of a node cannot be read',

@@ -29,7 +29,7 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
 
   const doctor = async () => (await operator.try('holdfast doctor')).screen;
   const stored = (name = '') => globSync(join(host.root, 'var/lib/holdfast-snapshots/*/*', name)).sort();
-  const curl = (path: string, secret = '$(cat snapshot.secret)') =>
+  const curl = (path: string, secret = '$(cat snapshot-secrets/node-1.secret)') =>
     operator.type(
       `curl -s --cacert ca.pem -H "authorization: Bearer ${secret}" -w ' %{http_code}' https://localhost:${fleet.ports[0]}${path}`,
     );
@@ -108,7 +108,9 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
   test('the public port serves metrics only for the secret, and no restore', async () => {
     const path = parse(codeBlocks(MONITORING, 'yaml')[0]!).scrape_configs[0].metrics_path;
     expect(await curl(path)).toMatch(/^holdfast_snapshots_overdue 0.*^holdfast_authority_ends\w+ \d{10}/ms);
-    expect(await curl(path, '0'.repeat(64))).toMatch(/does not accept the secret.* 403$/);
+    expect(await curl(path, '$(cat snapshot-secrets/node-2.secret)')).toMatch(
+      /does not accept the secret.* 403$/,
+    );
     expect(await curl('/operator/snapshot/endRestore -d {}')).toMatch(/ 404$/);
   });
 
@@ -135,7 +137,9 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
       const begun = await operator.try(begin!, fleet.room.person);
       expect(begun).toMatchObject({ code: 6 });
       for (const site of SITES) await fleet.install(site);
-      await operator.type(`${finish} --metrics ${SITES.map((site) => fleet.metricsUrl(site)).join(' ')}`);
+      await operator.type(
+        `${finish} --metrics ${SITES.map((site) => `node-${site + 1}=${fleet.metricsUrl(site)}`).join(' ')}`,
+      );
       await fleet.useNewDevice();
       await fleet.expectBackupOpens();
     });

@@ -28,6 +28,7 @@ const UNNAMED = '';
 export class ShareCollector {
   readonly entrusted: PinId;
   readonly #splittings = new Map<string, Given[]>();
+  #used: readonly number[] = [];
 
   constructor(entrusted: PinId) {
     this.entrusted = entrusted;
@@ -39,6 +40,11 @@ export class ShareCollector {
       given: (closest ?? []).map(({ index, custodian }) => ({ index, custodian })),
       needed: closest?.[0]?.threshold ?? 0,
     };
+  }
+
+  /** The numbers of the shares that gave the PIN. */
+  get used(): readonly number[] {
+    return this.#used;
   }
 
   /**
@@ -66,6 +72,7 @@ export class ShareCollector {
     this.#splittings.delete(splitting);
     try {
       const pin = await combineShares([...shares, share]);
+      this.#used = [...shares, share].map((given) => given.index);
       this.clear();
       return pin;
     } catch (error) {

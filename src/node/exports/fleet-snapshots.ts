@@ -3,6 +3,7 @@
 export {
   jobReport,
   OPERATOR_PATH,
+  type SiteAges,
   type SnapshotOperation,
   type SnapshotReply,
   type SnapshotRequest,

@@ -33,7 +33,12 @@ const signingKey = v.pipe(
 
 export const signer = v.strictObject({ name: personName, key: signingKey });
 
-const signersParameters = v.strictObject({ operator: signer, observers: v.list(signer, 1, 8) });
+const signersParameters = v.strictObject({
+  operator: signer,
+  observers: v.list(signer, 1, 8),
+  /** They may be custodians too, as in a company of three. */
+  signersHoldCards: v.optional(v.literal(true)),
+});
 
 export type SigningParticipants = v.Output<typeof signersParameters>;
 
@@ -86,7 +91,13 @@ export const attendedParameters = {
   custody,
 };
 
-export type AttendedParameters = v.Output<ReturnType<typeof v.strictObject<typeof attendedParameters>>>;
+/** For a ceremony that hands out no card: only as many custodians come as open its tokens. */
+export const thresholdAttendance = v.optional(v.literal('threshold'));
+
+export type AttendedParameters = v.Output<ReturnType<typeof v.strictObject<typeof attendedParameters>>> & {
+  /** `remote`: custodians give their cards at an unlock socket. By default everybody is in the room. */
+  readonly attendance?: 'threshold' | 'remote' | undefined;
+};
 
 export type Custodian = v.Output<typeof custodian>;
 
@@ -109,15 +120,16 @@ export function hasEnoughCustodians(params: AttendedParameters, tokens: readonly
 
 export const DISTINCT_PARTICIPANTS = 'everyone has one role and one name, and each signer a key of their own';
 
-/** Whether nobody has two roles, because such a person would observe themselves. */
+/** Whether nobody has two roles, unless that is on record. Such a person would observe themselves. */
 export function hasDistinctParticipants({
-  people: { operator, observers },
+  people: { operator, observers, signersHoldCards },
   custody: { custodians },
 }: AttendedParameters): boolean {
   const signers = [operator, ...observers];
   const distinct = (texts: readonly string[]): boolean => new Set(texts).size === texts.length;
+  const groups = signersHoldCards ? [signers, custodians] : [[...signers, ...custodians]];
   return (
-    distinct([...signers, ...custodians].map((person) => person.name)) &&
+    groups.every((group) => distinct(group.map((person) => person.name))) &&
     distinct(signers.map(({ key }) => key))
   );
 }

@@ -6,6 +6,7 @@ import { Argument, Command, Option } from 'commander';
 import { print, printJson, say } from '#platform/output';
 import { readJson, readText } from '#platform/system';
 import { fail, systemClock, systemRandom, toId } from '#protocol/base';
+import { attestBuild } from '../ceremony/build-attestation.ts';
 import { DEVELOPMENT_FLEET } from '../ceremony/plans/development-fleet.ts';
 import { warningsOf } from '../ceremony/plans/kind.ts';
 import { CEREMONY_KINDS, kindOf } from '../ceremony/plans/kinds.ts';
@@ -19,12 +20,14 @@ import { buildScript } from '../ceremony/script/script.ts';
 import { headerIn } from '../ceremony/transcript/state.ts';
 import { Transcript, wordRows } from '../ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
+import { readReleaseArchive } from '../deployment/release.ts';
 import { DEFAULT_FOLDER } from '../local/layout.ts';
 import { chooseParameters, runDevelopmentCeremony } from '../local/run.ts';
 import { DevelopmentWorkspace } from '../local/workspace.ts';
 import { collectPairs, holdCeremony, rehearseIn } from './ceremony/hold.ts';
+import { LineReader } from './ceremony/line-reader.ts';
 import { showVerified } from './ceremony/output.ts';
-import { makeSigningKey } from './ceremony/signing-key.ts';
+import { makeSigningKey, openSigningKey } from './ceremony/signing-key.ts';
 import { nodesOption, showStepProgress } from './dev/options.ts';
 
 const attendedKinds = CEREMONY_KINDS.filter(({ attended: prompter }) => prompter !== undefined).map(
@@ -130,6 +133,12 @@ export function ceremonyCommands(): Command {
     )
     .action(({ out }: { out: string }) => print(makeSigningKey(out)));
   group
+    .command('attest')
+    .description('for an observer: sign that you have built this release yourself, and print that')
+    .argument('<archive>', 'what your own "npm run release" wrote')
+    .requiredOption('--key <file>', 'your signing key')
+    .action(attest);
+  group
     .command('words')
     .description(
       'print a digest as the words that are read aloud in a ceremony; bring them on paper to compare',
@@ -154,6 +163,14 @@ Examples:
   holdfast ceremony rehearse first-fleet --parameters parameters.json
   holdfast ceremony run first-fleet --parameters parameters.json --dir /tmp/fleet
   holdfast ceremony verify --dir /tmp/fleet`;
+
+async function attest(archive: string, { key }: { readonly key: string }): Promise<void> {
+  if (!existsSync(archive)) fail('path', `there is no file ${archive}: "npm run release" builds it`);
+  const release = await readReleaseArchive(archive);
+  const reader = new LineReader();
+  const signer = await openSigningKey(key, reader).finally(() => reader.close());
+  printJson(await attestBuild(release, signer));
+}
 
 interface RunOptions extends ParameterOptions {
   readonly dir?: string;

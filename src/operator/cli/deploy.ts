@@ -7,6 +7,7 @@ import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
 import { NEXT_SPARE } from '../ceremony/plans/next-spare.ts';
+import { REMOTE_SIGNING } from '../ceremony/plans/remote-signing.ts';
 import { REPLACE_SPARE } from '../ceremony/plans/replace-spare.ts';
 import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
@@ -25,6 +26,7 @@ import { machineRecipient } from '../deployment/logged/operator-secrets.ts';
 import { firstRootOf, publishingKeysParameters, rootCeremony } from '../deployment/logged/root-ceremony.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
 import { noteOf } from '../deployment/release.ts';
+import { remoteSignParameters } from '../deployment/remote-signing.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
@@ -112,13 +114,21 @@ export function deployCommands(): Command {
     .action(generateFiles);
   ceremony('sign', 'sign the new release that the file names')
     .option('--new-key', 'the release key is lost: make another in the blank token "signing", with new cards')
-    .action(async (options: Options & { newKey?: true }) => {
+    .addOption(
+      new Option(
+        '--remote <attestation...>',
+        'without a meeting: each observer has sent what "holdfast ceremony attest" wrote, and custodians log in',
+      ).conflicts(['newKey', 'script']),
+    )
+    .action(async (options: Options & { newKey?: true; remote?: string[] }) => {
       const loaded = await load(options);
       // Otherwise it would take the place of the first ceremony.
       requireSameFleet(loaded.deployment, loaded.ceremonies);
       if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
       const parameters = signParameters(loaded, loaded.release);
       if (noteOf(loaded.release, loaded.ceremonies) !== undefined) return generateAll(loaded);
+      if (options.remote)
+        return hold(loaded, REMOTE_SIGNING, remoteSignParameters(loaded, options.remote), options);
       return hold(loaded, 'release-signing', parameters, options);
     });
   ceremony('root', "for the level logged: make the operator's keys and sign the first root, or sign the next")

@@ -82,10 +82,14 @@ async function openJob(file: string, openStorage: OpenStorage): Promise<OpenJob>
 }
 
 function connect({ at, urls, caFile, secretFile }: OpenJob): Promise<SnapshotNode[]> {
-  const secret = readSnapshotSecret(at(secretFile), 'secretFile');
   const ca = caFile && readAuthorities(at(caFile), 'caFile');
   return Promise.all(
-    urls.map(async (url) => {
+    urls.map(async (url, i) => {
+      const file = typeof secretFile === 'string' ? secretFile : secretFile[i];
+      const secret = readSnapshotSecret(
+        at(file ?? fail('configuration', `secretFile: there is none for ${url}`)),
+        'secretFile',
+      );
       const why = await whyUnusable({ url, ca, secret });
       return why === undefined ? snapshotNode({ url, ca, secret }, secret) : unreachableNode(url, why);
     }),

@@ -29,3 +29,13 @@ export function fetchCertificate(url: string): Promise<X509Certificate> {
 }
 
 const isName = (host: string): boolean => /[a-z]/i.test(host) && !host.includes(':');
+
+/** When something ends, and for how long it was issued. */
+export interface Validity {
+  readonly atMs: number;
+  readonly lifeMs?: number | undefined;
+}
+
+export function validityOf({ validFrom, validTo }: Pick<X509Certificate, 'validFrom' | 'validTo'>): Validity {
+  return { atMs: Date.parse(validTo), lifeMs: Date.parse(validTo) - Date.parse(validFrom) };
+}

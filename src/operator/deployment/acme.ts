@@ -31,12 +31,14 @@ export function legoFiles(deployment: Deployment, request: string): Files {
       ? { 'etc/renew-certificate.sh': deployFile('renew-certificate.sh') }
       : {
           'units/holdfast-certificate.service': deployFile('holdfast-certificate.service'),
+          'units/holdfast-certificate-check.service': deployFile('holdfast-certificate-check.service'),
           'units/holdfast-certificate.timer': deployFile('holdfast-certificate.timer'),
         };
   return {
     'etc/tls.csr': request,
     'etc/acme.env': settings.join(''),
     ...(authority && { 'etc/acme-certificates.pem': authority }),
+    'etc/certificate-is-due.sh': deployFile('certificate-is-due.sh'),
     ...schedule,
   };
 }

@@ -271,7 +271,7 @@ function readCeremony(folder: string): Ceremony | undefined {
     };
     const end = lines.findIndex(({ step }) => step === END);
     const signatures = lines.slice(end).filter(({ step }) => step === SIGNATURE).length;
-    const observers = kindOf(begun.plan).attended?.parse(begun.parameters).people.observers.length ?? 0;
+    const observers = kindOf(begun.plan).plan(begun.parameters).participants?.observers.length ?? 0;
     return end < 0 || signatures <= observers ? begun : { ...begun, verified: verifyTranscript(text) };
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;

@@ -31,7 +31,7 @@ export interface Holding {
 }
 
 export function attendedOf(
-  { people: { operator, observers, threshold }, network }: Deployment,
+  { people: { operator, observers, threshold, signersHoldCards }, network }: Deployment,
   ceremony: string,
   holdings: readonly Holding[],
 ): AttendedParameters {
@@ -48,7 +48,7 @@ export function attendedOf(
   return {
     ceremony,
     ...(network !== undefined && { network }),
-    people: { operator, observers },
+    people: { operator, observers, ...(signersHoldCards && { signersHoldCards }) },
     custody: { threshold, custodians: [...custodians.values()], roles },
   };
 }

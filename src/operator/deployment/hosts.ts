@@ -29,7 +29,7 @@ import { signedRoots } from './logged/roots.ts';
 import { pinStoreFiles } from './pin-store.ts';
 import { type Release, releaseKeyOf } from './release.ts';
 import { RESTART_RULE } from './restarts.ts';
-import { withSnapshotSecret } from './snapshots.ts';
+import { withSnapshotSecret } from './snapshot-secrets.ts';
 import { DELIVERED_FILES, filesOf, INSTALLED_FILES, withFilesIn } from './token-files.ts';
 
 export interface SignedRelease extends Release {
@@ -57,7 +57,7 @@ export function hostFiles(
   const etc: Files = {
     'node.json': jsonText(
       nodeConfig(
-        withSnapshotSecret(deployment, release),
+        withSnapshotSecret(deployment, site, release),
         site.name,
         tokenConfig(token, custody.ceremony),
         root !== undefined,
@@ -180,6 +180,7 @@ function unitFiles(
   );
   return {
     'holdfast.sysusers.conf': readText(join(PROJECT, 'deploy/holdfast.sysusers.conf')),
+    'needrestart.conf': readText(join(PROJECT, 'deploy/needrestart.conf')),
     ...Object.fromEntries(units.map((unit) => [`units/${unit}`, readText(join(PROJECT, 'deploy', unit))])),
     'units/holdfast-core.service.d/module.conf': `[Service]\n${lines.join('')}`,
   };

@@ -141,6 +141,7 @@ export function takeOverParameters(context: Context, names: readonly string[]): 
     entry: addressedEntry(context).line,
     ...first,
     ...(others.length > 0 && { others }),
+    attendance: 'threshold',
   };
 }
 
@@ -229,6 +230,7 @@ export function signParameters(context: Context, { version, platform, measuremen
   return {
     ...attended,
     custody: { ceremony, ...attended.custody },
+    attendance: 'threshold',
     keys: 'there',
     tokens: [
       {

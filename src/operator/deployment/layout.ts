@@ -22,12 +22,15 @@ export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;
 export const PROPOSALS_FILE = 'proposals.json';
 export const EXTRA_STARTS_FILE = 'extra-starts.json';
 export const SNAPSHOT_SECRET = 'snapshot.secret';
+export const SNAPSHOT_SECRETS = 'snapshot-secrets';
 export const SNAPSHOT_JOB = 'snapshot-job';
 export const SNAPSHOT_JOB_CONFIG = `${SNAPSHOT_JOB}/etc/snapshots.json`;
 /** The restore that the witness is to approve. */
 export const RESTORE_FILE = 'restore.json';
 export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;
 export const GIVE_TO_PUBLISH = `holdfast custodian give --socket ${OPERATOR}/desk/custodians --shares ${CEREMONIES}`;
+/** Where custodians give their cards for a release that is signed without a meeting. */
+export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';
 /** The authority of the OpenID provider, beside node.json and the profile. */
 export const LOGIN_CA = 'login-ca.pem';

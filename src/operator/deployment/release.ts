@@ -33,6 +33,11 @@ export async function readRelease({ at, release, runtime, file: named }: Deploym
   if (runtime === 'appliance') return { ...readImage(file), file, sha256: '' };
   if (!statSync(file, { throwIfNoEntry: false })?.isFile())
     fail('configuration', `${named}: release: there is no file ${file}: "npm run release" builds it`);
+  return readReleaseArchive(file);
+}
+
+/** @throws `release-refused` if it is damaged */
+export async function readReleaseArchive(file: string): Promise<Release> {
   const hash = createHash('sha256');
   const stream = createReadStream(file).on('data', (chunk) => hash.update(chunk));
   const { manifest: bytes, files } = await readArchive(stream);

@@ -7,7 +7,8 @@ import { DAY_MS } from '../report.ts';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 import type { Context } from './later-ceremonies.ts';
 import { latestRestore, unfinishedRestore } from './restore/progress.ts';
-import { hasSnapshotFor, hasSnapshots } from './snapshots.ts';
+import { hasSnapshots } from './snapshot-secrets.ts';
+import { hasSnapshotFor } from './snapshots.ts';
 
 /** Later than this, the command is about another failure, and must work on a machine that reaches no node. */
 const RECENT_MS = 30 * DAY_MS;

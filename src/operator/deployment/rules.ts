@@ -291,14 +291,23 @@ function peopleProblems(file: DeploymentFile, { people, sites, organisation }: D
     custodians.map(({ name }, i) => [[...path, i], name]);
   const signerNames = signers.map(({ path, name }): Keyed => [path, name]);
   const twice = (name: string, first: string) => `${name} is also ${first}, and cannot be both`;
+  const distinctSigners = signerNames.filter(
+    ([, name], i) => signers.findIndex((one) => one.name === name) === i,
+  );
+  const holdsCard = (name: string, first: string) =>
+    `${twice(name, first)} without "people.signersHoldCards: true"`;
   const shared = 'each site has its own custodians, unless the file declares one "organisation"';
   return [
     ...repeated(
       signers.map(({ path, key }) => [[...path, 'key'], key]),
       (_, first) => `this is the same key as ${first}`,
     ),
+    ...repeated(signerNames, twice),
     ...groups.flatMap((group) => [
-      ...repeated([...signerNames, ...namesIn(group)], twice),
+      ...repeated(namesIn(group), twice),
+      ...namesIn(group).flatMap((custodian) =>
+        people.signersHoldCards ? [] : repeated([...distinctSigners, custodian], holdsCard),
+      ),
       ...when(
         group.custodians.length < people.threshold,
         group.path,

@@ -202,6 +202,10 @@ const snapshots = v.strictObject({
     v.optional(v.int(1), 30),
     'How long a snapshot is kept, and with it the keys that people have deleted since.',
   ),
+  secrets: described(
+    v.optional(v.picklist(['shared', 'per-node']), 'shared'),
+    'Whether each node has its own secret for the snapshot job and `doctor`. With `shared`, one node can stop all snapshots. `per-node` needs release 0.7.',
+  ),
 });
 
 export const deploymentSchema = v.strictObject({
@@ -294,6 +298,10 @@ export const deploymentSchema = v.strictObject({
       'Who keeps the cards of the release signing key, and with `organisation` those of the sites.',
     ),
     threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians open a token.'),
+    signersHoldCards: described(
+      v.optional(v.boolean(), false),
+      'Whether the operator and the observers may be custodians too. Each transcript then says so.',
+    ),
   }),
   modules: described(
     v.optional(v.record(v.string(), hsmModule), {}),

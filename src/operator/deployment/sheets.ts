@@ -1,7 +1,7 @@
 /** One sheet for each custodian: which cards they keep, and what to do with them. It holds no secret. */
 import type { ShareFile } from '../ceremony/cards/share-files.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from './deployment.ts';
-import { type Files, GIVE_TO_PUBLISH } from './layout.ts';
+import { type Files, GIVE_TO_PUBLISH, SIGNING_SOCKET } from './layout.ts';
 import { STORAGE_NOTICES } from './pin-store.ts';
 
 const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
@@ -12,7 +12,12 @@ const GIVE: Readonly<Record<Deployment['runtime'], string>> = {
 };
 
 const USES = new Map([
-  [RELEASE_ROLE, '  Bring it to the ceremony that signs a new release. Never type it on a node.'],
+  [
+    RELEASE_ROLE,
+    `  Bring it to the ceremony that signs a new release. Never type it on a node.
+  Without a meeting, ask an observer whether the release is to be signed, and run in the operator's folder
+      holdfast custodian give --socket ${SIGNING_SOCKET}`,
+  ],
   ['root', '  Bring it to the ceremony that signs a new root. Never type it on a machine that is online.'],
   [
     'publishing',

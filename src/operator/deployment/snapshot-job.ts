@@ -1,6 +1,5 @@
 /** The folder that is brought to the machine that takes the daily snapshot (docs/operate/restore.md). */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { readText } from '#platform/system';
 import { jsonText } from '#protocol/base';
@@ -11,7 +10,7 @@ import type { Deployment } from './deployment.ts';
 import { cronJobFiles } from './kubernetes/snapshot-job.ts';
 import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from './layout.ts';
 import type { Release } from './release.ts';
-import { hasSnapshotJob } from './snapshots.ts';
+import { hasSecretPerNode, hasSnapshotJob, missingSecretFiles, secretFileOf } from './snapshot-secrets.ts';
 
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
@@ -21,8 +20,8 @@ export function snapshotJobFiles(
   ceremonies: CeremonyHistory,
   release: Release,
 ): Files {
-  const { at, runtime, snapshots } = deployment;
-  if (!hasSnapshotJob(release) || !existsSync(at(SNAPSHOT_SECRET))) return {};
+  const { runtime, snapshots } = deployment;
+  if (!hasSnapshotJob(release) || missingSecretFiles(deployment).length > 0) return {};
   const etc = within('etc', configFiles(deployment, ceremonies));
   const id = shortFleetId(ceremonies.fleetId);
   if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
@@ -35,23 +34,23 @@ export function snapshotJobFiles(
   };
 }
 
-function configFiles(
-  { at, sites, snapshots, tls, login }: Deployment,
-  { entry, fleetId }: CeremonyHistory,
-): Files {
+function configFiles(deployment: Deployment, { entry, fleetId }: CeremonyHistory): Files {
+  const { at, sites, snapshots, tls, login } = deployment;
+  const secretFiles = sites.map((site) => secretFileOf(deployment, site));
   const config: JobConfig = {
-    ...snapshots,
+    to: snapshots.to,
+    keepDays: snapshots.keepDays,
     entryFile: ENTRY_FILE,
     fleet: fleetId,
     urls: sites.map(({ url }) => url),
-    secretFile: SNAPSHOT_SECRET,
+    secretFile: hasSecretPerNode(deployment) ? secretFiles.map((file) => basename(file)) : SNAPSHOT_SECRET,
     caFile: tls.caFile && 'ca.pem',
     loginCaFile: login.caFile && LOGIN_CA,
   };
   return {
     'snapshots.json': jsonText(config),
     [ENTRY_FILE]: `${entry.line}\n`,
-    [SNAPSHOT_SECRET]: { copyOf: at(SNAPSHOT_SECRET) },
+    ...Object.fromEntries(secretFiles.map((file) => [basename(file), { copyOf: file }])),
     ...(tls.caFile && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
     ...(login.caFile && { [LOGIN_CA]: readAuthority(at(login.caFile), 'login.caFile') }),
   };

@@ -1,12 +1,11 @@
 /** What a deployment keeps for snapshots and restores, and the files of its hosts that follow from that. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { readConfiguration, readSecret, writeAtomically } from '#platform/system';
-import { jsonText, propertiesOf, systemRandom, toHex, utf8 } from '#protocol/base';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { jsonText, toHex } from '#protocol/base';
 import { type FleetEntry, makeEntry } from '#protocol/fleet';
 import type { FleetSnapshot } from '#protocol/fleet-snapshots';
 import * as v from '#protocol/schema';
-import { hash } from '#protocol/statements';
 import {
   pinnedEntryFor,
   type ReadmissionPlan,
@@ -17,32 +16,8 @@ import {
 import { fleetsOf } from '../publish/draft.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
 import type { Deployment } from './deployment.ts';
-import { CEREMONIES, SNAPSHOT_SECRET } from './layout.ts';
+import { CEREMONIES } from './layout.ts';
 import { signedRoots } from './logged/roots.ts';
-import type { Release } from './release.ts';
-
-/** Earlier nodes refuse a configuration with the digest. */
-export const hasSnapshots = ({ version }: Release): boolean => !/^0\.[1-4]\./.test(version);
-
-/** Earlier nodes refuse `public.operatorRoutes`, and their release lacks the job's command. */
-export const hasSnapshotJob = ({ version }: Release): boolean => !/^0\.[1-5]\./.test(version);
-
-/** @returns whether it is new */
-export function makeSnapshotSecret({ at }: Deployment, release: Release): boolean {
-  const isNew = hasSnapshots(release) && !existsSync(at(SNAPSHOT_SECRET));
-  if (isNew) writeAtomically(at(SNAPSHOT_SECRET), `${toHex(systemRandom(32))}\n`);
-  return isNew;
-}
-
-/** The deployment, with the digest of its secret among the nodes' settings. */
-export function withSnapshotSecret(deployment: Deployment, release: Release): Deployment {
-  const file = deployment.at(SNAPSHOT_SECRET);
-  if (!hasSnapshots(release) || !existsSync(file)) return deployment;
-  const snapshotSecretDigest = hash(utf8(readSecret(file, SNAPSHOT_SECRET)));
-  const node: Deployment['node'] = { snapshotSecretDigest, ...deployment.node };
-  if (hasSnapshotJob(release)) node['public'] = { operatorRoutes: true, ...propertiesOf(node['public']) };
-  return { ...deployment, node };
-}
 
 /** The sealing keys of the spares that open the latest snapshot. */
 const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;

@@ -122,7 +122,7 @@ login: # an OpenID provider
   # caFile: ca.pem # if your own authority certifies the provider
 ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves
-# snapshots: { to: /var/lib/holdfast-snapshots, keepDays: 30 } # the daily job's defaults; or to: s3://BUCKET/PREFIX
+snapshots: { secrets: per-node } # the daily job also takes keepDays: 30, and to: a folder or s3://BUCKET/PREFIX
 sites: # 5 or 7; 3 for a trial, or on tokens of class "device". A site without a spare cannot be repaired.
 ${Array.from({ length: sites }, site).join('')}`;
 }

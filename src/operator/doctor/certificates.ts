@@ -3,10 +3,12 @@ import { isIP } from 'node:net';
 import { type Certificates, readCertificates } from '#platform/system';
 import { EXPIRIES } from '#protocol/base';
 import { hostOf } from '../clients/https.ts';
+import { type Validity, validityOf } from '../clients/tls-certificate.ts';
 import { DAY_MS, type Report } from '../report.ts';
 
-export function certificateDuty(report: Report, node: string, endsMs: number): void {
-  report.expiresAt(endsMs, 'tls', { what: `certificate of ${node}`, otherwise: 'devices refuse this node' });
+export function certificateDuty(report: Report, node: string, { atMs, lifeMs }: Validity): void {
+  const duty = { what: `certificate of ${node}`, otherwise: 'devices refuse this node' };
+  report.expiresAt(atMs, 'tls', duty, lifeMs);
 }
 
 export function databaseDuty(report: Report, endsMs: number): void {
@@ -34,7 +36,8 @@ export function checkChain(report: Report, node: string, chain: Certificates, ur
       `it is valid only from ${leaf.validFromDate.toISOString()}, or the clock is wrong`,
     );
   else if (host) report.add('ok', subject, `it is for ${host}`);
-  certificateDuty(report, node, Math.min(...chain.map(({ validToDate }) => validToDate.getTime())));
+  const firstToEnd = chain.reduce((first, next) => (next.validToDate < first.validToDate ? next : first));
+  certificateDuty(report, node, validityOf(firstToEnd));
 }
 
 /** A file may name several authorities during a change, so the last to end counts. @returns whether it reads */

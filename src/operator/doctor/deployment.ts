@@ -12,6 +12,8 @@ import { clientProfile } from '../deployment/configs.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment/deployment.ts';
 import { ANY_CEREMONY } from '../deployment/layout.ts';
 import { reachSites } from '../deployment/node-access.ts';
+import type { Release } from '../deployment/release.ts';
+import { hasSecretPerNode, takesSecretPerNode } from '../deployment/snapshot-secrets.ts';
 import { describe, type Report } from '../report.ts';
 import { checkAuthorities } from './certificates.ts';
 import { spareDuty } from './fleet.ts';
@@ -74,6 +76,16 @@ export async function listenersOf(
     else found.set(site.name, endpoint);
   }
   return found;
+}
+
+export function checkSnapshotSecrets(report: Report, deployment: Deployment, release: Release): void {
+  if (hasSecretPerNode(deployment) || !takesSecretPerNode(release)) return;
+  report.add(
+    'warning',
+    'snapshots',
+    'all nodes get the same secret, so one of them can stop all snapshots',
+    'Add "snapshots: { secrets: per-node }" to the deployment file, and run "holdfast deploy generate".',
+  );
 }
 
 export function checkVendors(report: Report, deployment: Deployment): void {

@@ -19,7 +19,13 @@ import { Report } from '../report.ts';
 import { checkAddresses } from './addresses.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
-import { checkCustodians, checkPlanned, checkVendors, listenersOf } from './deployment.ts';
+import {
+  checkCustodians,
+  checkPlanned,
+  checkSnapshotSecrets,
+  checkVendors,
+  listenersOf,
+} from './deployment.ts';
 import { checkFleet, type FleetState } from './fleet.ts';
 import { checkFleetLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
@@ -97,6 +103,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);
+  if (release) checkSnapshotSecrets(report, deployment, release);
   const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
   const cards = ceremonies && (await report.check('cards', () => formerCustodians(deployment, ceremonies)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);

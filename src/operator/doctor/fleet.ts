@@ -14,7 +14,7 @@ import { hostOf, isExample } from '../clients/https.ts';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
 import { fetchCounts } from '../clients/shares.ts';
-import { fetchCertificate } from '../clients/tls-certificate.ts';
+import { fetchCertificate, validityOf } from '../clients/tls-certificate.ts';
 import { snapshotDuties } from '../fleet-snapshots/duties.ts';
 import type { Report } from '../report.ts';
 import { FleetMonitor } from '../status-page/monitor.ts';
@@ -106,7 +106,7 @@ export async function checkFleet(
 async function listCertificates(report: Report, urls: readonly string[]): Promise<void> {
   const shown = await Promise.all(urls.map((url) => fetchCertificate(url).catch(() => undefined)));
   for (const [i, one] of shown.entries())
-    if (one !== undefined) certificateDuty(report, urls[i] ?? '', one.validToDate.getTime());
+    if (one !== undefined) certificateDuty(report, urls[i] ?? '', validityOf(one));
 }
 
 async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: FleetEntry; root?: string }> {
@@ -146,8 +146,8 @@ function reportNode(report: Report, name: string, node: NodeState): void {
 
 const NO_REGISTRATIONS = 'people can recover, but not register';
 
-function addDuty(report: Report, { what, node = '', atMs }: Expiry): void {
-  if (what === 'tls') return certificateDuty(report, node, atMs);
+function addDuty(report: Report, { what, node = '', atMs, lifeMs }: Expiry): void {
+  if (what === 'tls') return certificateDuty(report, node, { atMs, lifeMs });
   report.expiresAt(atMs, what, { what, otherwise: NO_REGISTRATIONS });
 }
 

@@ -1,4 +1,6 @@
 /** Calls the routes of node/server/fleet-snapshots/routes.ts. */
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   type SnapshotOperation,
   type SnapshotReply,
@@ -22,7 +24,9 @@ export interface SnapshotNode {
 }
 
 export interface NodeAccess {
+  /** Each is URL or NODE=URL. */
   readonly metrics: readonly string[];
+  /** One for all nodes, or a folder with one for each. */
   readonly secretFile: string;
 }
 
@@ -37,9 +41,23 @@ export function readSnapshotSecret(secretFile: string, key: string): Secret<stri
   return secret;
 }
 
+export const secretFileIn = (folder: string, node: string): string => join(folder, `${node}.secret`);
+
+export function parseListener(text: string): { readonly node: string | undefined; readonly url: string } {
+  const [, node, url = text] = /^([\w.-]+)=(.*)$/.exec(text) ?? [];
+  return { node, url: originOf(url) };
+}
+
+/** A listener is never asked which node it is: it could name another, and so get that node's secret. */
 export function snapshotNodes({ metrics, secretFile }: NodeAccess): SnapshotNode[] {
-  const secret = readSnapshotSecret(secretFile, '--secret-file');
-  return [...new Set(metrics.map(originOf))].map((url) => snapshotNode(url, secret));
+  const isPerNode = statSync(secretFile, { throwIfNoEntry: false })?.isDirectory();
+  return [...Map.groupBy(metrics.map(parseListener), ({ url }) => url)].map(([url, listeners]) => {
+    const [node, other] = new Set(listeners.map((listener) => listener.node));
+    if (!isPerNode) return snapshotNode(url, readSnapshotSecret(secretFile, '--secret-file'));
+    if (node === undefined || other !== undefined)
+      fail('configuration', `each node has its own secret, so name the one at ${url}: --metrics NODE=${url}`);
+    return snapshotNode(url, readSnapshotSecret(secretFileIn(secretFile, node), `the secret of ${node}`));
+  });
 }
 
 /** Stands for a node that cannot be asked, so that its cause is listed with those of the others. */

@@ -1,6 +1,6 @@
 /** For `doctor`: the ages of the last snapshot and of each spare's last drill. */
 
-import { jobReport, siteAges } from '#node/fleet-snapshots';
+import { jobReport, type SiteAges, siteAges } from '#node/fleet-snapshots';
 import { decodeText } from '#protocol/api';
 import { isoSeconds, REMEDIES } from '#protocol/base';
 import type * as v from '#protocol/schema';
@@ -27,7 +27,7 @@ const KINDS = {
 type Kind = keyof typeof KINDS;
 
 /**
- * A node may have missed a report, so the newest time counts. Those of release 0.4 know none.
+ * Nodes of release 0.4 know no times.
  * @param runsSinceMs a time at which the fleet existed, from which the first snapshot is due
  */
 export async function snapshotDuties(
@@ -39,11 +39,9 @@ export async function snapshotDuties(
     const { command, otherwise } = KINDS.snapshotMs;
     return [{ level: 'warning', what: 'last snapshot: no node tells it', command, otherwise }];
   }
-  const sites = answers.flat();
-  const names = [...new Set(sites.map(({ name }) => name))].sort();
+  const names = siteNames(answers);
   if (names.length === 0) return [];
-  const newest = (kind: Kind, name: string): number =>
-    Math.max(...sites.filter((site) => site.name === name).map((site) => site[kind]));
+  const newest = (kind: Kind, name: string): number => majorityTime(answers, name, (site) => site[kind]);
   return [
     duty(
       'snapshotMs',
@@ -64,10 +62,24 @@ export async function sitesWithRecentSnapshot(
   afterMs: number,
 ): Promise<string[]> {
   const sinceMs = Math.max(afterMs, Date.now() - KINDS.snapshotMs.days * DAY_MS);
-  const sites = (await askAll(endpoints, '/snapshots', siteAges)).flat();
-  return sites
-    .filter(({ snapshotMs, isPartial }) => snapshotMs > sinceMs && !isPartial)
-    .map(({ name }) => name);
+  const answers = await askAll(endpoints, '/snapshots', siteAges);
+  return siteNames(answers).filter(
+    (name) => majorityTime(answers, name, (site) => (site.isPartial ? 0 : site.snapshotMs)) > sinceMs,
+  );
+}
+
+const siteNames = (answers: readonly SiteAges[]): string[] =>
+  [...new Set(answers.flat().map(({ name }) => name))].sort();
+
+/** The latest time that more than half of the answers reach. One node may have missed a report, or may lie. */
+function majorityTime(
+  answers: readonly SiteAges[],
+  name: string,
+  timeOf: (site: SiteAges[number]) => number,
+): number {
+  const sites = answers.map((answer) => answer.find((site) => site.name === name));
+  const times = sites.map((site) => (site ? timeOf(site) : 0)).sort((a, b) => b - a);
+  return times[Math.floor(times.length / 2)] ?? 0;
 }
 
 async function retentionDuties(endpoints: readonly Endpoint[]): Promise<Duty[]> {

@@ -1,28 +1,19 @@
 /** Takes a snapshot of a running fleet. The file appears only when it is whole, checked and on the disk. */
 
 import { createReadStream, existsSync } from 'node:fs';
-import { appendFile, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
 import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fastVerify } from '#platform/openssl';
 import { sync } from '#platform/system';
-import { fail, HoldfastError } from '#protocol/base';
+import { fail } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
-import {
-  encodeManifest,
-  type FleetSnapshot,
-  firstPartDigest,
-  nextPartDigest,
-  type SnapshotPart,
-  verifySnapshot,
-} from '#protocol/fleet-snapshots';
-import { decodeMessage, incarnationOf, type Signed, typeOf } from '#protocol/statements';
+import { encodeManifest, type FleetSnapshot, verifySnapshot } from '#protocol/fleet-snapshots';
+import { incarnationOf } from '#protocol/statements';
 import { weakQuorum } from '#protocol/votes';
 import { latestReadmission, type SnapshotNode } from './client.ts';
 import { scanSnapshot } from './file.ts';
-
-/** A deposit at the moment of the census looks like a lost record. */
-const TRIES = 3;
+import { fetchParts } from './parts.ts';
 
 export interface Taken extends FleetSnapshot {
   readonly records: number;
@@ -48,17 +39,7 @@ export async function takeSnapshot(
   if (existsSync(out)) fail('configuration', `${out} exists: give each snapshot a new name`);
   const folder = await mkdtemp(`${out}.unfinished-`);
   try {
-    const results = await Promise.allSettled(
-      nodes.map(async (node, i) => {
-        const part = await fetchPart(node, join(folder, `${i}`));
-        await afterPart?.(node);
-        return part;
-      }),
-    );
-    const fetched = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
-    const failures = results.flatMap((result) =>
-      result.status === 'rejected' ? (result.reason as Error).message : [],
-    );
+    const { fetched, failures } = await fetchParts(fleet, nodes, (i) => join(folder, `${i}`), afterPart);
     if (fetched.length < weakQuorum(fleet))
       fail(
         'no-quorum',
@@ -66,7 +47,7 @@ export async function takeSnapshot(
       );
     const whole = join(folder, 'whole');
     const parts = fetched.map(({ part }) => part);
-    const readmitted = await latestReadmission(nodes.filter((_, i) => results[i]?.status === 'fulfilled'));
+    const readmitted = await latestReadmission(fetched.map(({ node }) => node));
     await writeFile(whole, `${encodeManifest(line, fleet.id, parts, readmitted)}\n`, { mode: 0o600 });
     for (const { file } of fetched) await writeFile(whole, createReadStream(file), { flag: 'a' });
     sync(whole);
@@ -81,37 +62,10 @@ export async function takeSnapshot(
 
 /** The time that the nodes sign for a snapshot, of which this keeps nothing. @throws if they give none */
 export async function signedTimeMs({ fleet }: EntryFleet, nodes: readonly SnapshotNode[]): Promise<number> {
-  const results = await Promise.allSettled(nodes.map((node) => fetchPart(node, devNull)));
-  const parts = results.flatMap((result) => (result.status === 'fulfilled' ? result.value.part : []));
+  const { fetched } = await fetchParts(fleet, nodes, () => devNull);
+  const parts = fetched.map(({ part }) => part);
   return verifySnapshot(fleet, parts, fastVerify()).takenMs;
 }
-
-async function fetchPart(
-  node: SnapshotNode,
-  file: string,
-  tries = TRIES,
-): Promise<{ part: SnapshotPart; file: string }> {
-  try {
-    const key = await node.call('beginSnapshot', {});
-    await writeFile(file, '');
-    for (let digest = firstPartDigest(key); ; ) {
-      const { page, signed } = await node.call('snapshotPage', { digest });
-      if (signed !== undefined && tries > 1 && hasUnnamedLoss(signed))
-        return fetchPart(node, file, tries - 1);
-      if (signed !== undefined) return { part: { key, signed }, file };
-      if (page === undefined) return fail('malformed', `${node.url} sent no page`);
-      await appendFile(file, `${page}\n`);
-      digest = nextPartDigest(digest, page);
-    }
-  } catch (error) {
-    if (tries > 1 && error instanceof HoldfastError && error.code === 'store-unavailable')
-      return fetchPart(node, file, tries - 1);
-    throw error;
-  }
-}
-
-const hasUnnamedLoss = ({ bytes }: Signed): boolean =>
-  typeOf(bytes) === 'node/partial-snapshot' && decodeMessage('node/partial-snapshot', bytes).unnamed > 0;
 
 function assess({ fleet, nodes }: EntryFleet, snapshot: FleetSnapshot, failures: readonly string[]): Taken {
   const { parts, recipients } = snapshot;

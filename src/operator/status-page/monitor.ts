@@ -14,7 +14,7 @@ import { verifyP256 } from '#protocol/statements';
 import { verifyBundle } from '#protocol/trust';
 import { type Endpoint, pageUrl, readPage } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
-import { fetchCertificate } from '../clients/tls-certificate.ts';
+import { fetchCertificate, validityOf } from '../clients/tls-certificate.ts';
 import { MetricSamples, type Metrics, parseMetrics, sumOf } from './metrics.ts';
 import type { Expiry, NodeOverview, Overview } from './overview.ts';
 
@@ -175,7 +175,7 @@ function counts(numbers: Metrics): Partial<NodeOverview> {
 
 async function tlsExpiry({ name, url }: EntryNode): Promise<readonly Expiry[]> {
   const shown = await fetchCertificate(url).catch(() => undefined);
-  return shown === undefined ? [] : [{ what: 'tls', node: name, atMs: Date.parse(shown.validTo) }];
+  return shown === undefined ? [] : [{ what: 'tls', node: name, ...validityOf(shown) }];
 }
 
 // Says when the cosignatures, the entry and the roots of the nodes' bundle expire, so that somebody renews

@@ -36,6 +36,8 @@ export interface Expiry {
   /** The node, for `tls`. */
   readonly node?: string;
   readonly atMs: number;
+  /** For how long a certificate was issued. */
+  readonly lifeMs?: number | undefined;
 }
 
 /** Numbers of the whole fleet for ten minutes. */

@@ -5,7 +5,7 @@
 
 import type { Tone } from '#platform/web-ui';
 import { stateProblem } from '#protocol/api';
-import { EXPIRIES, REMEDIES, remedyFor, troubleName } from '#protocol/base';
+import { EXPIRIES, REMEDIES, remedyFor, troubleName, warningMs } from '#protocol/base';
 import type { Expiry, NodeOverview, Overview } from '../status-page/overview.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -130,10 +130,9 @@ export const daysUntil = ({ atMs }: Expiry, nowMs: number): number => Math.floor
 
 function expiryAlerts(expiry: Expiry, nowMs: number): readonly Alert[] {
   const days = daysUntil(expiry, nowMs);
-  const { problem, warnDays } = EXPIRIES[expiry.what];
-  const next = REMEDIES[problem];
+  const next = REMEDIES[EXPIRIES[expiry.what].problem];
   if (days < 0) return [{ tone: 'bad', message: `${expiryName(expiry)}: expired.`, next }];
-  return days < warnDays
+  return expiry.atMs - nowMs < warningMs(expiry.what, expiry.lifeMs)
     ? [{ tone: 'warn', message: `${expiryName(expiry)}, ${days} ${days === 1 ? 'day' : 'days'} left.`, next }]
     : [];
 }

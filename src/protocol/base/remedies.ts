@@ -45,6 +45,7 @@ const OF_TROUBLES = {
 
 export const REMEDIES = {
   ...OF_TROUBLES,
+  'metrics-absent': 'Scrape every node in a job named "holdfast", and drop none of its metrics.',
   'node-silent':
     'Check its host, its log and the network, and start it again, unless the log ends with "pin-refused".',
   'not-ready': 'Run "holdfast doctor /etc/holdfast/node.json" on its host.',
@@ -92,7 +93,6 @@ export const remedyFor = (name: string): string | undefined =>
 
 /** What expires, and how many days earlier the status page, doctor and alerts begin to warn. */
 export const EXPIRIES = {
-  // A weekly renewal by ACME never lets a certificate come this close to its end.
   tls: { problem: 'certificate-ends', warnDays: 30 },
   database: { problem: 'database-certificate-ends', warnDays: 30 },
   // Every client needs the next one.
@@ -103,3 +103,7 @@ export const EXPIRIES = {
   entry: { problem: 'entry-ends', warnDays: 60 },
   root: { problem: 'root-ends', warnDays: 90 },
 } as const satisfies Record<string, { problem: Problem; warnDays: number }>;
+
+/** A certificate warns no earlier than at half its life, because ACME renews it after a third. */
+export const warningMs = (what: keyof typeof EXPIRIES, lifeMs = Infinity): number =>
+  Math.min(EXPIRIES[what].warnDays * 86_400_000, lifeMs / 2);

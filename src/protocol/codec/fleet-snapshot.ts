@@ -87,15 +87,15 @@ export const pageItems: v.Schema<readonly PageItem[]> = v.array(
 
 export interface VerifiedPart extends SnapshotPart, Message<'node/partial-snapshot'> {}
 
-function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): VerifiedPart {
-  if (typeOf(given.signed.bytes) === 'node/partial-snapshot')
-    return { ...given, ...verifyNodeStatement('node/partial-snapshot', given.signed, fleet, verify) };
-  return {
-    ...given,
-    ...verifyNodeStatement('node/snapshot', given.signed, fleet, verify),
-    lost: 0,
-    unnamed: 0,
-  };
+/** It does not look at the pages. @throws `malformed`, and the errors of `verifyNodeStatement` */
+export function verifyPart(fleet: Fleet, given: SnapshotPart, verify: Verify): VerifiedPart {
+  const statement =
+    typeOf(given.signed.bytes) === 'node/partial-snapshot'
+      ? verifyNodeStatement('node/partial-snapshot', given.signed, fleet, verify)
+      : { ...verifyNodeStatement('node/snapshot', given.signed, fleet, verify), lost: 0, unnamed: 0 };
+  if (statement.first !== firstPartDigest(given.key))
+    fail('malformed', 'the snapshot is damaged: a part has another key than its node signed');
+  return { ...given, ...statement };
 }
 
 /** Any n-q+1 nodes together have every acknowledged record, so the n-q+1 that lack least decide. */
@@ -118,8 +118,6 @@ export interface FleetSnapshot {
 /** @throws `malformed`, `no-quorum`, and the errors of `verifyNodeStatement` */
 export function verifySnapshot(fleet: Fleet, given: readonly SnapshotPart[], verify: Verify): FleetSnapshot {
   const verified = given.map((unverified) => verifyPart(fleet, unverified, verify));
-  if (verified.some(({ key, first }) => first !== firstPartDigest(key)))
-    fail('malformed', 'the snapshot is damaged: a part has another key than its node signed');
   const nodes = new Set(verified.map(({ signer }) => signer)).size;
   // Fewer could all have missed a registration that a quorum acknowledged.
   if (nodes < weakQuorum(fleet))

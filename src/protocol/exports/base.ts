@@ -35,7 +35,7 @@ export {
 } from '../base/ports.ts';
 export { propertiesOf } from '../base/properties.ts';
 export { RECORD_LOST, requireRecord, unlessLost } from '../base/record-lost.ts';
-export { EXPIRIES, REMEDIES, remedyFor, type Trouble, troubleName } from '../base/remedies.ts';
+export { EXPIRIES, REMEDIES, remedyFor, type Trouble, troubleName, warningMs } from '../base/remedies.ts';
 export { Secret } from '../base/secret.ts';
 export {
   asConfiguration,

@@ -16,6 +16,7 @@ export {
   sealedSnapshotKey,
   snapshotParts,
   type VerifiedPart,
+  verifyPart,
   verifySnapshot,
 } from '../codec/fleet-snapshot.ts';
 export type { LostSlot } from '../quorum/record.ts';

@@ -12,7 +12,7 @@ export {
   WITHDRAWALS_MAX,
   withChain,
 } from '../statements/chain.ts';
-export { decodeMessage, encodeMessage, type Message, typeOf } from '../statements/message.ts';
+export { decodeMessage, encodeMessage, type Message } from '../statements/message.ts';
 export {
   hash,
   keyId,

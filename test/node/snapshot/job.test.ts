@@ -16,21 +16,24 @@ import { readSnapshotSecret } from '../../../src/operator/fleet-snapshots/client
 import { scanSnapshotBytes } from '../../../src/operator/fleet-snapshots/file.ts';
 import { shortFleetId } from '../../../src/operator/fleet-snapshots/job/config.ts';
 import { SnapshotStore } from '../../../src/operator/fleet-snapshots/job/store.ts';
+import { takeSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
 import { errorHandler } from '../../../src/platform/http/responses.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
+import { firstPartDigest, nextPartDigest } from '../../../src/protocol/codec/fleet-snapshot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { privateAuthority } from '../../private-authority.ts';
 import { Person } from '../person.ts';
 import { SITES, SparedFleet } from './spared-fleet.ts';
 
 const SECRET = 'a'.repeat(64);
+const secretOf = (site: number) => `${site}`.repeat(64);
 let fleet: SparedFleet;
 let server: Server;
 let caFile: string;
 
 const at = (name: string) => join(fleet.first.state.folder, name);
-const urlOf = (site: number | 'closed') =>
+const urlOf = (site: number | string) =>
   `https://127.0.0.1:${(server.address() as AddressInfo).port}/${site}`;
 const inStore = (...path: string[]) => join(at(shortFleetId(fleet.first.fleet.id)), ...path);
 const stored = () => readdirSync(inStore()).sort();
@@ -39,11 +42,12 @@ const accessTo = (site: number | 'closed') =>
   siteNodes({
     at: (name: string) => (name === caFile ? name : at(name)),
     tls: { caFile },
+    snapshots: { secrets: 'shared' },
     sites: [{ url: urlOf(site), metrics: '127.0.0.1:9464' }],
   } as never);
 
-function routesOf(site: number) {
-  const secretDigest = hash(utf8(SECRET));
+function routesOf(site: number, secret = SECRET) {
+  const secretDigest = hash(utf8(secret));
   const ages = { noteSnapshot: vi.fn(), noteJob: vi.fn() };
   const pages = snapshotRoutes({
     call: fleet.node(site).call,
@@ -84,6 +88,7 @@ beforeAll(async () => {
   caFile = authority.file;
   const app = express();
   for (const site of SITES) app.use(`/${site}`, routesOf(site));
+  for (const site of SITES) app.use(`/own/${site}`, routesOf(site, secretOf(site)));
   server = createServer(authority.issue('127.0.0.1'), app);
   await once(server.listen(0, '127.0.0.1'), 'listening');
   writeFileSync(at('entry.json'), fleet.entry.line);
@@ -155,6 +160,60 @@ test('a damaged snapshot gives no file, and is not deleted without force', async
   expect(existsSync(at('tuesday'))).toBe(false);
   await expect(snapshots(['delete', stored()[1]!])).rejects.toThrow('cannot be read');
   await expect(scanSnapshotBytes(folderTarget(at('.')).read('tuesday'))).rejects.toThrow('is missing');
+});
+
+test('with a secret for each node, the job shows each only to its own', async () => {
+  const secretFile = SITES.map((site) => `${site}.secret`);
+  for (const site of SITES) writeFileSync(at(secretFile[site]!), secretOf(site), { mode: 0o600 });
+  const shown = new Set<string>();
+  server.on('request', ({ originalUrl, headers }: express.Request) => {
+    if (headers.authorization) shown.add(`${originalUrl.split('/')[2]} ${headers.authorization}`);
+  });
+  const urls = SITES.map((site) => urlOf(`own/${site}`));
+  await snapshots(['run'], { urls, secretFile });
+  expect([...shown].sort()).toEqual(SITES.map((site) => `${site} Bearer ${secretOf(site)}`));
+  await expect(snapshots(['run'], { urls, secretFile: '0.secret' })).rejects.toThrow('does not accept');
+  await expect(snapshots(['run'], { urls, secretFile: ['0.secret'] })).rejects.toThrow('there is none for');
+});
+
+type Reply = { page?: string; signed?: { bytes: Uint8Array; signature: Uint8Array } };
+const passHour = (): Reply => {
+  vi.setSystemTime(Date.now() + 3_600_000);
+  return { page: 'AAAA' };
+};
+
+test.each<[string, (reply: Reply) => Reply, string]>([
+  [
+    'another page',
+    (reply) => (reply.page ? { page: `A${reply.page}` } : reply),
+    'other pages than it signed',
+  ],
+  ['two lines as a page', (reply) => (reply.page ? { page: `${reply.page}\nA` } : reply), 'sent no page'],
+  [
+    'a false signature',
+    ({ signed, ...reply }) => (signed ? { signed: { ...signed, signature: new Uint8Array(64) } } : reply),
+    'signature',
+  ],
+  ['pages without an end', passHour, 'much longer than the other nodes'],
+])('one node that sends %s is left out of a whole snapshot', async (name, change, why) => {
+  onTestFinished(() => void vi.useRealTimers());
+  const honest = fleet.node(0);
+  const key = await honest.call('beginSnapshot', {});
+  const replies: Reply[] = [];
+  for (let digest = firstPartDigest(key); !replies.at(-1)?.signed; ) {
+    replies.push(await honest.call('snapshotPage', { digest }));
+    digest = nextPartDigest(digest, replies.at(-1)?.page ?? '');
+  }
+  let honestParts = 0;
+  const call = async (op: string) => {
+    await vi.waitUntil(() => honestParts === 2, 30_000);
+    return op === 'beginSnapshot' ? key : change(replies.shift() ?? {});
+  };
+  const nodes = [{ url: 'liar', call } as never, fleet.node(1), fleet.node(2)];
+  const taken = await takeSnapshot(fleet.entry, fleet.entry.fleets[0]!, nodes, at(name), async () => {
+    honestParts += 1;
+  });
+  expect(taken).toMatchObject({ isRestorable: true, warnings: [expect.stringMatching(`liar.*${why}`)] });
 });
 
 test("root stores nothing in the folder of the job's user", async () => {

@@ -117,7 +117,7 @@ test("the observer sees every partner's key before vouching for them", async () 
       expect(prompter.shown.at(-1)).toContain(key);
   }
   // A cut after the last signature then loses nothing.
-  expect(existsSync(at('snapshot.secret'))).toBe(true);
+  expect(existsSync(at('snapshot-secrets/node-1.secret'))).toBe(true);
 });
 
 test('a ceremony that has begun is not called checked, and continues only with the same partners', async () => {

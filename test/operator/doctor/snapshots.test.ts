@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { snapshotDuties } from '../../../src/operator/fleet-snapshots/duties.ts';
+import { sitesWithRecentSnapshot, snapshotDuties } from '../../../src/operator/fleet-snapshots/duties.ts';
 import { DAY_MS } from '../../../src/operator/report.ts';
 
 const ago = (days?: number) => (days === undefined ? 0 : Date.now() - days * DAY_MS);
@@ -42,4 +42,21 @@ test('a snapshot past its retention is a warning', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const duties = await snapshotDuties([`http://127.0.0.1:${(server.address() as AddressInfo).port}`]);
   expect(duties.at(-1)).toMatchObject({ level: 'warning', what: 'snapshots past their retention: 1' });
+});
+
+test.each([
+  [[3, 3, -9999], 'error'],
+  [[3, 0], 'error'],
+  [[3, 1, 1], 'ok'],
+  [[3, 3, 1, 1, 1], 'ok'],
+])('one node neither hides nor invents a missed snapshot: ages of %j days are %s', async (days, level) => {
+  await using server = createServer(({ headers }, response) => {
+    const age = days[Number(atob(headers.authorization!.slice('Basic '.length)).split(':')[0])];
+    const site = { name: 'node-1', snapshotMs: ago(age), drilledMs: 0 };
+    response.end(JSON.stringify(age === 3 ? [site] : [site, site, site]));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const urls = days.map((_, i) => `http://${i}:x@127.0.0.1:${(server.address() as AddressInfo).port}`);
+  expect((await snapshotDuties(urls))[0]).toMatchObject({ level });
+  expect(await sitesWithRecentSnapshot(urls, 0)).toEqual(level === 'ok' ? ['node-1'] : []);
 });

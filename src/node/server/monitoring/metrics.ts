@@ -47,6 +47,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
     'certificate_ends_timestamp_seconds',
     'When the TLS certificate for people expires',
   );
+  const lifetime = gauge('certificate_lifetime_seconds', 'For how long that certificate was issued');
   const reach = gauge('nodes_in_reach', 'Nodes that answered this one recently, including itself');
   const quorum = gauge('quorum', 'Nodes needed to serve any request');
   const bundle = gauge(
@@ -104,6 +105,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
     trouble.reset();
     for (const what of troublesIn(state)) trouble.set({ what }, 1);
     certificate.set(node.surroundings.certificate.endsMs / 1000);
+    lifetime.set(node.surroundings.certificate.lifeMs / 1000);
     disk.set(node.surroundings.diskFreeBytes);
     const health = await vault.health();
     for (const one of MEMBERSHIPS) membership.set({ membership: one }, health.membership === one ? 1 : 0);

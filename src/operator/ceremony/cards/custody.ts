@@ -15,6 +15,7 @@ import type { Folder } from '../run/folder.ts';
 import type { CeremonySession } from '../run/session.ts';
 import { sealCards } from './encryption.ts';
 import { cardOf, readCards, withoutQrCode } from './print.ts';
+import { collectRemotely } from './remote-cards.ts';
 import { identityOn, makeRoleCard } from './role-card.ts';
 import { openShares, type ShareFile, shareFileName } from './share-files.ts';
 import { splitPin } from './split.ts';
@@ -32,6 +33,8 @@ interface CustodyParameters extends AttendedParameters {
   readonly handover: () => Facts | undefined;
   /** Folders with the encrypted shares of existing tokens (share-files.ts). */
   readonly shares?: readonly string[] | undefined;
+  /** Where custodians who attend remotely give their cards. */
+  readonly socket?: string | undefined;
 }
 
 interface CustodyFolder extends Folder {
@@ -114,12 +117,27 @@ export class Custody {
    * @returns the names of those custodians
    */
   async restorePins(tokens: readonly string[]): Promise<string[]> {
+    if (this.#params.attendance === 'remote') return this.#restoreRemotely(tokens);
     const brought: string[] = [];
     // The cards of each role, and of each earlier token, may be in a file of their own.
     const cardOfToken = (token: string) =>
       this.#roleOf(token) ?? (Object.hasOwn(this.#params.earlier, token) ? token : undefined);
     for (const group of Map.groupBy(tokens, cardOfToken).values())
       brought.push(...(await this.#restore(group)));
+    return [...new Set(brought)];
+  }
+
+  /** It asks only for the user's PIN, which is all that signing needs. */
+  async #restoreRemotely(tokens: readonly string[]): Promise<string[]> {
+    const { socket = this.#folder.path('custodians') } = this.#params;
+    const brought: string[] = [];
+    for (const wanted of this.#pinsOf(tokens).filter(({ pin }) => pin === 'user')) {
+      const custodians = custodiansOf(this.#params, wanted.token).map(({ name }) => name);
+      const print = (text: string): void => this.#session.prompter.print(text);
+      const { pin, names } = await collectRemotely(wanted, custodians, socket, print);
+      this.#pins.set(nameOf(wanted), pin);
+      brought.push(...names);
+    }
     return [...new Set(brought)];
   }
 
@@ -164,10 +182,13 @@ export class Custody {
 
   /** Returns a PIN from memory. Asks the custodians if an earlier process made it. */
   async pin(token: string, pin: PinKind): Promise<Secret<string>> {
-    if (!this.#pins.has(nameOf({ token, pin })))
-      await this.restorePins(
+    if (!this.#pins.has(nameOf({ token, pin }))) {
+      const brought = await this.restorePins(
         this.#tokens.filter((other) => this.#ceremonyOf(other) === this.#ceremonyOf(token)),
       );
+      // Other custodians may have come than before the interruption.
+      if (this.#params.attendance) this.#session.recordCardsGivenAgain(brought);
+    }
     return (
       this.#pins.get(nameOf({ token, pin })) ??
       fail('alarm', 'the custodians gave a different PIN from the one requested', { token })

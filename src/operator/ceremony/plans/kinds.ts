@@ -15,6 +15,7 @@ import { operatorKeysKind } from './operator-keys.ts';
 import { prepareSpareKind } from './prepare-spare.ts';
 import { proposeSpareKind } from './propose-spare.ts';
 import { releaseSigningKind } from './release-signing.ts';
+import { remoteSigningKind } from './remote-signing.ts';
 import { replaceNodeKind } from './replace-node.ts';
 import { replaceSpareKind } from './replace-spare.ts';
 import { retireFleetKind } from './retire-fleet.ts';
@@ -44,6 +45,7 @@ export function kindOf(name: unknown): CeremonyKind {
     enrolHostKind,
     handOverKind,
     takeOverKind,
+    remoteSigningKind,
     nextSpareKind,
     proposeSpareKind,
     certifySpareKind,

@@ -14,6 +14,7 @@ import {
   ENOUGH_CUSTODIANS,
   hasDistinctParticipants,
   hasEnoughCustodians,
+  thresholdAttendance,
 } from '../participants.ts';
 import type { RecordedFacts } from '../plan.ts';
 import { signingKeyOf } from '../steps/signing-token.ts';
@@ -71,6 +72,7 @@ export const releaseToSign = v.strictObject({
 const parameters = v.pipe(
   v.strictObject({
     ...attendedParameters,
+    attendance: thresholdAttendance,
     keys: v.picklist(['make', 'there']),
     tokens: v.list(token, 1, 16),
     /** The release to sign. Every code-signing key signs it. */
@@ -94,6 +96,10 @@ const parameters = v.pipe(
     ({ keys, tokens }) =>
       tokens.every((token) => token.machine === undefined || (token.for === 'operator' && keys === 'make')),
     'machine: only a new key by which the operator countersigns may be used by a machine without custodians',
+  ),
+  v.check(
+    ({ keys, attendance }) => keys === 'there' || attendance === undefined,
+    'attendance: all custodians must come to get the cards of new keys',
   ),
   v.check(
     ({ keys, release }) => keys === 'make' || release !== undefined,

@@ -103,13 +103,15 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
   const keyed = keyedTokens(params);
   const signers = releaseSigners(params);
   const last = [...namesIn(keyed).map(signingKeyStepId), ...signers.map(signatureStepId)];
+  // In so short a ceremony, the signatures at its end are enough.
+  const { sign: _, ...unsigned } = openingStep(params);
   return {
     steps: [
-      openingStep(params),
+      params.attendance ? unsigned : openingStep(params),
       unlockStep(params, namesIn(keyed)),
       ...keyed.flatMap(existingKeySteps),
       ...signReleaseSteps(release, signers),
-      closingStep(last),
+      closingStep(last, params),
     ],
     nextSteps: [NOTE_NEXT_STEP],
   };
@@ -179,7 +181,7 @@ export function createKeySteps(token: KeyedToken): Step<CeremonyWorkspace>[] {
   ];
 }
 
-function existingKeySteps(token: KeyedToken): Step<CeremonyWorkspace>[] {
+export function existingKeySteps(token: KeyedToken): Step<CeremonyWorkspace>[] {
   const { spec, description } = purposeOf(token);
   return [
     identifyTokenStep(token.name),
@@ -240,7 +242,7 @@ async function rehearseEarlierKeys(
   prompter: RehearsalPrompter,
   prerequisite: RunPrerequisite,
 ): Promise<AnyToken[]> {
-  const { release: _, tokens, ...rest } = params;
+  const { release: _, attendance: __, tokens, ...rest } = params;
   const { files } = await prerequisite('release-signing', join(folder, 'before'), {
     ...prerequisiteParameters(rest, prompter, namesIn(tokens)),
     keys: 'make',

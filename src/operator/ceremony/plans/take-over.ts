@@ -4,7 +4,12 @@
  */
 import { parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
-import { attendedParameters, DISTINCT_PARTICIPANTS, hasDistinctParticipants } from '../participants.ts';
+import {
+  attendedParameters,
+  DISTINCT_PARTICIPANTS,
+  hasDistinctParticipants,
+  thresholdAttendance,
+} from '../participants.ts';
 import { closingStep, identifyTokenStep, openingStep, unlockStep } from '../steps/common.ts';
 import { entryLine, existingToken, identifyNodeStep, successionIn } from '../steps/existing-fleet.ts';
 import { publishedSuccession, successorSteps } from '../steps/replacement.ts';
@@ -21,6 +26,7 @@ const parse = parametersParser(
   v.pipe(
     v.strictObject({
       ...attendedParameters,
+      attendance: thresholdAttendance,
       entry: entryLine,
       ...siteParameters,
       /** Further sites with the same custodians. Release 0.5 verifies only transcripts without them. */
@@ -58,7 +64,7 @@ export const takeOverKind: CeremonyKind = {
           identifyNodeStep(name, lastOf(succession)),
           ...successorSteps({ node, certifier: name }),
         ]),
-        closingStep(namesIn(sites).map(requestStepId)),
+        closingStep(namesIn(sites).map(requestStepId), params),
       ],
     };
   },

@@ -33,6 +33,8 @@ export interface CeremonyOptions {
   readonly prompter: Prompter;
   /** Folders with the encrypted shares of existing tokens, for cards of roles. */
   readonly shares?: readonly string[] | undefined;
+  /** Where custodians who attend remotely give their cards. */
+  readonly socket?: string | undefined;
   readonly report?: (progress: Progress) => void;
   readonly onAction?: ActionListener;
   readonly clock?: Clock;
@@ -46,6 +48,7 @@ export async function runCeremony({
   corrects = false,
   prompter,
   shares,
+  socket,
   report,
   onAction,
   clock = systemClock,
@@ -76,7 +79,7 @@ export async function runCeremony({
   const takeCustody = (): void => {
     useShareFiles(workspace, shareDigestsIn(transcript.lines));
     workspace.setCustody(
-      new Custody({ ...params, earlier, shares, handover }, tokens, session, workspace),
+      new Custody({ ...params, earlier, shares, socket, handover }, tokens, session, workspace),
       former && new Custody({ ...former, shares, handover }, tokens, session, workspace),
     );
   };

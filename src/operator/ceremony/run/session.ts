@@ -115,6 +115,14 @@ export class CeremonySession {
     }
   }
 
+  recordCardsGivenAgain(custodians: readonly string[]): void {
+    const by = { role: 'operator', name: this.participants.operator.name } as const;
+    this.#record(
+      { by, text: `after the interruption, ${custodians.join(', ')} gave their cards` },
+      'custody',
+    );
+  }
+
   /** Continues an unfinished transcript, if somebody explains the interruption. */
   async resume(): Promise<void> {
     const last = this.#transcript.lines.at(-1);

@@ -4,7 +4,7 @@
 import { fail, toId } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
 import { type AttendedParameters, custodiansOf } from '../participants.ts';
-import type { Condition, Fact, Facts, Step } from '../plan.ts';
+import type { Condition, Confirmation, Fact, Facts, Step } from '../plan.ts';
 import { programDigest } from '../run/program-digest.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
 import { requireToken, type TokenWorkspace, tokenStepId } from './create-key.ts';
@@ -19,7 +19,10 @@ export const inspectStepId = (token: string): string => `${token}/fresh`;
 
 type AttendedStep = Step<CeremonyWorkspace>;
 
-export function openingStep({ ceremony, network }: AttendedParameters): AttendedStep {
+export function openingStep({ ceremony, network, attendance, custody }: AttendedParameters): AttendedStep {
+  const present = attendance
+    ? `the operator, the observers and at least ${custody.threshold} of the custodians are`
+    : 'everyone who is named is';
   const connected =
     network === undefined ? 'on no network' : `connected to ${network}, and to no other network`;
   return {
@@ -31,8 +34,7 @@ export function openingStep({ ceremony, network }: AttendedParameters): Attended
       {
         topic: 'see who is in the room',
         by: 'observer',
-        statement:
-          'everyone who is named is in this room, each under one name, nobody else is, and the door is closed',
+        statement: `${present} in this room, each under one name, nobody else is, and the door is closed`,
       },
       {
         topic: 'look at the machine',
@@ -63,19 +65,24 @@ export function openingStep({ ceremony, network }: AttendedParameters): Attended
   };
 }
 
+const HAVE_CARDS: Confirmation = {
+  topic: 'see that you have your cards',
+  by: 'custodian',
+  statement: 'I have my cards, and nobody else has seen them',
+};
+
 /** @param last the steps that must be done before */
-export function closingStep(last: readonly string[]): AttendedStep {
+export function closingStep(
+  last: readonly string[],
+  { attendance }: Pick<AttendedParameters, 'attendance'> = {},
+): AttendedStep {
   return {
     id: CLOSING,
     role: 'observer',
     title: 'close the ceremony',
     dependsOn: last,
     confirm: [
-      {
-        topic: 'see that you have your cards',
-        by: 'custodian',
-        statement: 'I have my cards, and nobody else has seen them',
-      },
+      ...(attendance ? [] : [HAVE_CARDS]),
       {
         topic: 'compare the exceptions',
         by: 'observer',

@@ -13,7 +13,7 @@ import { OPENING } from './common.ts';
 import { requireToken } from './create-key.ts';
 import { signingKeyOf, signingKeyStepId } from './signing-token.ts';
 
-const COMPARE_STEP = 'release/heard';
+export const COMPARE_STEP = 'release/heard';
 export const signatureStepId = ({ name }: KeyedToken): string => `${name}/signature`;
 const textOf = (release: Release): string => noteText(release, release.measurement);
 
@@ -22,7 +22,7 @@ export function signReleaseSteps(
   release: Release,
   signers: readonly KeyedToken[],
 ): Step<CeremonyWorkspace>[] {
-  return [compareMeasurementStep(release), ...signers.map((token) => signature(token, textOf(release)))];
+  return [compareMeasurementStep(release), ...signers.map((token) => signatureStep(token, release))];
 }
 
 function compareMeasurementStep({ version, platform, measurement }: Release): Step<CeremonyWorkspace> {
@@ -50,7 +50,8 @@ function compareMeasurementStep({ version, platform, measurement }: Release): St
   };
 }
 
-function signature(token: KeyedToken, text: string): Step<CeremonyWorkspace> {
+export function signatureStep(token: KeyedToken, release: Release): Step<CeremonyWorkspace> {
+  const text = textOf(release);
   const path = ['signatures', `${token.name}.sig`];
   return {
     id: signatureStepId(token),

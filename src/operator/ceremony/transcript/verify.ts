@@ -15,6 +15,7 @@ import { type Facts, type Plan, planDigest, type Step } from '../plan.ts';
 import type { Outcome } from '../plans/kind.ts';
 import { kindOf } from '../plans/kinds.ts';
 import { checkStep } from '../run/execute.ts';
+import { describeAttendance } from './attendance.ts';
 import { checkCorrection, describeChange } from './correction.ts';
 import { currentWording, planAsRecorded } from './legacy-plans.ts';
 import { bytesToSign } from './signature.ts';
@@ -60,6 +61,8 @@ export interface VerifiedTranscript
   readonly corrections: readonly RecordedCorrection[];
   /** Who signed, with their keys in the transcript. Nobody in a plan for development. */
   readonly signers: readonly (Person & { readonly key: string; readonly signatures: number })[];
+  /** Who took part and how, in sentences. Empty if everybody was in one room, each with one role. */
+  readonly attendance: readonly string[];
   /** The files derived from what was read back, by name. */
   readonly files: Readonly<Record<string, string>>;
   /** The fleet entry, if the ceremony makes one. */
@@ -98,7 +101,8 @@ export function verifyTranscript(
   const verifier = new TranscriptVerifier(plan, sameWords);
   for (const line of rest) verifier.verifyLine(line);
   const recorded = verifier.finish();
-  const outcome = kindOf(plan.name).derive(verifier.plan.parameters, recorded);
+  const { derive, attended } = kindOf(plan.name);
+  const outcome = derive(verifier.plan.parameters, recorded);
   compareOutcome(outcome, published);
   return {
     plan: plan.name,
@@ -111,6 +115,7 @@ export function verifyTranscript(
     exceptions: verifier.exceptions,
     corrections: verifier.corrections,
     signers: verifier.signers(),
+    attendance: attended ? describeAttendance(attended.parse(verifier.plan.parameters), recorded) : [],
     ...outcome,
   };
 }

@@ -20,7 +20,7 @@ import { TerminalPrompter } from './terminal-prompter.ts';
 
 /** @param keyFiles the files of signing keys, by person; the others are asked for */
 export async function holdCeremony(
-  options: Pick<CeremonyOptions, 'kind' | 'folder' | 'parameters' | 'corrects' | 'shares'> & {
+  options: Pick<CeremonyOptions, 'kind' | 'folder' | 'parameters' | 'corrects' | 'shares' | 'socket'> & {
     readonly prompter?: Prompter | undefined;
   },
   keyFiles: ReadonlyMap<string, string>,

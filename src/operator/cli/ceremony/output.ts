@@ -26,6 +26,7 @@ export function showVerified(
     exceptions,
     corrections,
     signers,
+    attendance,
     files,
     entry,
   }: VerifiedTranscript,
@@ -61,6 +62,7 @@ export function showVerified(
     );
   }
   print('');
+  for (const sentence of attendance) print(sentence);
   if (exceptions.length === 0) print('Exceptions: none.');
   else print(`Exceptions, ${exceptions.length}:`);
   for (const { line, by, about, text, must } of exceptions) {

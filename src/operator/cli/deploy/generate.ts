@@ -13,9 +13,9 @@ import {
 import type { Site } from '../../deployment/deployment.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
-import { siteNodes } from '../../deployment/node-access.ts';
+import { listenersAt, siteNodes } from '../../deployment/node-access.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
-import { type AccessOptions, listenersAt } from './snapshot.ts';
+import type { AccessOptions } from './snapshot.ts';
 import { generateAll, load } from './steps.ts';
 
 export async function generateFiles(options: AccessOptions): Promise<void> {

@@ -21,13 +21,12 @@ import {
   REQUEST_FILE,
   SHEETS,
   SNAPSHOT_JOB,
-  SNAPSHOT_SECRET,
 } from '../../deployment/layout.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
-import { hasSnapshotJob } from '../../deployment/snapshots.ts';
+import { hasSnapshotJob, missingSecretFiles, snapshotSecretsOf } from '../../deployment/snapshot-secrets.ts';
 
 export function showGenerated(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
   const { at, sites, runtime, level } = deployment;
@@ -101,9 +100,9 @@ export function showNext(done: string, steps: readonly string[]): void {
 
 function snapshotSteps(deployment: Deployment, release: Release): string[] {
   if (!hasSnapshotJob(release)) return [];
-  if (!existsSync(deployment.at(SNAPSHOT_SECRET)))
+  if (missingSecretFiles(deployment).length > 0)
     return [
-      `Daily snapshots need ${SNAPSHOT_SECRET}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
+      `Daily snapshots need ${snapshotSecretsOf(deployment)}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
     ];
   const install =
     deployment.runtime === 'kubernetes'

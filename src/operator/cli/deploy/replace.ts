@@ -10,7 +10,7 @@ import {
   takeOverParameters,
 } from '../../deployment/later-ceremonies.ts';
 import { requireReplaceable } from '../../deployment/replacement-guard.ts';
-import { hasSnapshots } from '../../deployment/snapshots.ts';
+import { hasSnapshots } from '../../deployment/snapshot-secrets.ts';
 import { type HoldOptions, hold, type LoadOptions, load, requireCopiesOf } from './steps.ts';
 
 export interface ReplaceOptions extends LoadOptions, HoldOptions {

@@ -96,4 +96,4 @@ function commandOf({ path, options: { file, dead, without, metrics } }: RestoreR
 }
 
 const quoted = (word: string): string =>
-  /^[\w./:-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+  /^[\w./:=-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;

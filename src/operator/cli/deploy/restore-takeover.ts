@@ -7,17 +7,19 @@ import { tokenConfig } from '../../deployment/configs.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
 import { type Context, siteNamed, takeOverParameters } from '../../deployment/later-ceremonies.ts';
 import { CEREMONIES } from '../../deployment/layout.ts';
+import { listenersAt } from '../../deployment/node-access.ts';
 import { askListeners, inspectHosts } from '../../deployment/restore/hosts.ts';
 import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
 import { groupByCards, type PlannedSite, planFromCeremonies } from '../../deployment/restore/plan.ts';
 import { isRestored, unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isReady } from '../../deployment/site-state.ts';
-import { isPinned, makeSnapshotSecret } from '../../deployment/snapshots.ts';
+import { makeSnapshotSecrets } from '../../deployment/snapshot-secrets.ts';
+import { isPinned } from '../../deployment/snapshots.ts';
 import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { raisedAbove } from '../../fleet-snapshots/proposal.ts';
 import { reportLostRecords, showPlan } from '../operator/snapshot.ts';
 import type { RestoreRun } from './restore-run.ts';
-import { listenersAt, metricsOf, NEEDS_METRICS } from './snapshot.ts';
+import { metricsOf, NEEDS_METRICS } from './snapshot.ts';
 import { hold, perform, writeFiles } from './steps.ts';
 import { exitWaiting } from './waiting.ts';
 
@@ -46,7 +48,7 @@ export async function startSpares(
   const isResumed = begun?.snapshot === snapshot.digest && isDeepStrictEqual(begun.sites, run.sitesOf(plan));
   await requireDown(run.context, isResumed ? due.map(({ name }) => name) : dead);
   showPlan(snapshot, plan);
-  makeSnapshotSecret(deployment, release);
+  makeSnapshotSecrets(deployment, release);
   for (const names of batches) {
     await perform(run.context, TAKE_OVER, takeOverParameters(run.context, names), options);
     run.rereadCeremonies();

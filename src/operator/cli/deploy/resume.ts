@@ -53,6 +53,8 @@ function withKeptValues(recorded: Facts, wanted: Facts): Facts {
   const entries = Object.entries(wanted).map(([key, value]) => {
     const old = recorded[key];
     const isUsedUp = key === 'pinFile' && !existsSync(String(value)) && !existsSync(String(old));
+    // Release 0.6 wanted every custodian, and a ceremony that it began goes on so.
+    if (key === 'attendance') return [key, old];
     if (DATES.includes(key) || isUsedUp) return [key, old ?? value];
     return [key, isFacts(old) && isFacts(value) ? withKeptValues(old, value) : value];
   });

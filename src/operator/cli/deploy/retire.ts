@@ -7,7 +7,6 @@ import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
 import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import {
   countRemaining,
-  type Listener,
   listedFleet,
   listenersOf,
   readySites,
@@ -38,6 +37,7 @@ import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.t
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
+import type { SiteNode } from '../../deployment/node-access.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
 import { publishStep, showNext, shownPath } from './next-steps.ts';
@@ -168,7 +168,7 @@ async function requireNoRisk(
 
 async function firstCount(
   context: Context,
-  listeners: readonly Listener[],
+  listeners: readonly SiteNode[],
   excused: readonly string[],
   options: RetireOptions,
 ): Promise<Left> {
@@ -186,7 +186,7 @@ async function firstCount(
   return counted?.left ?? 'unknown';
 }
 
-function stoppingFleet(context: Context, listeners: readonly Listener[]): StoppingFleet {
+function stoppingFleet(context: Context, listeners: readonly SiteNode[]): StoppingFleet {
   return {
     count: async () => (await countRemaining(context, listeners, namesOf(context))).left,
     state: async () => {

@@ -7,12 +7,13 @@ import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
 import { generate } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
-import { HOSTS, SNAPSHOT_SECRET } from '../../deployment/layout.ts';
-import { siteNodes } from '../../deployment/node-access.ts';
+import { HOSTS } from '../../deployment/layout.ts';
+import { listenersAt, siteNodes } from '../../deployment/node-access.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { readRelease } from '../../deployment/release.ts';
-import { hasSnapshots, makeSnapshotSecret, recordSnapshot } from '../../deployment/snapshots.ts';
-import { type SnapshotNode, snapshotNodes } from '../../fleet-snapshots/client.ts';
+import { hasSnapshots, makeSnapshotSecrets, snapshotSecretsOf } from '../../deployment/snapshot-secrets.ts';
+import { recordSnapshot } from '../../deployment/snapshots.ts';
+import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { takeSnapshot } from '../../fleet-snapshots/take.ts';
 import { describe } from '../../report.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
@@ -26,7 +27,8 @@ export interface AccessOptions {
 }
 
 export const INSTALL = `Install the folders of ${HOSTS} on their hosts`;
-export const METRICS_HELP = 'the metrics listeners of all nodes that run (default: those in the file)';
+export const METRICS_HELP =
+  'the metrics listeners of all nodes that run, each as NODE=URL (default: those in the file)';
 export const NEEDS_METRICS =
   'sites.metrics: give each site an address that this machine reaches, or give --metrics';
 
@@ -35,7 +37,10 @@ export function snapshotCommand(): Command {
     .description("save the fleet's records in a new file that only its spares open")
     .argument('<snapshot>', 'the file')
     .option('--file <file>', 'the deployment file', DEPLOYMENT_FILE)
-    .option('--metrics <url...>', "metrics listeners to ask in place of the sites' own URLs")
+    .option(
+      '--metrics <url...>',
+      "metrics listeners, each as NODE=URL, to ask in place of the sites' own URLs",
+    )
     .addOption(new Option('--without <node...>', 'nodes that do not run').conflicts('metrics'))
     .action(snapshot);
 }
@@ -81,9 +86,9 @@ export function reachNodes(context: Context, options: AccessOptions): SnapshotNo
 }
 
 function waitsForSecret({ deployment, ceremonies, release }: Context): boolean {
-  if (!makeSnapshotSecret(deployment, release)) return false;
+  if (!makeSnapshotSecrets(deployment, release)) return false;
   generate(deployment, ceremonies, release);
-  exitWaiting(`${SNAPSHOT_SECRET} is new, and the nodes must know it. ${INSTALL}.`);
+  exitWaiting(`${snapshotSecretsOf(deployment)} is new, and the nodes must know it. ${INSTALL}.`);
   return true;
 }
 
@@ -95,6 +100,3 @@ export function metricsOf(
   const urls = sites.filter(({ name }) => !without.includes(name)).map((site) => `http://${site.metrics}`);
   return metrics ?? (new Set(urls).size === urls.length ? urls : undefined);
 }
-
-export const listenersAt = ({ at }: Deployment, metrics: readonly string[]): SnapshotNode[] =>
-  snapshotNodes({ metrics, secretFile: at(SNAPSHOT_SECRET) });

@@ -1,7 +1,7 @@
 /** The steps that the commands of `holdfast deploy` share: read a deployment, hold a ceremony, write the files. */
 
 import { copyFileSync, createReadStream, mkdirSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join, relative, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { readCopies } from '#hsm/provisioning';
 import { EXIT, print, say } from '#platform/output';
@@ -10,6 +10,7 @@ import { type Participants, signersOf } from '../../ceremony/participants.ts';
 import { DEPLOYMENT } from '../../ceremony/plans/deployment.ts';
 import { warningsOf } from '../../ceremony/plans/kind.ts';
 import { kindOf } from '../../ceremony/plans/kinds.ts';
+import { REMOTE_SIGNING } from '../../ceremony/plans/remote-signing.ts';
 import { describeFinding } from '../../ceremony/run/findings.ts';
 import { requireTokens } from '../../ceremony/run/preflight.ts';
 import type { Prompter } from '../../ceremony/run/session.ts';
@@ -25,11 +26,12 @@ import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../../deployment/fleet-lineage/rules.ts';
 import { generate, requireSameFleet } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
+import { SIGNING_SOCKET } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
 import { readDeployment } from '../../deployment/read.ts';
 import { noteOf, readRelease } from '../../deployment/release.ts';
-import { makeSnapshotSecret } from '../../deployment/snapshots.ts';
+import { hasSecretPerNode, makeSnapshotSecrets } from '../../deployment/snapshot-secrets.ts';
 import { holdCeremony, requireKeys } from '../ceremony/hold.ts';
 import { checkDeployment } from '../doctor.ts';
 import { showGenerated } from './next-steps.ts';
@@ -71,6 +73,7 @@ export function writeFiles({ deployment, release }: Context): Promise<CeremonyHi
   return withLineageLock(deployment, async () => {
     const ceremonies = new CeremonyHistory(deployment);
     await writeOperatorSecrets(deployment, ceremonies);
+    if (hasSecretPerNode(deployment)) makeSnapshotSecrets(deployment, release);
     generate(deployment, ceremonies, release);
     await certifyHosts(deployment);
     return ceremonies;
@@ -128,7 +131,7 @@ export async function requireReady(
   const plan = kindOf(kind).plan(wanted);
   if (plan.participants && key) checkKeys(plan.participants, key);
   // Afterwards the files are generated, which needs the signature.
-  if (!('release' in wanted) && noteOf(release, ceremonies) === undefined)
+  if (kind !== REMOTE_SIGNING && !('release' in wanted) && noteOf(release, ceremonies) === undefined)
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
   const begun = ceremonies.unfinished;
   if (begun !== undefined)
@@ -175,9 +178,12 @@ export async function perform(
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (options.copies !== undefined) copyFileSync(options.copies, join(folder, COPIES_FILE));
   // Now, because a command that is cut short after the last signature does not come here again.
-  if (kind === DEPLOYMENT) makeSnapshotSecret(loaded.deployment, release);
+  if (kind === DEPLOYMENT) makeSnapshotSecrets(loaded.deployment, release);
   const corrects = changes.length > 0;
-  await holdCeremony({ kind, folder, parameters, corrects, shares: [ceremonies.folder], prompter }, key);
+  // A socket's path must be short.
+  const socket = relative('.', loaded.deployment.at(SIGNING_SOCKET));
+  const shares = [ceremonies.folder];
+  await holdCeremony({ kind, folder, parameters, corrects, shares, socket, prompter }, key);
   rmSync(join(folder, COPIES_FILE), { force: true });
 }
 

@@ -20,6 +20,7 @@ import {
 import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
+import { hasSecretPerNode } from '../../deployment/snapshot-secrets.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
 import { publishStep, showNext, shownPath } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP, requireSites } from './snapshot.ts';
@@ -120,6 +121,8 @@ async function showRemaining(options: AccessOptions & { readonly json?: true }):
   const retiring = all.filter(({ state }) => state === 'retiring');
   if (retiring.length === 0) fail('missing', 'no fleet is retiring, so there is nothing to count');
   requireSites(withSitesOf(deployment, retiring), '--without', options.without);
+  if (options.metrics && retiring.length > 1 && retiring.some((old) => hasSecretPerNode(old.deployment)))
+    fail('configuration', "--metrics: several fleets retire, and a node must not get another fleet's secret");
   const fleets: object[] = [];
   for (const member of retiring) {
     const listeners = await listenersOf(member, options.metrics);

@@ -17,7 +17,8 @@ import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
 import { type Taken, takeSnapshot } from '../../fleet-snapshots/take.ts';
 import { selectFleet } from './select-fleet.ts';
 
-const SECRET_HELP = 'the secret whose SHA-256 the nodes have as "snapshotSecretDigest"';
+const SECRET_HELP =
+  'the secret whose SHA-256 the nodes have as "snapshotSecretDigest", or a folder with NODE.secret for each NODE=URL';
 const ACCESS =
   '--secret-file snapshot.secret --metrics http://10.0.1.5:9464 http://10.0.2.5:9464 http://10.0.3.5:9464';
 

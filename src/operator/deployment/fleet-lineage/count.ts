@@ -4,18 +4,10 @@ import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, HoldfastError, jsonText } from '#protocol/base';
 import { type EntryFleet, fleetById } from '#protocol/fleet';
 import * as v from '#protocol/schema';
-import type { Endpoint } from '../../clients/node-pages.ts';
 import { fetchCounts } from '../../clients/shares.ts';
-import {
-  readSnapshotSecret,
-  type SnapshotNode,
-  snapshotNode,
-  snapshotNodes,
-  unreachableNode,
-} from '../../fleet-snapshots/client.ts';
 import type { Deployment } from '../deployment.ts';
-import { CEREMONIES, SNAPSHOT_SECRET } from '../layout.ts';
-import { reachSites } from '../node-access.ts';
+import { CEREMONIES } from '../layout.ts';
+import { listenersAt, type SiteNode, siteNodes } from '../node-access.ts';
 import { unfinishedRestore } from '../restore/progress.ts';
 import { isReady, isStopped, runningEntry, servedEntry } from '../site-state.ts';
 import { isPinned } from '../snapshots.ts';
@@ -29,23 +21,13 @@ const TOTAL = `${CEREMONIES}/keys-counted.json`;
 export const listedFleet = ({ ceremonies }: Folder): EntryFleet =>
   fleetById(ceremonies.entry, ceremonies.fleetId, { allowSimulated: true });
 
-export interface Listener extends SnapshotNode {
-  readonly endpoint?: Endpoint;
-}
-
-export async function listenersOf({ deployment }: Folder, metrics?: readonly string[]): Promise<Listener[]> {
-  const secretFile = deployment.at(SNAPSHOT_SECRET);
-  if (metrics !== undefined) return snapshotNodes({ metrics, secretFile });
-  const secret = readSnapshotSecret(secretFile, 'the secret');
-  return (await reachSites(deployment)).map(({ site, endpoint, whyNoTls }) =>
-    endpoint === undefined
-      ? unreachableNode(site.url, `${site.name}: ${whyNoTls}`)
-      : { ...snapshotNode(endpoint, secret), endpoint },
-  );
-}
+export const listenersOf = async (
+  { deployment }: Folder,
+  metrics?: readonly string[],
+): Promise<SiteNode[]> => (metrics === undefined ? siteNodes(deployment) : listenersAt(deployment, metrics));
 
 /** A listener may be a tunnel to any fleet, so only its answer says which node it is. */
-async function ask(listener: Listener): Promise<Answer> {
+async function ask(listener: SiteNode): Promise<Answer> {
   const { node, votes, isPending } = await listener.call('restoreState', {});
   return { node, votes, isPending, counts: await fetchCounts([listener.endpoint ?? listener.url]) };
 }
@@ -53,7 +35,7 @@ async function ask(listener: Listener): Promise<Answer> {
 /** Keys that have vanished since an earlier count are among those left: a snapshot may have them. @throws `no-quorum` */
 export async function countRemaining(
   folder: Folder,
-  listeners: readonly Listener[],
+  listeners: readonly SiteNode[],
   excused: readonly string[],
 ): Promise<Remaining> {
   const restore = unfinishedRestore(folder.deployment);

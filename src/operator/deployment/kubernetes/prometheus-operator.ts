@@ -6,11 +6,11 @@ import { deployFile } from '../layout.ts';
 import type { Addition } from './kustomize.ts';
 
 interface RuleGroup {
-  readonly rules: readonly { readonly expr: string }[];
+  readonly rules: readonly { readonly alert: string }[];
 }
 
 /** A cluster sees one node, and would page for a dead fleet whenever that node restarts. */
-const COUNTS_NODES = /^(sum|count)\(/;
+const NEED_ALL_NODES = ['HoldfastFleetDown', 'HoldfastTokensPutBack'];
 
 export function prometheusOperator({ kubernetes }: Site): Addition {
   if (kubernetes.prometheusOperator === undefined) return {};
@@ -29,7 +29,7 @@ export function prometheusOperator({ kubernetes }: Site): Addition {
   });
   const groups = parse(deployFile('alerts.yml')).groups.map((group: RuleGroup) => ({
     ...group,
-    rules: group.rules.filter(({ expr }) => !COUNTS_NODES.test(expr)),
+    rules: group.rules.filter(({ alert }) => !NEED_ALL_NODES.includes(alert)),
   }));
   const text = yamlText(
     'Generated for "kubernetes.prometheusOperator".',

@@ -68,6 +68,7 @@ export const EFFECTS: Rows = {
   'people.observers': row('nothing'),
   'people.custodians': row('ceremony'),
   'people.threshold': row('ceremony'),
+  'people.signersHoldCards': row('nothing'),
   modules: row('core'),
   signing: row('nothing'),
   ...under('sites[].', {
@@ -113,6 +114,10 @@ export const EFFECTS: Rows = {
   'tls.acme': { effects: ['reload'], byRuntime: { compose: ['server'], kubernetes: ['core'] } },
   'snapshots.to': warn('Nothing expires in the old store any more, so delete it in time.', 'reload'),
   'snapshots.keepDays': row('reload'),
+  'snapshots.secrets': warn(
+    'The job takes no snapshot until it and most hosts are installed again. If Prometheus scrapes the public ports, it needs the new secrets too.',
+    'server',
+  ),
   'logged.witness': row('ceremony', 'clients'),
   'logged.cosigners': row('ceremony', 'clients'),
   'logged.thirdParties': row('ceremony', 'clients'),

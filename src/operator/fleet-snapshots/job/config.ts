@@ -10,7 +10,8 @@ export const jobConfig = v.strictObject({
   entryFile: path,
   fleet: v.nonEmptyText(64),
   urls: v.list(v.httpsUrl(255), 1, 7),
-  secretFile: path,
+  /** One for all nodes, or one for each of `urls`. */
+  secretFile: v.union([path, v.array(path)]),
   caFile: v.optional(path),
   /** Only for the alert before it ends. */
   loginCaFile: v.optional(path),

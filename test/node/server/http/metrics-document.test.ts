@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { parse } from 'yaml';
 import type { Health, ServicePort } from '../../../../src/node/server/http/ports.ts';
 import { readinessOf, troublesIn } from '../../../../src/node/server/http/readiness.ts';
 import { operatorPages } from '../../../../src/node/server/monitoring/metrics.ts';
@@ -110,7 +111,7 @@ it.for([69, 70])(
     expect(troubles).toEqual(fillPercent < 70 ? [] : ['token-fills']);
     const summary = 'The token of node-1 is running out of room for accounts. See "`token-fills`".';
     const exp_alerts = troubles.map(() => ({
-      exp_labels: { instance: 'node-1' },
+      exp_labels: { instance: 'node-1', severity: 'ticket' },
       exp_annotations: { summary, description: REMEDIES['token-fills'] },
     }));
     const input_series = [
@@ -218,6 +219,56 @@ it('Prometheus raises an alarm for a missed snapshot, and for one that outlives 
     firing(alert, 3, 1),
   ]);
   expectPassed([{ interval: '1h', input_series, promql_expr_test }], '1h');
+});
+
+it('every alarm has a severity', () => {
+  const { rules } = parse(readFileSync(alerts, 'utf8')).groups[0];
+  for (const { alert, labels } of rules) expect(['page', 'ticket'], alert).toContain(labels?.severity);
+});
+
+it.for([
+  ['HoldfastSnapshotOld', 'snapshot_timestamp_seconds', -1e9, 1e12],
+  ['HoldfastDrillDue', 'drill_timestamp_seconds', -1e9, 1e12],
+  ['HoldfastNoSpare', 'spare', 0, 1],
+  ['HoldfastKeysAtRisk', 'backup_keys_at_risk', 5, 0],
+  ['HoldfastAuthorityEnds', 'authority_ends_timestamp_seconds', 0, 1e12],
+  ['HoldfastEntryEnds', 'entry_ends_timestamp_seconds', 0, 1e12],
+  ['HoldfastRootEnds', 'root_ends_timestamp_seconds', 0, 1e12],
+] as const)('one node of three neither silences nor raises %s', ([alert, metric, bad, good]) => {
+  const series = (instance: number, value: number, copy = 0) => ({
+    series: `holdfast_${metric}{node="node-1",instance="${instance}",copy="${copy}"}`,
+    values: `${value.toFixed()}x2`,
+  });
+  const story = (honest: number[], lie: number, fires: number) => ({
+    interval: '1d',
+    input_series: [
+      ...honest.map((value, i) => series(i, value)),
+      ...[1, 2, 3].map((copy) => series(9, lie, copy)),
+    ],
+    promql_expr_test: [firing(alert, 2, fires)],
+  });
+  expectPassed([story([bad, bad], good, 1), story([bad], good, 1), story([good, good], bad, 0)], '1d');
+});
+
+it('Prometheus raises an alarm if it has no target, or a target has no metrics of a node', () => {
+  const story = (names: string[], fires: number) => ({
+    interval: '1d',
+    input_series: names.map((name) => ({ series: `${name}{job="holdfast",instance="1"}`, values: '1x2' })),
+    promql_expr_test: [firing('HoldfastMetricsAbsent', 2, fires)],
+  });
+  expectPassed([story([], 1), story(['up'], 1), story(['up', 'holdfast_ready'], 0)], '1d');
+});
+
+it('a certificate of one day raises an alarm only after half of it', () => {
+  const story = (hoursLeft: number, fires: number) => ({
+    interval: '1d',
+    input_series: [
+      { series: 'holdfast_certificate_ends_timestamp_seconds', values: `${hoursLeft * 3600}` },
+      { series: 'holdfast_certificate_lifetime_seconds', values: '86400' },
+    ],
+    promql_expr_test: [firing('HoldfastCertificateEnds', 0, fires)],
+  });
+  expectPassed([story(13, 0), story(11, 1)], '1d');
 });
 
 function expectPassed(tests: readonly object[], evaluation_interval: string): void {

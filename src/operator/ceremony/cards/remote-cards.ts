@@ -1,0 +1,28 @@
+/** Gets a token's PIN from custodians who log in to the ceremony's machine, as they do to unlock a node. */
+import { openUnlockSocket, type PinId, ShareCollector, type UnlockState } from '#hsm/config';
+import type { HoldfastError, Secret } from '#protocol/base';
+
+/**
+ * @param custodians in the order of their shares. A typed code has no name, so its number says whose it is.
+ * @returns the PIN, and whose cards gave it
+ */
+export async function collectRemotely(
+  wanted: PinId,
+  custodians: readonly string[],
+  socket: string,
+  print: (text: string) => void,
+): Promise<{ pin: Secret<string>; names: string[] }> {
+  const collector = new ShareCollector(wanted);
+  const nameOf = (index: number): string => custodians[index - 1] ?? `share ${index}`;
+  const onShare = ({ given }: UnlockState, refused?: HoldfastError): void => {
+    if (refused) print(`A card was refused: ${refused.message}`);
+    else if (given.length > 0) print(`Given: ${given.map(({ index }) => nameOf(index)).join(', ')}`);
+  };
+  const unlock = await openUnlockSocket(socket, collector, onShare);
+  try {
+    print(`Waiting for custodians. Each runs, in this folder: holdfast custodian give --socket ${socket}`);
+    return { pin: await unlock.pin, names: collector.used.map(nameOf) };
+  } finally {
+    await unlock.close();
+  }
+}
