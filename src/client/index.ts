@@ -84,6 +84,7 @@ export {
   type TrustPolicy,
 } from './fleet-keys/learn.ts';
 export { type FleetKeys, type FleetKeysOptions, loadFleetKeys, type Profile } from './fleet-keys/profile.ts';
+export type { LoginRequest } from './login/app-login.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';
 export { countGuesses, type GuessCounts } from './low-level/count-guesses.ts';
 export { findFleet } from './low-level/find-fleet.ts';
@@ -144,13 +145,14 @@ export type { AccountItem } from './vault/account/items.ts';
 export type { Overview, RecoveryMethod } from './vault/account/overview.ts';
 export type { Resumed } from './vault/account/resume.ts';
 export { checkPlatform } from './vault/check-platform.ts';
-export { type ConnectOptions, connect, type LoginRequest } from './vault/connect.ts';
+export { type ConnectOptions, connect } from './vault/connect.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './vault/contacts.ts';
 export type { Interrupted } from './vault/interrupted.ts';
 export type { Moved } from './vault/move/move.ts';
 export type { MovePlan } from './vault/move/move-plan.ts';
 export type {
   CallOptions,
+  CheckKeyOptions,
   CodeOptions,
   ContactOptions,
   FinishStartOverOptions,

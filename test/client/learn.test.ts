@@ -2,10 +2,13 @@
  * A client that pins only a root: what it learns from nodes that may lie, and how it detects each attack on
  * the bundle.
  */
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { storesIn } from '../../src/client/device-state/stores.ts';
 import type { TrustState, TrustStore } from '../../src/client/device-state/trust-store.ts';
 import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
+import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
 import { type LearnFleetOptions, learnFleet, type RefusedBundle } from '../../src/client/fleet-keys/learn.ts';
+import { connect, VaultClient } from '../../src/client/index.ts';
 import { fetchWith } from '../../src/client/node/index.ts';
 import type { Fetch } from '../../src/client/transport/fleet-http.ts';
 import { DAY_MS, goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
@@ -188,6 +191,37 @@ describe('a client that comes back', () => {
     expect(learned.stale.map(({ name }) => name)).toEqual(['freshness']);
     expect(() => learned.requireRegistering()).toThrow(expect.objectContaining(failsAt('freshness')));
     expect((await trustStore.load())?.seen.sequence).toBe(2);
+  });
+
+  test('asks no node with keptKeys, until its bundle is stale', async () => {
+    const fetch = vi.fn(fetchHere);
+    const urls = await serve(await good());
+    await learn(urls, { keptKeys: true, purpose: active, fetch });
+    expect(fetch).not.toHaveBeenCalled();
+    await learn(urls, { keptKeys: true, purpose: active, fetch, clock: () => NOW_MS + 30 * DAY_MS });
+    expect(fetch).toHaveBeenCalled();
+  });
+
+  test('with keptKeys confirms no key once an answer shows other fleets', async () => {
+    const vault = await connect({
+      profile: { tenant: 'example', root: world.roots[0]!, urls: ['https://gone.example.org'] },
+      stores: { ...storesIn(memoryTexts()), trustStore: () => trustStore },
+      login: ({ nonce }) =>
+        `e30.${Buffer.from(JSON.stringify({ iss: 'i', sub: 's', nonce })).toString('base64url')}.`,
+      fetch: () => expect.fail('it asked a node'),
+      clock: () => NOW_MS,
+      keptKeys: true,
+    });
+    const checkKey = () => vault.checkKey('ab'.repeat(32));
+    using _ = vi
+      .spyOn(VaultClient.prototype, 'status')
+      .mockResolvedValue({ reports: [], locked: false } as never);
+    await world.publish();
+    await vault.learned!.hear(await good(), 'a node');
+    expect(await checkKey()).toBe('nothing');
+    await world.publish({ fleets: [goodFleet(3, 101), { ...goodFleet(), state: 'retiring' }] });
+    await vault.learned!.hear(await good(), 'a node');
+    await expect(checkKey()).rejects.toMatchObject({ code: 'unreachable' });
   });
 
   test('does not follow an entry that drops the fleet of its backup, whoever signed it', async () => {

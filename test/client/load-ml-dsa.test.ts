@@ -12,6 +12,7 @@ import { ML_DSA_COSIGNATURE_KEY, makeVkey } from '../../src/protocol/tlog/vkey.t
 import { makeBundle } from '../../src/protocol/trust/bundle.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { NOW_MS, World } from '../protocol/trust/world.ts';
+import { refused } from '../refusal.ts';
 
 const ML_DSA = '../../src/protocol/tlog/ml-dsa.ts';
 const { publicKey, privateKey } = generateKeyPairSync('ml-dsa-44');
@@ -90,6 +91,6 @@ test('a client that cannot load ML-DSA-44 refuses only the bundles that need it'
   await learn([classical]);
   expect(load).not.toHaveBeenCalled();
   const bundle = await cosigned();
-  await expect(learn([bundle])).rejects.toThrow(/third-parties.*did not load/);
+  await expect(learn([bundle])).rejects.toEqual(refused('unreachable', 'did not load'));
   expect((await learn([bundle, classical])).trusted.bundle.line).toBe(classical);
 });

@@ -11,6 +11,7 @@ const PATIENT = { timeout: 300_000 };
 export const TOUR = {
   statusAtFirst: 'nothing',
   weakPasscode: 'weak-passcode',
+  refusalReason: 'date',
   guessesAfterWrong: 9,
   recovered: true,
   recoveredWithCode: true,
@@ -30,7 +31,7 @@ export const TOUR = {
 };
 
 /** In JavaScript, a key is a string, and a vault needs no closing. */
-const NATIVE_TOUR = { ...TOUR, printsKey: false, afterClose: 'configuration' };
+const NATIVE_TOUR = { ...TOUR, printsKey: false, afterClose: 'configuration', offlineLogin: true };
 
 export function writeData({ data }: Pick<Settings, 'data'>, videos: number): void {
   const files = {
@@ -92,9 +93,9 @@ export function describeApps(builds: Record<string, () => Promise<Command>>): vo
       killed.child.kill('SIGKILL');
       await expect(killed.result).rejects.toThrow('SIGKILL');
       stallAfter(Number.POSITIVE_INFINITY);
-      const { key, uploadedBytes, done } = await runApp(apps[name]!, 'backup', phone);
+      const { key, uploadedBytes, done, leftBytes } = await runApp(apps[name]!, 'backup', phone);
       expect(uploadedBytes).toBeLessThan(45 * MB);
-      expect(done).toBe(23);
+      expect([done, leftBytes]).toEqual([23, 0]);
 
       const newPhone = backend.newDevice(phone.user);
       expect(await runApp(apps[next]!, 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });

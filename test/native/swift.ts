@@ -11,6 +11,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { newFolder } from '../client/history/samples.ts';
 import { codeBlocks } from '../docs/pages.ts';
@@ -68,6 +69,10 @@ function unitTestServer(): RequestListener {
         response.writeHead(401, { 'www-authenticate': `${scheme} realm="test"` }).end('refused'),
       '/cookie': () => response.writeHead(200, { 'set-cookie': 'a=b' }).end(request.headers.cookie),
       '/endless': () => response.write(Buffer.alloc(100_000)),
+      '/slow': async () => {
+        for (let count = 0; count < 10; count += 1) response.write(await sleep(500, '.'));
+        response.end();
+      },
       '/drops': () => response.writeHead(200, { 'cache-control': 'max-age=600' }).end(String(drops)),
       '/drop?signature=secret': () => {
         drops += 1;

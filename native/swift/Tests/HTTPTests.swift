@@ -56,6 +56,14 @@ final class HTTPTests: XCTestCase {
     XCTAssertEqual((error as? HostError)?.message, "the response has more than 99999 bytes")
   }
 
+  func testGivesUpASilentConnectionButNotASlowOne() async throws {
+    let impatient = HTTPClient(options: HTTPOptions(), idleSeconds: 3)
+    let error = await errorOf { try await impatient.ask("GET", "/endless", bytesMax: 1 << 20) }
+    XCTAssertEqual((error as? HostError)?.message, "the request failed (URLError -1001)")
+    let response = try await impatient.ask("GET", "/slow")
+    XCTAssertEqual(response.body, "..........")
+  }
+
   func testEndsWheneverItIsCancelled() async throws {
     for step in 0..<400 {
       let task = Task { [client] in try await client.ask("PUT", step % 4 == 0 ? "/endless" : "/echo", body: "pack") }

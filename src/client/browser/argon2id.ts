@@ -1,5 +1,5 @@
 /** Argon2id in a worker: on the page's own thread it would stop everything for a second. */
-import type { Argon2id } from '#protocol/client';
+import { type Argon2id, portableArgon2id } from '#protocol/client';
 
 const inWorker: Argon2id = (...given) =>
   new Promise((resolve, reject) => {
@@ -28,6 +28,9 @@ export const browserArgon2id: Argon2id = async (...given) => {
   try {
     return await inWorker(...given);
   } catch {
-    return (await import('./argon2id-wasm.ts')).wasmArgon2id(...given);
+    // `checkPasscode` must work offline, where no script loads.
+    const { wasmArgon2id = portableArgon2id } =
+      (await import('./argon2id-wasm.ts').catch(() => undefined)) ?? {};
+    return wasmArgon2id(...given);
   }
 };

@@ -5,15 +5,15 @@ import type { DeviceStores } from '../device-state/stores.ts';
 import { type ConnectOptions, connectOn } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
-import { type BrowserStores, openBrowserStores } from './stores.ts';
+import { Database, storesInDatabase } from './stores.ts';
 
 /**
  * Connects as `connect` of `@holdfast/client` does, which is this function in a browser. It runs Argon2id in a
  * worker. It keeps its state in IndexedDB, where the page cannot read the client key, and an unfinished guess
- * only in the tab.
+ * only in the tab, or in the worker that calls it.
  * @param options the profile and the login
  * @returns the vault; keep it while this person is logged in
- * @throws as `connect` of `@holdfast/client`; DOMException if the browser has no IndexedDB
+ * @throws as `connect` of `@holdfast/client`
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
@@ -22,30 +22,26 @@ export function connect(options: ConnectOptions): Promise<Vault> {
 }
 
 function browserStores(): DeviceStores {
-  const shared = openedOnce('holdfast');
+  const shared = new Database('holdfast');
+  const { clientKey, trustStore } = storesInDatabase(shared);
   return {
-    clientKey: async () => (await shared()).clientKey(),
-    trustStore: () => ({
-      load: async () => (await shared()).trustStore.load(),
-      save: async (state) => (await shared()).trustStore.save(state),
-    }),
-    pendingStore: (fleet) => {
-      const own = openedOnce(`holdfast-${fleet}`);
-      return keepingGuessesInTab({
-        load: async (slot) => (await own()).pendingStore.load(slot),
-        save: async (slot, pending) => (await own()).pendingStore.save(slot, pending),
-      });
-    },
+    clientKey,
+    trustStore: () => trustStore,
+    pendingStore: (fleet) =>
+      keepingGuessesInTab(storesInDatabase(new Database(`holdfast-${fleet}`)).pendingStore),
+    accounts: shared,
   };
 }
 
-function openedOnce(name: string): () => Promise<BrowserStores> {
-  let opened: Promise<BrowserStores> | undefined;
-  return () => {
-    opened ??= openBrowserStores(name);
-    return opened;
+const guessesOfWorker = new Map<string, string>();
+
+/** A worker has no `sessionStorage`. Its guesses end with it. */
+const guesses = (): Pick<Storage, 'getItem' | 'setItem' | 'removeItem'> =>
+  globalThis.sessionStorage ?? {
+    getItem: (name) => guessesOfWorker.get(name) ?? null,
+    setItem: (name, text) => void guessesOfWorker.set(name, text),
+    removeItem: (name) => void guessesOfWorker.delete(name),
   };
-}
 
 const nameOf = (slot: Id): string => `guess ${slot}`;
 
@@ -56,12 +52,12 @@ const nameOf = (slot: Id): string => `guess ${slot}`;
  */
 const keepingGuessesInTab = (pendingStore: PendingStore): PendingStore => ({
   load: async (slot) => {
-    const text = sessionStorage.getItem(nameOf(slot));
+    const text = guesses().getItem(nameOf(slot));
     return { ...(await pendingStore.load(slot)), ...(text !== null && parsePending(text)) };
   },
   save: async (slot, { attempt, ...rest }) => {
-    if (attempt === undefined) sessionStorage.removeItem(nameOf(slot));
-    else sessionStorage.setItem(nameOf(slot), serialisePending({ attempt }));
+    if (attempt === undefined) guesses().removeItem(nameOf(slot));
+    else guesses().setItem(nameOf(slot), serialisePending({ attempt }));
     await pendingStore.save(slot, rest);
   },
 });

@@ -47,25 +47,67 @@ const TABLE = 'holdfast';
  * const { pendingStore, trustStore, clientKey } = await openBrowserStores('holdfast-alice');
  */
 export async function openBrowserStores(name: string): Promise<BrowserStores> {
+  const database = new Database(name);
+  await database.open();
+  return storesInDatabase(database);
+}
+
+/** Opens on first use, and again after any failure: a browser may close a connection at any time. */
+export class Database {
+  readonly #name: string;
+  #opened: Promise<IDBDatabase> | undefined;
+
+  constructor(name: string) {
+    this.#name = name;
+  }
+
+  open(): Promise<void> {
+    return this.#use(async () => undefined);
+  }
+
+  getItem<T = string>(key: string): Promise<T | undefined> {
+    return this.#use((database) => resultOf(database.transaction(TABLE).objectStore(TABLE).get(key)));
+  }
+
+  setItem(key: string, value: unknown): Promise<void> {
+    return this.change((table) => table.put(value, key));
+  }
+
+  change(change: (table: IDBObjectStore) => IDBRequest): Promise<void> {
+    return this.#use((database) => committed(database, change));
+  }
+
+  async #use<T>(work: (database: IDBDatabase) => Promise<T>): Promise<T> {
+    this.#opened ??= openDatabase(this.#name);
+    try {
+      return await work(await this.#opened);
+    } catch (error) {
+      this.#opened = undefined;
+      throw error;
+    }
+  }
+}
+
+async function openDatabase(name: string): Promise<IDBDatabase> {
   const opening = indexedDB.open(name, 1);
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);
   const database = await resultOf(opening);
   // Otherwise an open page would keep a later release from opening its stores.
   database.onversionchange = () => database.close();
-  const read = <T>(key: string) =>
-    resultOf(database.transaction(TABLE).objectStore(TABLE).get(key) as IDBRequest<T | undefined>);
-  const write = (key: string, value: unknown) => committed(database, (table) => table.put(value, key));
+  return database;
+}
+
+export function storesInDatabase(database: Database): BrowserStores {
   const clientKeyPair = async () => {
-    const stored = await read<CryptoKeyPair>('client key');
+    const stored = await database.getItem<CryptoKeyPair>('client key');
     if (stored !== undefined) return stored;
     const pair = await generateClientKeyPair();
     // Two tabs may start at once. `add` fails in the second one, so both use the key that was written first.
-    await committed(database, (table) => table.add(pair, 'client key')).catch(() => undefined);
-    return (await read<CryptoKeyPair>('client key')) ?? pair;
+    await database.change((table) => table.add(pair, 'client key')).catch(() => undefined);
+    return (await database.getItem<CryptoKeyPair>('client key')) ?? pair;
   };
-  const texts = { getItem: read<string>, setItem: write };
-  const pendingStore = pendingStoreIn(texts, 'memo ');
-  const trustStore = trustStoreIn(texts, 'known');
+  const pendingStore = pendingStoreIn(database, 'memo ');
+  const trustStore = trustStoreIn(database, 'known');
   return {
     pendingStore,
     trustStore,

@@ -4,14 +4,25 @@ import type { PendingOperations } from '#protocol/client';
 import type { PendingStore } from './pending-store.ts';
 import type { DeviceStores } from './stores.ts';
 
-/** @param instead is taken for what is damaged, if the app allows that */
-async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Promise<T> {
+/** @throws `device-storage`, with the evidence `errno` for the error of a file */
+export async function inStorage<T>(use: () => T): Promise<Awaited<T>> {
   try {
     return await use();
   } catch (error) {
-    if (!(error instanceof HoldfastError))
-      return fail('device-storage', `the storage of this device fails: ${error}`, {}, error);
-    if (error.code !== 'malformed' && error.code !== 'too-large') throw error;
+    if (error instanceof HoldfastError) throw error;
+    const errno = (error as { code?: unknown } | undefined)?.code;
+    const evidence = typeof errno === 'string' ? { errno } : {};
+    return fail('device-storage', `the storage of this device fails: ${error}`, evidence, error);
+  }
+}
+
+/** @param instead is taken for what is damaged, if the app allows that */
+async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Promise<T> {
+  try {
+    return await inStorage(use);
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || (error.code !== 'malformed' && error.code !== 'too-large'))
+      throw error;
     if (instead !== undefined) return typed(instead);
     const message = `what this device has stored is damaged (${error.message}): connect with "resetStorage"`;
     return fail('device-storage-damaged', message, {}, error);
@@ -22,6 +33,7 @@ async function typed<T>(use: () => Promise<T>, instead?: () => Promise<T>): Prom
 export function checkedStores(stores: DeviceStores, reset: boolean): DeviceStores {
   const ifReset = <T>(instead: () => Promise<T>) => (reset ? instead : undefined);
   return {
+    ...stores,
     clientKey: () => typed(stores.clientKey),
     trustStore: (root) => {
       const trustStore = stores.trustStore(root);

@@ -15,5 +15,6 @@ export function asDeviceStores(stores: DeviceStores | Stores): DeviceStores {
     clientKey: () => stores.clientKey(),
     trustStore: (root) => ('known' in stores ? stores.known(root) : stores.trustStore(root)),
     pendingStore: (fleet) => ('memos' in stores ? stores.memos(fleet) : stores.pendingStore(fleet)),
+    accounts: (stores as Partial<DeviceStores>).accounts,
   };
 }

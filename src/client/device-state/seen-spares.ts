@@ -10,6 +10,7 @@ import type { Fleet } from '#protocol/fleet';
 import type { Spares } from '#protocol/spares';
 import { hash, type Signed, type Verify } from '#protocol/statements';
 import { mergeSpares, type WithdrawalVotes } from '#protocol/votes';
+import { loadOnDemand } from '../low-level/load-on-demand.ts';
 import type { PendingStore } from './pending-store.ts';
 
 interface Dependencies {
@@ -35,7 +36,7 @@ async function keepWithdrawals(
   const name = hash(utf8(`withdrawals ${fleet.id}`));
   const stored = (await pendingStore.load(name)).withdrawals ?? [];
   if (stored.length + received.length === 0 && !seenWithdrawals.has(session)) return;
-  const { mergeWithdrawals } = await import('../low-level/on-demand.ts');
+  const { mergeWithdrawals } = await loadOnDemand();
   const before = mergeWithdrawals(fleet, verify, stored, seenWithdrawals.get(session));
   const withdrawals = mergeWithdrawals(fleet, verify, received, before);
   const requests = stored.map(([request]) => request);

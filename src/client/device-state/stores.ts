@@ -16,6 +16,8 @@ export interface DeviceStores {
   readonly trustStore: (root: string) => TrustStore;
   /** Returns the store for the unfinished operations at this fleet. */
   readonly pendingStore: (fleet: Id) => PendingStore;
+  /** Keeps which account each login leads to. Without it, `connect` needs the exchange. */
+  readonly accounts?: TextStorage | undefined;
 }
 
 /** @param reset whether to replace a damaged client key */
@@ -36,5 +38,6 @@ export function storesIn(storage: TextStorage, reset = false): DeviceStores {
       }),
     trustStore: (root) => trustStoreIn(storage, `holdfast.known.${hash(utf8(root.trim()))}`),
     pendingStore: (fleet) => pendingStoreIn(storage, `holdfast.memo.${fleet}.`),
+    accounts: storage,
   };
 }

@@ -82,5 +82,11 @@ export function platformFor(vault: number, requests: OpenRequests): MobilePlatfo
       'configuration',
       'this call needs a holdfastHost of version 2, with "primitives" and "files"',
     );
-  return { primitives, argon2id, fetch: fetchOf(vault, requests), files: filesOf(files, requests) };
+  return {
+    primitives,
+    argon2id,
+    fetch: fetchOf(vault, requests),
+    watchesSilence: true,
+    files: filesOf(files, requests),
+  };
 }

@@ -24,7 +24,7 @@ import {
   type Verdict,
   type VerifyBundleOptions,
 } from '#protocol/trust';
-import type { TrustStore } from '../device-state/trust-store.ts';
+import type { TrustState, TrustStore } from '../device-state/trust-store.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
 import {
   type Candidate,
@@ -38,6 +38,7 @@ import {
   verifyCandidate,
 } from './compare-bundles.ts';
 import { fetchBundles } from './fetch-bundles.ts';
+import { refuseUnloaded } from './load-ml-dsa.ts';
 import { algorithmsFor } from './webcrypto.ts';
 
 /** Options of `learnFleet`. */
@@ -62,6 +63,11 @@ export interface LearnFleetOptions {
   readonly verify?: Verify;
   /** Maximum duration of one request, in milliseconds. */
   readonly callLimitMs?: number;
+  /**
+   * For a nightly backup: asks no node while the bundle that this device keeps is not stale. A later answer brings a
+   * newer one for the next session.
+   */
+  readonly keptKeys?: boolean;
 }
 
 /** @deprecated Use `LearnFleetOptions`. */
@@ -101,6 +107,7 @@ function refusalOf({ from, verdict }: CheckedBundle | VerifiedBundle): RefusedBu
   };
 }
 
+const KEPT = 'what this client kept';
 const ANY: LearnPurpose = { kind: 'recover', fleet: 'active' };
 /** In milliseconds. Nodes have the bundle in memory, and if none answers the client uses its last one. */
 export const CALL_LIMIT_MS = 5_000;
@@ -130,11 +137,13 @@ export async function learnFleet(options: LearnFleetOptions | LearnOptions): Pro
     callLimitMs = CALL_LIMIT_MS,
   } = options;
   const before = await trustStore.load();
+  const kept = options.keptKeys && before && (await unlessStale(options, before));
+  if (kept) return new LearnedFleet(options, kept, undefined);
   const addresses = [...urls.map(withoutSlash), ...(before === undefined ? [] : addressesIn(before.bundle))];
   const fetched = await fetchBundles([...new Set(addresses)], fetchUrl, callLimitMs);
   const candidates = distinct([
     ...fetched.flatMap((answer) => ('text' in answer ? [{ from: answer.url, text: answer.text }] : [])),
-    ...(before === undefined ? [] : [{ from: 'what this client kept', text: before.bundle }]),
+    ...(before === undefined ? [] : [{ from: KEPT, text: before.bundle }]),
   ]);
   if (candidates.length === 0) {
     const causes = fetched.flatMap((answer) => ('why' in answer ? [`${answer.url}: ${answer.why}`] : []));
@@ -164,6 +173,22 @@ export async function learnFleet(options: LearnFleetOptions | LearnOptions): Pro
   await trustStore.save({ seen: best.trusted.seenAfter, bundle: best.trusted.bundle.line });
   return new LearnedFleet(options, best, split);
 }
+
+async function unlessStale(
+  options: LearnFleetOptions | LearnOptions,
+  { bundle: text, seen }: TrustState,
+): Promise<VerifiedBundle | undefined> {
+  const checkOptions = verifyOptions(options, seen);
+  const candidate = { from: KEPT, text, algorithms: await algorithmsFor(text, checkOptions) };
+  const checked = verifyCandidate(candidate, checkOptions, options.purpose);
+  return isVerified(checked) && staleChecks(checked.verdict).length === 0 ? checked : undefined;
+}
+
+const fleetsIn = ({ entry }: Trusted): string =>
+  entry.fleets.map(({ fleet, state }) => fleet.id + state).join();
+
+/** The options of the sessions that have heard of other fleets than they began with. All its fleets share them. */
+const outdated = new WeakSet<object>();
 
 const withoutSlash = (url: string): string => url.replace(/\/$/, '');
 
@@ -196,6 +221,8 @@ function failWithBest(checked: readonly CheckedBundle[]): never {
   const passed = ({ verdict }: CheckedBundle) =>
     verdict.checks.filter(({ result }) => result === 'passed').length;
   const [best] = [...checked].sort((a, b) => passed(b) - passed(a));
+  // Nothing is known of that bundle yet, and the next call may load the code.
+  if (best?.algorithms.mlDsa44 === refuseUnloaded) refuseUnloaded();
   if (best !== undefined) requireTrusted(best.verdict);
   return fail('alarm', 'a bundle was refused without a check that failed');
 }
@@ -243,6 +270,11 @@ export class LearnedFleet {
    */
   get stale(): readonly Check[] {
     return staleChecks(this.verdict);
+  }
+
+  /** @internal With `keptKeys`: an answer has shown that the account may be in a fleet that this session does not know. */
+  get isOutdated(): boolean {
+    return this.#options.keptKeys === true && outdated.has(this.#options);
   }
 
   /**
@@ -303,6 +335,7 @@ export class LearnedFleet {
       report?.(refusalOf(checked));
     } else if (isNewer(checked.rank, this.#newest.rank) && isForward(checked.verdict)) {
       this.#newest = checked;
+      if (fleetsIn(checked.trusted) !== fleetsIn(this.trusted)) outdated.add(this.#options);
       await trustStore.save({ seen: checked.trusted.seenAfter, bundle: checked.trusted.bundle.line });
     }
   }

@@ -8,15 +8,18 @@ import { parseNote, type VerifyBytes } from '#protocol/notes';
 import { mayHaveMlDsa, parseProof } from '#protocol/tlog';
 import { parseBundle } from '#protocol/trust';
 
+export const refuseUnloaded = (): never =>
+  fail('unreachable', 'the code that verifies ML-DSA-44 did not load');
+
 /** @returns what verifies the cosignatures with ML-DSA-44 in this bundle, which may come from anyone */
 export async function mlDsaFor(bundle: string): Promise<VerifyBytes> {
   if (!needsMlDsa(bundle)) return () => false;
   try {
     return (await import('#protocol/ml-dsa')).verifyMlDsa44;
-  } catch (cause) {
+  } catch {
     // Only this bundle fails. Otherwise one node could add such a line, and keep the client from the other
     // bundles.
-    return () => fail('unreachable', 'the code that verifies ML-DSA-44 did not load', {}, cause);
+    return refuseUnloaded;
   }
 }
 

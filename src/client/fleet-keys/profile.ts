@@ -77,7 +77,7 @@ const lineOf = (json: string | object, name: string): string =>
 
 /** Options of `loadFleetKeys`. */
 export interface FleetKeysOptions
-  extends Pick<LearnFleetOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs'> {
+  extends Pick<LearnFleetOptions, 'fetch' | 'clock' | 'verify' | 'report' | 'callLimitMs' | 'keptKeys'> {
   /** Which fleet to trust. */
   readonly profile: Profile;
   /** Where the device keeps the fleet keys that it has seen. */

@@ -3,7 +3,7 @@
  * but it answers asynchronously, and the checks are synchronous. So a dry run of the checks only collects
  * the signatures that they ask about. WebCrypto verifies these, and the real checks look the answers up.
  */
-import { alarm, equalBytes } from '#protocol/base';
+import { alarm, equalBytes, loadScript } from '#protocol/base';
 import { isWellFormed, type VerifyBytes } from '#protocol/notes';
 import type { Algorithms } from '#protocol/tlog';
 import { type VerifyBundleOptions, verifyBundleWith } from '#protocol/trust';
@@ -69,6 +69,6 @@ export async function verifyByWebCrypto(...[key, message, signature]: SignatureC
     const imported = await subtle.importKey('raw', Uint8Array.from(key), 'Ed25519', false, ['verify']);
     return await subtle.verify('Ed25519', imported, Uint8Array.from(signature), Uint8Array.from(message));
   } catch {
-    return (await import('#protocol/ed25519')).holdsEquation(key, message, signature);
+    return (await loadScript(() => import('#protocol/ed25519'))).holdsEquation(key, message, signature);
   }
 }

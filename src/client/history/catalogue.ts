@@ -24,6 +24,8 @@ export interface Entry {
 export interface Catalogue {
   readonly keys: Keyring;
   readonly mayBeReplaced: boolean;
+  /** That may be only because the vault did not answer. */
+  readonly isVaultAway: boolean;
   /** The newest first. */
   readonly entries: readonly Entry[];
   readonly records: Listing;
@@ -67,7 +69,7 @@ export async function readCatalogue(session: Session, known?: Inventory): Promis
 /** @throws `superseded` if the storage shows signs of a rotation */
 export async function readCurrentCatalogue(session: Session, known?: Inventory): Promise<Catalogue> {
   const catalogue = await readCatalogue(session, known);
-  return catalogue.mayBeReplaced ? refuseUnknownKey() : catalogue;
+  return catalogue.mayBeReplaced ? refuseUnknownKey(catalogue) : catalogue;
 }
 
 async function readOnce(session: Session, known: Inventory | undefined): Promise<Catalogue> {
@@ -128,6 +130,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
   return {
     keys,
     mayBeReplaced,
+    isVaultAway: session.isVaultAway,
     entries,
     records,
     manifests,
@@ -223,7 +226,7 @@ export function chooseEntry(catalogue: Catalogue, id: string | undefined): Entry
       entries.find((entry) => entry.id === id) ??
       fail('missing', `there is no snapshot ${id} that this key opens`)
     );
-  if (mayBeReplaced) refuseUnknownKey();
+  if (mayBeReplaced) refuseUnknownKey(catalogue);
   return defaultEntry(catalogue) ?? fail('missing', 'the storage has no snapshot that this key opens');
 }
 

@@ -1,6 +1,7 @@
 /** What a device remembers of a history, so that the storage cannot take it back. None of it is secret. */
 import { fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { inStorage } from '../device-state/checked-stores.ts';
 import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
 import { inTurn } from '../vault/call-queue.ts';
 
@@ -93,7 +94,7 @@ export interface DeviceState<T> {
 
 function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, nothing: T): DeviceState<T> {
   async function read(): Promise<T> {
-    const text = await storage.getItem(name);
+    const text = await inStorage(() => storage.getItem(name));
     try {
       return text ? parseRecord(schema, text, `${name} in this device's state`) : nothing;
     } catch (error) {
@@ -108,7 +109,7 @@ function stateIn<T>(storage: TextStorage, name: string, schema: v.Schema<T>, not
       inTurn(name, async () => {
         const before = await read();
         const text = serialiseRecord(schema, { ...before, ...change(before) });
-        if (text !== serialiseRecord(schema, before)) await storage.setItem(name, text);
+        if (text !== serialiseRecord(schema, before)) await inStorage(() => storage.setItem(name, text));
       }),
   };
 }

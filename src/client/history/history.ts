@@ -13,7 +13,7 @@ import { refuseUnknownKey } from './key-check.ts';
 import { ManifestReader } from './manifest-reader.ts';
 import { checkPrimitives, webPrimitives } from './primitives.ts';
 import { deleteHistory, deleteSnapshot, prune, usage } from './prune/prune.ts';
-import { RETRY_DELAYS_MS } from './retry.ts';
+import { RESTORE_DELAYS_MS, RETRY_DELAYS_MS } from './retry.ts';
 import { Session, type Setup } from './session.ts';
 import { type Snapshot, snapshotOf } from './snapshot.ts';
 import type {
@@ -125,8 +125,8 @@ export interface History {
   ): Promise<Pruned>;
 }
 
-/** @returns one for the calls that change the history, and one for those that only read it */
-function setupsOf(options: HistoryOptions): Record<'writing' | 'reading', Setup> {
+/** @returns one for the calls that change the history, one for those that only read it, and one for restores */
+function setupsOf(options: HistoryOptions): Record<'writing' | 'reading' | 'restoring', Setup> {
   const {
     storage,
     cache,
@@ -161,10 +161,13 @@ function setupsOf(options: HistoryOptions): Record<'writing' | 'reading', Setup>
     retryDelaysMs,
     cache: new Cache(cache),
     clock: options.clock ?? systemClock,
+    confirmation: { askedMs: undefined },
   };
+  const reading = { ...common, trustsCache: false, ...openState(state, stateName, true) };
   return {
     writing: { ...common, trustsCache: true, ...openState(state, stateName, false) },
-    reading: { ...common, trustsCache: false, ...openState(state, stateName, true) },
+    reading,
+    restoring: { ...reading, retryDelaysMs: options.retryDelaysMs ?? RESTORE_DELAYS_MS },
   };
 }
 
@@ -198,7 +201,7 @@ async function openSnapshot(
  * const history = openHistory({ vault, key, storage: memoryStorage(), state: localStorage });
  */
 export function openHistory(options: HistoryOptions): History {
-  const { writing, reading } = setupsOf(options);
+  const { writing, reading, restoring } = setupsOf(options);
   const begin = async (setup: Setup, call: HistoryCallOptions = {}): Promise<Session> => {
     await checkPrimitives(setup.primitives);
     return new Session(setup, call);
@@ -214,14 +217,14 @@ export function openHistory(options: HistoryOptions): History {
     async list(call) {
       const catalogue = await readCatalogue(await begin(reading, call));
       // An app would conclude that there is no backup.
-      if (catalogue.entries.length === 0 && catalogue.mayBeReplaced) refuseUnknownKey();
+      if (catalogue.entries.length === 0 && catalogue.mayBeReplaced) refuseUnknownKey(catalogue);
       return catalogue.entries.map((entry) => describeEntry(catalogue, entry));
     },
 
     async open(call) {
       // No fault of the device's cache may hold up a restore.
-      const session = await begin({ ...reading, cache: new Cache() }, call);
-      return whileOpening(reading, () => openSnapshot(reading, session, call));
+      const session = await begin({ ...restoring, cache: new Cache() }, call);
+      return whileOpening(restoring, () => openSnapshot(restoring, session, call));
     },
   };
 }

@@ -12,7 +12,13 @@ export { type HttpStorageOptions, httpStorage } from './storage/http.ts';
 export { memoryStorage } from './storage/memory.ts';
 export type { StorageRequest } from './storage/presigned.ts';
 export { type ServerStorageOptions, serverStorage } from './storage/server.ts';
-export type { ByteRange, HistoryStorage, PutOptions, StoredObject } from './storage/storage.ts';
+export type {
+  ByteRange,
+  HistoryStorage,
+  PutOptions,
+  StorageCallOptions,
+  StoredObject,
+} from './storage/storage.ts';
 export type {
   BackedUp,
   BackupOptions,

@@ -2,21 +2,30 @@
 import { fail, HoldfastError, isoSeconds } from '#protocol/base';
 import { ownerOf } from '#protocol/client';
 import { abortable } from '../transport/abort.ts';
+import { isRetryable } from '../transport/retryable.ts';
 import { secretOf } from '../vault/account/account.ts';
 import type { KeyAccess } from '../vault/account/health.ts';
+import type { CheckKeyOptions } from '../vault/results.ts';
 import { union } from './device-state.ts';
 import { Epoch } from './format/epoch.ts';
 import type { Session, Setup } from './session.ts';
+import type { BackedUp } from './types.ts';
+
+/** A prune goes on without any answer too, so one of this age costs it no safety. */
+const CONFIRMATION_LIFETIME_MS = 5 * 60_000;
 
 type Question<T> = (vault: NonNullable<Setup['vault']>, key: Uint8Array) => Promise<T>;
 
 /** @returns undefined without an answer, for whatever reason: an outage must not stop backups */
-async function ask<T>({ setup, signal }: Session, question: Question<T>): Promise<T | undefined> {
+async function ask<T>(session: Session, question: Question<T>): Promise<T | undefined> {
+  const { setup, signal } = session;
   const { vault, backupKey } = setup;
+  session.isVaultAway = false;
   try {
     return vault && (await abortable(() => question(vault, backupKey.reveal()), signal));
   } catch (error) {
     if (error instanceof HoldfastError && error.code === 'aborted') throw error;
+    session.isVaultAway = isRetryable(error);
     return undefined;
   }
 }
@@ -25,9 +34,13 @@ const isKnownAsReplaced = async ({ setup }: Session): Promise<boolean> =>
   (await setup.state.read()).replaced.includes(setup.keys.current.keyId);
 
 /** Remembers the answer. A late "current" does not undo what another call has learnt since the question. */
-async function askState(session: Session) {
+async function askState(session: Session, options: CheckKeyOptions = {}) {
+  const askedMs = Date.now();
   const wasReplaced = await isKnownAsReplaced(session);
-  const answer = await ask(session, (vault, key) => vault.checkKey(key, { signal: session.signal }));
+  const answer = await ask(session, (vault, key) =>
+    vault.checkKey(key, { ...options, signal: session.signal }),
+  );
+  session.setup.confirmation.askedMs = answer === 'current' ? askedMs : undefined;
   if (answer === 'replaced') await rememberReplaced(session, true);
   if (answer === 'current' && wasReplaced) await rememberReplaced(session, false);
   return answer;
@@ -41,13 +54,33 @@ function rememberReplaced({ setup }: Session, isReplaced: boolean): Promise<void
 }
 
 /** @returns whether a fleet answered @throws `superseded`, `not-found`, `cooling-off` */
-export async function requireCurrentKey(session: Session): Promise<boolean> {
-  const answer = await askState(session);
+async function requireCurrentKey(session: Session, options?: CheckKeyOptions): Promise<boolean> {
+  const answer = await askState(session, options);
   if (answer === 'nothing')
     fail('not-found', 'the vault has no key, so no passcode would open this history: store the key first');
   if (answer === 'replaced') await refuseWaitingKey(session);
   await refuseReplacedKey(session);
   return answer !== undefined;
+}
+
+/** Always asks. Only a passcode without guesses takes further requests. @throws as `requireCurrentKey` */
+export async function checkKeyForBackup(
+  session: Session,
+): Promise<Pick<BackedUp, 'keyChecked' | 'lockedOut'>> {
+  let hasGuesses = false;
+  const keyChecked = await requireCurrentKey(session, {
+    onGuessesLeft: (left) => {
+      hasGuesses = left > 0;
+    },
+  });
+  return { keyChecked, lockedOut: keyChecked && !hasGuesses && (await isLockedOut(session)) };
+}
+
+/** Shares the answer that the backup before it has just got. @throws as `requireCurrentKey` */
+export async function checkKeyForPrune(session: Session): Promise<void> {
+  const ageMs = Date.now() - (session.setup.confirmation.askedMs ?? Number.NEGATIVE_INFINITY);
+  if (ageMs >= 0 && ageMs < CONFIRMATION_LIFETIME_MS) await refuseReplacedKey(session);
+  else await requireCurrentKey(session);
 }
 
 /** Somebody who starts over has forgotten the passcode, so the advice to recover the key would be of no use. */
@@ -70,7 +103,7 @@ export async function requireConfirmedKey(session: Session): Promise<void> {
 }
 
 /** Whether the passcode is locked, and no other recovery method gives this key back. */
-export async function isLockedOut(session: Session): Promise<boolean> {
+async function isLockedOut(session: Session): Promise<boolean> {
   const access = await askAccess(session);
   return access?.kind === 'locked' && access.spare === undefined;
 }
@@ -121,8 +154,9 @@ export async function identifyKeys(
   return { earlier, mayBeReplaced: false };
 }
 
-export const refuseUnknownKey = (): never =>
+export const refuseUnknownKey = ({ isVaultAway }: { readonly isVaultAway: boolean }): never =>
   fail(
     'superseded',
     'this device has seen signs of another key, and no fleet confirms that this key is current: recover the current key, or try again when the fleet answers',
+    isVaultAway ? { unconfirmed: true } : {},
   );

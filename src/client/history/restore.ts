@@ -24,6 +24,8 @@ export const describeItem = ({ name, version, bytes }: StoredItem): ItemInfo => 
 export class ItemReader {
   /** Whether the stream now stands at the next item. */
   isComplete = false;
+  /** How many bytes it has given. */
+  bytes = 0;
   damage: string | undefined;
   /** Why the stream broke, if it did. */
   error: unknown;
@@ -43,6 +45,7 @@ export class ItemReader {
           fail('storage-unfaithful', `${JSON.stringify(item.name)} cannot be restored: ${value.why}`);
         }
         const piece = value.content.subarray(Math.max(0, offset - at));
+        this.bytes += piece.length;
         session.advance('bytes', piece.length);
         yield piece;
       }
@@ -100,10 +103,12 @@ export async function restoreItems(
       else if (reader.isComplete || isThereAlready(wanted)) onRestored(wanted.item.name);
       // The app may still hold the pieces, so the next item must not share their stream.
       if (!reader.isComplete) stream = undefined;
+      session.progress.totalBytes -= wanted.item.bytes - wanted.offset - reader.bytes;
       session.advance('done', 1);
     }
     return failed;
   };
+  session.expectBytes(all.reduce((sum, { item, offset }) => sum + item.bytes - offset, 0));
   session.advance('total', all.length);
   return (await mapConcurrently(batchesOf(all), restoreBatch, BATCHES_AT_ONCE)).flat();
 }

@@ -1,9 +1,11 @@
 /** Repeats work after a passing fault. */
 import { fail, type HoldfastError } from '#protocol/base';
 import { sleep } from '../transport/abort.ts';
-import { isRetryable } from '../transport/retryable.ts';
+import { isRemoteFault } from '../transport/retryable.ts';
 
 export const RETRY_DELAYS_MS: readonly number[] = [250, 1000, 4000];
+/** A person waits for a restore, and no scheduler begins it again. So it outlasts a tunnel. */
+export const RESTORE_DELAYS_MS: readonly number[] = [...RETRY_DELAYS_MS, ...Array(15).fill(10_000)];
 
 /** The last error has the evidence `tries`. So an outer loop knows that it need not multiply them. */
 export async function withRetries<T>(
@@ -17,7 +19,7 @@ export async function withRetries<T>(
       return await work(tries > 1);
     } catch (thrown) {
       const error = thrown as HoldfastError;
-      if (!isRetryable(error) || 'tries' in error.evidence || !mayRepeat(error)) throw error;
+      if (!isRemoteFault(error) || 'tries' in error.evidence || !mayRepeat(error)) throw error;
       const delayMs = delaysMs[tries - 1];
       if (delayMs === undefined) fail(error.code, error.message, { ...error.evidence, tries }, error.cause);
       if (delayMs > 0) await sleep(delayMs, signal);

@@ -1,7 +1,6 @@
 /** One call of a history: its requests to the storage, under its signal and with its progress. */
 import { fail, HoldfastError, type Secret } from '#protocol/base';
 import { abortable } from '../transport/abort.ts';
-import type { CallOptions } from '../vault/results.ts';
 import type { Cache } from './cache.ts';
 import type { Activity, DeviceState, Remembered } from './device-state.ts';
 import { ObjectCipher } from './format/cipher.ts';
@@ -9,7 +8,13 @@ import { type Epoch, ID_LENGTH, isObjectId, type Keyring } from './format/epoch.
 import { free } from './memory.ts';
 import type { Primitives } from './primitives.ts';
 import { withRetries } from './retry.ts';
-import { type ByteRange, type FOLDERS, type HistoryStorage, isObjectName } from './storage/storage.ts';
+import {
+  type ByteRange,
+  type FOLDERS,
+  type HistoryStorage,
+  isObjectName,
+  type StorageCallOptions,
+} from './storage/storage.ts';
 import type { HistoryCallOptions, HistoryOptions, HistoryProgress } from './types.ts';
 
 export type Folder = (typeof FOLDERS)[number];
@@ -36,6 +41,8 @@ export interface Setup {
   readonly trustsCache: boolean;
   readonly retryDelaysMs: readonly number[];
   readonly clock: () => number;
+  /** When this history last asked the fleet about its key, if the answer was `current`. */
+  readonly confirmation: { askedMs: number | undefined };
 }
 
 /** The id with which the name of a marker begins. */
@@ -57,9 +64,11 @@ export function unlessFailed(error: unknown): undefined {
 export class Session {
   readonly setup: Setup;
   readonly signal: AbortSignal | undefined;
-  readonly progress = { done: 0, total: 0, bytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
+  readonly progress = { done: 0, total: 0, bytes: 0, totalBytes: 0, uploadedBytes: 0, downloadedBytes: 0 };
   /** What a prune can free once this backup has finished. */
   droppedBytes = 0;
+  /** Whether the last question to the vault met a passing fault. */
+  isVaultAway = false;
   readonly #onProgress: HistoryCallOptions['onProgress'];
 
   constructor(setup: Setup, { signal, onProgress }: HistoryCallOptions) {
@@ -72,7 +81,17 @@ export class Session {
   advance(what: keyof HistoryProgress, by: number): void {
     if (this.signal?.aborted) fail('aborted', 'the call was aborted', {}, this.signal.reason);
     this.progress[what] += by;
+    this.progress.totalBytes = Math.max(this.progress.totalBytes, this.progress.bytes);
     this.#onProgress?.({ ...this.progress });
+  }
+
+  /** Says how many bytes of items are still to come. The next `advance` reports it. */
+  expectBytes(left: number): void {
+    this.progress.totalBytes = this.progress.bytes + left;
+  }
+
+  get reportsProgress(): boolean {
+    return this.#onProgress !== undefined;
   }
 
   cipher(epoch: Epoch, folder: Folder, id: string): ObjectCipher {
@@ -146,11 +165,12 @@ export class Session {
   async #request<T>(
     verb: string,
     path: string,
-    send: (path: string, call: CallOptions) => Promise<T>,
+    send: (path: string, call: StorageCallOptions) => Promise<T>,
   ): Promise<T> {
+    const { retryDelaysMs } = this.setup;
     const once = async (): Promise<T> => {
       try {
-        return await abortable(() => send(path, { signal: this.signal }), this.signal);
+        return await abortable(() => send(path, { signal: this.signal, retryDelaysMs }), this.signal);
       } catch (error) {
         if (error instanceof HoldfastError) throw error;
         return fail('unreachable', `the storage did not ${verb} ${path}: ${String(error)}`, {}, error);

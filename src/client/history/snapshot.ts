@@ -112,6 +112,7 @@ export function snapshotOf(
   const stream: Snapshot['stream'] = async function* (name, options = {}) {
     const session = new Session(setup, options);
     const wanted = find(name, options.offset);
+    session.expectBytes(wanted.item.bytes - wanted.offset);
     session.advance('total', 1);
     const chunks = readChunks(session, keys, chunksOf(manifest, wanted.item, wanted.offset), { hashesAll });
     yield* new ItemReader().pieces(session, chunks, wanted);

@@ -29,7 +29,7 @@ export interface HistoryOptions {
   readonly format?: 1 | 2;
   /** Keeps encrypted lists of items on the device, for this history alone. By default in memory, up to 48 MiB. */
   readonly cache?: HistoryStorage | undefined;
-  /** The pause before each retry after a passing fault: by default 250, 1000 and 4000. */
+  /** The pause before each retry after a passing fault: by default 250, 1000 and 4000, and for a restore 155 seconds in all. */
   readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
@@ -57,6 +57,8 @@ export interface Item {
    * if it differs from that of the last snapshot, or changes during the reading.
    */
   readonly fingerprint?: (() => string | Promise<string>) | undefined;
+  /** Its length in bytes, or a function that gives it, which only `totalBytes` of the progress depends on. */
+  readonly size?: number | (() => number | Promise<number>) | undefined;
   /** Set it for an item that changes in place, as a database does. It is then compared in small chunks. */
   readonly inPlace?: boolean;
   /** `false` switches compression off, so that sizes say less about the content. */
@@ -80,6 +82,8 @@ export interface HistoryProgress {
   readonly total: number;
   /** Bytes of items that were read or restored. */
   readonly bytes: number;
+  /** What `bytes` will reach. A backup lowers it as it finds items unchanged, and raises it for items without `size`. */
+  readonly totalBytes: number;
   readonly uploadedBytes: number;
   readonly downloadedBytes: number;
 }

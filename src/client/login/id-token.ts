@@ -79,7 +79,7 @@ async function exchangeToken(token: string, exchange: string, key: ClientKey, fe
   const { status, answer } = isLate ? await ask(first.dateMs) : first;
   if ('access_token' in answer) return answer.access_token;
   const why = (answer.error_description ?? answer.error).slice(0, 300);
-  return status >= 500
+  return status >= 500 || status === 429
     ? fail('account-service-away', `the exchange at ${exchange} cannot serve now: ${why}`, { status })
     : fail('pass-refused', `the exchange refused the login token: ${why}`, { status });
 }

@@ -3,6 +3,7 @@ import { type Client, fetchStatus, type SlotStatus, sendActivation } from '#prot
 import { slotId } from '#protocol/registration';
 import { generationOf, keepSeen, loadKept } from '../device-state/kept-registration.ts';
 import type { PendingStore } from '../device-state/pending-store.ts';
+import { loadOnDemand } from './load-on-demand.ts';
 import type { RunAt } from './session.ts';
 
 /** Brings back what the fleet has lost if this device has it, and keeps a newer record. */
@@ -35,7 +36,7 @@ export async function takeStatus(
 ): Promise<SlotStatus> {
   // A fleet without spares cannot be restored, so its pages never load that code.
   if (status.spares || status.copies || status.reports.some(({ as }) => as.chain)) {
-    const { takeRestorableStatus } = await import('./on-demand.ts');
+    const { takeRestorableStatus } = await loadOnDemand();
     return takeRestorableStatus({ pendingStore, client, run }, status);
   }
   await keepSeen(pendingStore, client.fleet, status);

@@ -4,7 +4,7 @@
  */
 
 import { type Envelope, parseEvents } from '#protocol/api';
-import { fail, HoldfastError } from '#protocol/base';
+import { fail, HoldfastError, loadScript } from '#protocol/base';
 import {
   blindInput,
   type Call,
@@ -27,7 +27,7 @@ import { keepSpares } from '../device-state/seen-spares.ts';
 import { expiryAt, sendPatiently } from '../transport/call-fleet.ts';
 import type { Inputs, Session } from './session.ts';
 
-const loadVersion1 = () => import('#protocol/v1');
+const loadVersion1 = () => loadScript(() => import('#protocol/v1'));
 const version1Fleets = new WeakMap<Session, Version1Fleet>();
 
 /** @returns undefined unless the session's fleet has proven a registration of format version 1 */

@@ -32,6 +32,7 @@ import { type Verify, verifyP256 } from '#protocol/statements';
 import { objectorOf, type WithOldNames, withOldNames } from '../old-names.ts';
 import { abortable } from '../transport/abort.ts';
 import type { Depositor } from './depositor.ts';
+import { loadOnDemand } from './load-on-demand.ts';
 import type { AnyClientOptions } from './old-options.ts';
 import { openSession } from './open-session.ts';
 import type { DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
@@ -261,8 +262,7 @@ export class VaultClient {
    * const announced = events.filter(({ kind }) => kind === 'announced');
    */
   async events(method: RecoveryMethodId): Promise<AccountEvents> {
-    const { fetchEvents } = await import('./on-demand.ts');
-    return this.run(method, fetchEvents);
+    return this.run(method, (await loadOnDemand()).fetchEvents);
   }
 
   /**
@@ -278,7 +278,7 @@ export class VaultClient {
    * if (got.kind === 'opened') await client.cancel(PASSCODE, { generation, digest }, got);
    */
   async cancel(method: RecoveryMethodId, announced: Announced, by: Objector | Authority): Promise<Objected> {
-    const { cancel } = await import('./on-demand.ts');
+    const { cancel } = await loadOnDemand();
     return this.run(method, (client) => cancel(client, announced, objectorOf(by)));
   }
 
@@ -302,7 +302,7 @@ export class VaultClient {
 
   /** @internal The generation that a deposit would take now. */
   async nextGeneration(method: RecoveryMethodId): Promise<number> {
-    return this.run(method, (await import('./on-demand.ts')).fetchNextGeneration);
+    return this.run(method, (await loadOnDemand()).fetchNextGeneration);
   }
 
   /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
@@ -372,9 +372,8 @@ export class VaultClient {
     return runMachine(this.#session, client, start(client), { signal: this.#signal, ...inputs });
   }
 
-  /** Pages that only recover never load the code for deposits, so it is imported here. */
   async #depositor(method: RecoveryMethodId): Promise<Depositor> {
-    const { Depositor } = await import('./on-demand.ts');
+    const { Depositor } = await loadOnDemand();
     return new Depositor(this, this.#session, this.place(method), this.#at(method).run);
   }
 

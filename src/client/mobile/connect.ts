@@ -33,7 +33,7 @@ export async function connectMobile(
   platform: MobilePlatform,
   { folder, ...options }: MobileConnectOptions,
 ): Promise<MobileVault> {
-  const { files, ...native } = platform;
+  const { files, watchesSilence: _, ...native } = platform;
   const root = `${absolutePath(folder)}/${STATE_FOLDER}`;
   const limits = options.patienceMs !== undefined && {
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),

@@ -24,7 +24,7 @@ import { cacheIn, textsIn } from './state-folder.ts';
 
 /** Options of `openHistory` on a phone. */
 export interface FileHistoryOptions
-  extends Pick<HistoryOptions, 'key' | 'device'>,
+  extends Pick<HistoryOptions, 'key' | 'device' | 'retryDelaysMs'>,
     Pick<ServerStorageOptions, 'url' | 'headers'> {
   /** Tells apart several histories on this device: letters and digits. */
   readonly name?: string;
@@ -116,10 +116,16 @@ export function openFileHistory(
   const history = openHistory({
     key: options.key,
     device: options.device,
+    ...(options.retryDelaysMs && { retryDelaysMs: options.retryDelaysMs }),
     vault,
     primitives,
     format: 2,
-    storage: serverStorage({ ...options, fetch, sha256: primitives.sha256 }),
+    storage: serverStorage({
+      ...options,
+      ...(platform.watchesSilence && { idleMs: Number.POSITIVE_INFINITY }),
+      fetch,
+      sha256: primitives.sha256,
+    }),
     state: platform.storage ?? textsIn(platform.files, `${root}/histories`),
     stateName,
     cache: cacheIn(platform.files, `${root}/histories/${stateName}`),

@@ -81,6 +81,7 @@ export class FileList {
       ...options,
       // With a version, the fingerprint decides. But a write through a memory map can leave the times as they are.
       version: options.inPlace ? undefined : '1',
+      size: () => yieldToEventLoop().then(() => this.#files.stat(file).bytes),
       fingerprint: () => yieldToEventLoop().then(item.fingerprint),
     };
   }

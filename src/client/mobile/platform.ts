@@ -11,6 +11,8 @@ export interface MobilePlatform {
   readonly primitives: NativePrimitives;
   readonly argon2id: Argon2id;
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
+  /** Its `fetch` returns only whole downloads, and gives up a silent connection by itself. */
+  readonly watchesSilence?: boolean;
   readonly files: DeviceFiles;
   /** Takes the state where `files` can neither sync nor replace a file atomically. */
   readonly storage?: TextStorage;

@@ -35,6 +35,7 @@ import {
 } from '#protocol/registration';
 import { challengeOf } from '#protocol/votes';
 import type { ClientKey } from '../login/client-key.ts';
+import { loadOnDemand } from '../low-level/load-on-demand.ts';
 import type { AnyClientOptions } from '../low-level/old-options.ts';
 import { DEFAULT_POLICY, type DepositOptions } from '../low-level/options.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
@@ -191,7 +192,7 @@ export class PasskeyClient extends VaultClient {
       fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
     requireFreeName(name, existing);
     const method = await this.#unusedMethod(existing);
-    const { createPasskey } = await import('../low-level/on-demand.ts');
+    const { createPasskey } = await loadOnDemand();
     const { credential, value } = await createPasskey(authenticators ?? browserAuthenticators(), {
       rp: relyingParty,
       user: { id: Uint8Array.from(idToBytes(this.slot(PASSCODE))), ...user },

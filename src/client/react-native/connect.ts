@@ -3,8 +3,10 @@ import { fail } from '#protocol/base';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { connectMobile, type MobileConnectOptions, type MobileVault } from '../mobile/connect.ts';
 import type { MobilePlatform } from '../mobile/platform.ts';
+import { useTimer } from '../transport/abort.ts';
 import { type ExpoFileSystem, filesOf } from './expo-files.ts';
 import { argon2idOf, primitivesOf, type QuickCrypto } from './quick-crypto.ts';
+import { timerWith } from './timer.ts';
 
 /** The native modules of your app. */
 export interface Libraries {
@@ -76,6 +78,7 @@ export async function connect({ libraries, ...options }: ReactNativeOptions): Pr
       } as never) as Promise<Response>;
     },
   };
+  useTimer(timerWith(platform.argon2id));
   const vault = await connectMobile(platform, options);
   connecting = undefined;
   return vault;

@@ -14,12 +14,27 @@ export function abortable<T>(work: () => Promise<T>, signal: AbortSignal | undef
   });
 }
 
+/** Calls `wake` after that time. @returns what cancels it */
+export type Timer = (wake: () => void, ms: number) => () => void;
+
+export const systemTimer: Timer = (wake, ms) => {
+  const timer = setTimeout(wake, ms);
+  return () => clearTimeout(timer);
+};
+
+let startTimer = systemTimer;
+
+/** Replaces the timer of `sleep`, for the whole process. */
+export function useTimer(timer: Timer): void {
+  startTimer = timer;
+}
+
 /** @throws `aborted` */
 export function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
+  let cancel: (() => void) | undefined;
   const passed = () =>
     new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, ms);
+      cancel = startTimer(resolve, ms);
     });
-  return abortable(passed, signal).finally(() => clearTimeout(timer));
+  return abortable(passed, signal).finally(() => cancel?.());
 }

@@ -21,9 +21,10 @@ export function inTurn<T>(name: string, work: () => Promise<T>, signal?: AbortSi
   return result;
 }
 
-/** The tabs of a browser share their storage too. */
+/** The tabs and workers of a browser share their storage too. */
 async function inTurnOfTabs<T>(name: string, work: () => Promise<T>, signal?: AbortSignal): Promise<T> {
-  const locks = typeof document === 'undefined' ? undefined : globalThis.navigator?.locks;
+  const isBrowser = typeof document !== 'undefined' || 'WorkerGlobalScope' in globalThis;
+  const locks = isBrowser ? globalThis.navigator?.locks : undefined;
   if (locks === undefined) return work();
   try {
     return await locks.request(`holdfast ${name}`, signal ? { signal } : {}, work);

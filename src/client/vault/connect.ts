@@ -5,7 +5,7 @@ import {
   fail,
   HoldfastError,
   type Id,
-  Secret,
+  type Secret,
   systemClock,
   systemRandom,
   toHex,
@@ -13,7 +13,7 @@ import {
 import type { Argon2id, PendingOperations } from '#protocol/client';
 import { fleetById, fleetsBeside } from '#protocol/fleet';
 import type { VaultPrimitives } from '#protocol/native';
-import { checkPolicy, clientKeyJwk, PASSCODE, type PublicJwk, RECOVERY_CODE } from '#protocol/registration';
+import { checkPolicy, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
 import { checkedStores } from '../device-state/checked-stores.ts';
 import { asDeviceStores, type Stores } from '../device-state/old-stores.ts';
 import { memoryPendingStore } from '../device-state/pending-store.ts';
@@ -21,9 +21,7 @@ import { type DeviceStores, storesIn } from '../device-state/stores.ts';
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import type { LearnFleetOptions } from '../fleet-keys/learn.ts';
 import { loadFleetKeys, membersOf, type Profile, parseProfile } from '../fleet-keys/profile.ts';
-import { payloadOf } from '../login/access-token.ts';
-import type { ClientKey } from '../login/client-key.ts';
-import { accessTokenFor, nonceFor } from '../login/id-token.ts';
+import { AppLogin, type LoginRequest } from '../login/app-login.ts';
 import { findFleet, newestFirst } from '../low-level/find-fleet.ts';
 import { type ClientSessionOptions, DEFAULT_POLICY } from '../low-level/options.ts';
 import { PasskeyClient } from '../passkeys/passkey-client.ts';
@@ -34,20 +32,10 @@ import { changes } from './connection.ts';
 import { settle } from './interrupted.ts';
 import { Vault } from './vault.ts';
 
-/** What a login may need to bind its token to this device. */
-export interface LoginRequest {
-  /** The thumbprint of the client key (RFC 7638), for the claim `nonce` or `cnf.jkt`. */
-  readonly nonce: string;
-  /** The public client key. */
-  readonly clientKey: PublicJwk;
-  /** Set if an earlier access token no longer serves: that token. Do not return a cached token then. */
-  readonly refused?: string;
-}
-
 /** Options of `connect`. */
 export interface ConnectOptions
   extends Pick<ClientSessionOptions, 'fetch' | 'clock' | 'argon2id' | 'verify' | 'patienceMs' | 'onFork'>,
-    Pick<LearnFleetOptions, 'report' | 'callLimitMs'> {
+    Pick<LearnFleetOptions, 'report' | 'callLimitMs' | 'keptKeys'> {
   /** Which fleet to trust: JSON, as text or parsed. On Node also the path of its file. */
   readonly profile: Profile | string | object;
   /** Returns the token of your app's login, a JWT. It is called again whenever the access token has expired. */
@@ -85,7 +73,8 @@ interface Platform {
  * @param options the profile and the login; on React Native also `storage` and `argon2id`
  * @returns the vault; keep it while this person is logged in
  * @throws `configuration` for a wrong profile or an unfit platform; `untrusted-bundle`; `pass-refused`;
- *   `account-service-away`; `no-quorum`; `device-storage`, `device-storage-damaged`; what `login` throws
+ *   `account-service-away`; `no-quorum`; `device-storage`, `device-storage-damaged`; what `login` throws, unless
+ *   that is a failure of the network
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
@@ -120,8 +109,16 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
   const replaced = { ...native, ...replacements };
   const { entry, learned } = await loadFleetKeys({ ...replaced, profile, stores, fleet: wanted ?? 'active' });
   const clientKey = await stores.clientKey();
-  const logIn = loginOf(options, profile, clientKey);
-  const { tenant, allowSimulated = false, passkeyOrigins = [], subjectClaim = 'sub' } = profile;
+  const { tenant, allowSimulated = false, passkeyOrigins = [], subjectClaim = 'sub', exchange } = profile;
+  const { login, fetch: send = (url, init) => fetch(url, init) } = options;
+  const logins = new AppLogin({
+    login,
+    clientKey,
+    fetch: send,
+    exchange,
+    subjectClaim,
+    accounts: stores.accounts,
+  });
   const session = {
     ...replaced,
     ...(learned === undefined ? { entry, allowSimulated } : { learned }),
@@ -130,8 +127,8 @@ async function open(platform: Platform, options: ConnectOptions): Promise<Vault>
     subjectClaim,
     passkeyOrigins,
     clientKey,
-    accessToken: await logIn(),
-    renewAccessToken: logIn,
+    accessToken: await logins.first(),
+    renewAccessToken: (refused: Secret<string>) => logins.renew(refused),
   };
   // The checks of a bundle have judged the tokens already.
   const tolerance = { allowSimulated: allowSimulated || learned !== undefined };
@@ -205,16 +202,4 @@ function checkedPolicy(given: VaultPolicy): VaultPolicy {
   if (![4, 5, 6].includes(policy.pinDigits ?? 6)) fail('configuration', 'policy: pinDigits: expected 4 to 6');
   asConfiguration(() => checkPolicy('passcode', { ...DEFAULT_POLICY, ...policy }));
   return policy;
-}
-
-function loginOf(options: ConnectOptions, { exchange }: Profile, clientKey: ClientKey) {
-  const { login, fetch: send = (url, init) => fetch(url, init) } = options;
-  const request = { nonce: nonceFor(clientKey.publicKey), clientKey: clientKeyJwk(clientKey.publicKey) };
-  return async (refused?: Secret<string>): Promise<Secret<string>> => {
-    const token = await login({ ...request, ...(refused && { refused: refused.reveal() }) });
-    const isAccessToken = payloadOf(token)['cnf'] !== undefined;
-    return new Secret(
-      await accessTokenFor(token, { clientKey, fetch: send, exchange: isAccessToken ? undefined : exchange }),
-    );
-  };
 }

@@ -1,5 +1,5 @@
 /** Runs the calls of a `Vault`: one at a time, and in the fleet that has the account by then. */
-import type { Id } from '#protocol/base';
+import { type Id, loadScript } from '#protocol/base';
 import { PASSCODE } from '#protocol/registration';
 import { isFleetFailure } from '../transport/fleet-failure.ts';
 import type { Account } from './account/account.ts';
@@ -18,7 +18,7 @@ export interface Device {
 }
 
 /** A page that only recovers never loads the other calls. */
-export const changes = () => import('./changes.ts');
+export const changes = () => loadScript(() => import('./changes.ts'));
 
 type Work<T> = (account: Account) => Promise<T>;
 

@@ -135,15 +135,21 @@ export async function change(
     await saveNote(account, method, {}).catch(() => undefined);
     return done;
   } catch (error) {
-    const { deposit: saved } = await pendingStore.load(slot);
+    // Without its storage, the device cannot tell how far the change has come.
+    const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error));
     const isOpen = saved !== undefined && !saved.told;
     const owners = [...(earlier?.owners ?? []), ...(owner && isOpen ? [owner] : [])].slice(-OWNERS_MAX);
     const note = isOpen || earlier ? { ...setAside, begun: { ...begun, owners } } : {};
     await saveNote(account, method, note).catch(() => undefined);
-    if (!(error instanceof HoldfastError) || !isOpen || saved.votes === undefined) throw error;
-    const message = `${error.message}. The change may be in force: call again, or ask for the status`;
-    return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+    if (!isOpen || saved.votes === undefined) throw error;
+    return failInDoubt(error);
   }
+}
+
+function failInDoubt(error: unknown): never {
+  if (!(error instanceof HoldfastError)) throw error;
+  const message = `${error.message}. The change may be in force: call again, or ask for the status`;
+  return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
 }
 
 /** Settles what was cut short in a slot, and then changes it under a note. */

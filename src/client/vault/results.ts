@@ -118,3 +118,9 @@ export interface RemoveContactOptions extends ContactRules, CallOptions {
   /** Called if no contact has this name. That is no error, because a repeated call finds none. */
   readonly onUnknown?: () => void;
 }
+
+/** Options of `Vault.checkKey`. */
+export interface CheckKeyOptions extends CallOptions {
+  /** Called if the key is current, at no further request. With 0 the passcode opens nothing any more. */
+  readonly onGuessesLeft?: (guessesLeft: number) => void;
+}

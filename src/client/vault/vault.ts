@@ -19,6 +19,7 @@ import type { Moved } from './move/move.ts';
 import { RecoveryCalls } from './recovery-calls.ts';
 import type {
   CallOptions,
+  CheckKeyOptions,
   CodeOptions,
   ContactOptions,
   FinishStartOverOptions,
@@ -160,15 +161,19 @@ export class Vault extends RecoveryCalls {
   /**
    * Asks whether a key is still the account's. Ask before each backup. It uses no guess.
    * @param key the key that this device has
+   * @param options whom to tell how many guesses are left
    * @returns `current`; `replaced` if the passcode opens another key, so recover that one; or `nothing`
    * @throws `record-lost`
    * @example
    * const mayBackUp = (await vault.checkKey(key)) === 'current';
    */
-  checkKey(key: Key, options: CallOptions = {}): Promise<KeyState> {
-    return this.#connection.inTurnHere(options, async (account) =>
-      (await changes()).checkKey(account, secretOf(key)),
+  async checkKey(key: Key, options: CheckKeyOptions = {}): Promise<KeyState> {
+    const state = await this.#connection.inTurnHere(options, async (account) =>
+      (await changes()).checkKey(account, secretOf(key), options),
     );
+    if (state !== 'replaced' && this.learned?.isOutdated)
+      fail('unreachable', 'the fleets have changed since this device kept their keys: connect again');
+    return state;
   }
 
   /**

@@ -1,11 +1,16 @@
-/** Helpers around `fetch`: reads a response up to a limit, and explains a failure. */
+/** Helpers for what comes over the network: reads a response up to a limit, and explains a failure. */
 import { utf8 } from './bytes.ts';
+import { fail } from './errors.ts';
 
 /**
  * Reads the body of a response from an untrusted server, up to a limit, so that it cannot fill the memory.
  * @throws Error if the body has more than `bytesMax` bytes
  */
-export async function readAtMost(response: Pick<Response, 'body'>, bytesMax: number): Promise<Uint8Array> {
+export async function readAtMost(
+  response: Pick<Response, 'body'>,
+  bytesMax: number,
+  onChunk?: () => void,
+): Promise<Uint8Array> {
   const tooLong = () => new Error(`its answer has more than ${bytesMax} bytes`);
   if (response.body === undefined) {
     // React Native's `fetch` has no streams, and has read the whole answer by now. Clients read only text.
@@ -25,6 +30,7 @@ export async function readAtMost(response: Pick<Response, 'body'>, bytesMax: num
       throw tooLong();
     }
     chunks.push(step.value);
+    onChunk?.();
   }
   const whole = new Uint8Array(length);
   let at = 0;
@@ -45,4 +51,14 @@ export function whyFetchFailed(error: unknown): string {
     return `its TLS ${cause.message}, or the clock of this device is wrong`;
   // If a name has several addresses, the error of all of them has a code and no message.
   return `${message}: ${cause.message || code}`;
+}
+
+/**
+ * Loads code on demand, which in a browser takes the network.
+ * @throws `unreachable`
+ */
+export function loadScript<T>(load: () => Promise<T>): Promise<T> {
+  return load().catch((cause: unknown) =>
+    fail('unreachable', `a script of the SDK did not load: ${cause}`, {}, cause),
+  );
 }

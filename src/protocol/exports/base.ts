@@ -22,7 +22,7 @@ export {
   utf8,
 } from '../base/bytes.ts';
 export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
-export { readAtMost, whyFetchFailed } from '../base/fetch.ts';
+export { loadScript, readAtMost, whyFetchFailed } from '../base/fetch.ts';
 export { LruCache } from '../base/lru-cache.ts';
 export { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 export {

@@ -157,13 +157,15 @@ it.each(['packs/', 'manifests/'])(
   'a backup stops if another call hears of a rotation while it puts %s',
   async (prefix) => {
     const site = new Site();
+    const state = memoryTexts();
     const put: HistoryStorage['put'] = async (name, ...rest) => {
       await site.storage.put(name, ...rest);
       if (!name.startsWith(prefix)) return;
       site.keys.unshift(NEW_KEY);
-      await expect(phone.prune({ keep: 1 })).rejects.toMatchObject(SUPERSEDED);
+      // A prune of the same history would share the backup's answer.
+      await expect(site.device({ key: KEY, state }).prune({ keep: 1 })).rejects.toMatchObject(SUPERSEDED);
     };
-    const phone = site.device({ storage: { ...site.storage, put } });
+    const phone = site.device({ state, storage: { ...site.storage, put } });
     await expect(phone.backup([photo(1)])).rejects.toMatchObject(SUPERSEDED);
     expect(site.names('snapshots/')).toEqual([]);
   },

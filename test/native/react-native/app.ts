@@ -41,6 +41,7 @@ export async function openApp(
     const key = generateKey();
     seen.statusAtFirst = (await vault.status()).kind;
     seen.weakPasscode = await codeOf(vault.store('123456', key));
+    seen.refusalReason = await vault.store('240685', key).catch((error) => error.evidence.reason);
     await vault.store(passcode, key);
     const wrong = await vault.recover('11111111');
     seen.guessesAfterWrong = wrong.kind === 'wrong' && wrong.guessesLeft;
@@ -102,13 +103,14 @@ export async function openApp(
 
   async function backup() {
     const { key, history } = await openHistory();
-    let done = 0;
-    const onProgress = (progress: { done: number }) => {
+    let [done, leftBytes] = [0, -1];
+    const onProgress = (progress: { done: number; bytes: number; totalBytes: number }) => {
       done = progress.done;
+      leftBytes = progress.totalBytes - progress.bytes;
     };
     const { uploadedBytes } = await history.backup(items, { onProgress });
     await history.prune({ keep: 7 });
-    return { key, uploadedBytes, done };
+    return { key, uploadedBytes, done, leftBytes };
   }
 
   async function restore() {

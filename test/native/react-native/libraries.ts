@@ -1,6 +1,7 @@
 /** The doubles of the native modules, on Node's cryptography and files. */
-import { argon2Sync, randomFillSync } from 'node:crypto';
+import { argon2, randomFillSync } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { fetchWith, fileStorage } from '../../../src/client/node/index.ts';
 import type { Libraries } from '../../../src/client/react-native/index.ts';
 import { files, primitives } from '../../client/embedded/native.ts';
@@ -18,7 +19,7 @@ export function librariesWith(folder: string, fetch: Libraries['fetch']): Librar
     crypto: quickCrypto({
       ...(primitives as unknown as Algorithms),
       random: randomFillSync,
-      argon2id: async (input) => argon2Sync('argon2id', input),
+      argon2id: (input) => promisify(argon2)('argon2id', input),
     }),
     files: expoFileSystem(files, 59),
     storage: fileStorage(`${folder}/key-value`),

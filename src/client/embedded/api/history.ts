@@ -56,6 +56,7 @@ const progress = record('HistoryProgress', 'How far a call has come.', {
   bytes: integer,
   uploadedBytes: integer,
   downloadedBytes: integer,
+  totalBytes: [optional(integer), 'What `bytes` will reach. A backup lowers it as it finds files unchanged.'],
 });
 const onProgress = [optional(callback(progress, nothing)), 'Called up to ten times a second.'] as const;
 

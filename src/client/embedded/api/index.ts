@@ -7,6 +7,7 @@ import { nextReminder } from '../../passcode/reminders.ts';
 import type { Vault } from '../../vault/vault.ts';
 import { accountMethods } from './account.ts';
 import {
+  added,
   boolean,
   callback,
   integer,
@@ -53,6 +54,10 @@ const connect = method({
     onUnreached: [
       optional(callback(fleetError, nothing)),
       'A call goes on without this fleet. Warn the person.',
+    ],
+    keptKeys: [
+      added(boolean),
+      "For a nightly backup: fetches no fleet keys while the device's own are fresh.",
     ],
     login: [
       callback(loginRequest, string),

@@ -7,7 +7,7 @@ import { isCheckDue } from '../check-progress.ts';
 import type { Activity } from '../device-state.ts';
 import { isObjectId } from '../format/epoch.ts';
 import type { Manifest } from '../format/manifest.ts';
-import { isLockedOut, requireCurrentKey } from '../key-check.ts';
+import { checkKeyForBackup } from '../key-check.ts';
 import { MarkedRules } from '../lineage/marked-rules.ts';
 import { parseMarks } from '../lineage/marks.ts';
 import type { LineageRules } from '../lineage/rules.ts';
@@ -62,8 +62,7 @@ async function run(
   { skipUnreadable = false, repack = false }: BackupOptions,
 ): Promise<BackedUp> {
   await checkPrimitives(session.setup.primitives);
-  const keyChecked = await requireCurrentKey(session);
-  const lockedOut = keyChecked && (await isLockedOut(session));
+  const { keyChecked, lockedOut } = await checkKeyForBackup(session);
   let items = await abortable(() => collect(given, session.setup.format), session.signal);
   session.advance('total', items.size);
   await session.setup.activity.update(() => ({ abandoned: [] }));

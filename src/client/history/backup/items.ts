@@ -1,7 +1,7 @@
 /** Checks and reads the items that an app gives. */
 import { fail, HoldfastError, isBytes } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
-import { isRetryable } from '../../transport/retryable.ts';
+import { isRemoteFault } from '../../transport/retryable.ts';
 import { checkLabel, checkLabels, foldersOf, type Manifest, withinLimit } from '../format/manifest.ts';
 import { splitInto } from '../source.ts';
 import type { Item } from '../types.ts';
@@ -81,6 +81,18 @@ export function* inOrderOf(base: Manifest | undefined, items: ReadonlyMap<string
   for (const item of items.values()) if (!base?.items.has(item.name)) yield item;
 }
 
+/** For the progress. An item whose size is unknown counts as empty, and its reading reports any fault. */
+export async function sizesOf(items: Iterable<Item>): Promise<Map<string, number>> {
+  const sizes = new Map<string, number>();
+  for (const item of items) {
+    const given = isBytes(item.data) ? item.data.length : item.size;
+    const measure = async () => (typeof given === 'function' ? given.call(item) : given);
+    const size = await measure().catch(() => undefined);
+    if (Number.isSafeInteger(size)) sizes.set(item.name, Math.max(0, size as number));
+  }
+  return sizes;
+}
+
 /** Tells the failure of one item from those of the whole backup. */
 export class Unreadable extends Error {
   readonly reason: unknown;
@@ -121,6 +133,6 @@ export async function* contentOf(
     yield* splitInto(buffer, source, signal);
   } catch (error) {
     const isMistake = error instanceof HoldfastError && error.code === 'malformed';
-    throw isMistake || signal?.aborted || isRetryable(error) ? error : new Unreadable(error);
+    throw isMistake || signal?.aborted || isRemoteFault(error) ? error : new Unreadable(error);
   }
 }

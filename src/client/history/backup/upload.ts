@@ -6,7 +6,7 @@ import { partsOf, type Root } from '../format/parts.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
 import type { Checkpoints } from './checkpoints.ts';
-import { inOrderOf, isPending } from './items.ts';
+import { inOrderOf, isPending, sizesOf } from './items.ts';
 import { ManifestBuilder } from './manifest-builder.ts';
 import { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
@@ -45,11 +45,16 @@ export class Upload {
     const { manifest, skipped } = this.#builder;
     const hasParts = session.setup.format === 2;
     const inOrder = () => inOrderOf(hasParts ? this.#reusable.base : undefined, items);
+    const sizes = session.reportsProgress ? await sizesOf(items.values()) : new Map<string, number>();
+    let leftBytes = [...sizes.values()].reduce((sum, size) => sum + size, 0);
+    session.expectBytes(leftBytes);
     try {
       if (this.#reusable.hasUnusable) await this.#builder.compact(inOrder());
       for (const item of inOrder()) {
         const read = await this.#builder.add(item, skipsUnreadable || isPending(item));
         if (read !== undefined && !this.#uploader.isRefused) await checkpoints.add(manifest, read);
+        leftBytes -= sizes.get(item.name) ?? 0;
+        session.expectBytes(leftBytes);
         // A second try counts no item twice.
         session.advance('done', session.progress.done < items.size ? 1 : 0);
       }

@@ -27,5 +27,5 @@ export function itemOfFile(files: FileSystem, name: string, path: string): Item 
     // A pipe has no state.
     return kind === 'file' ? toBase64url(files.sha256(stamp).subarray(0, 9)).slice(0, 11) : '';
   }
-  return { name, data, fingerprint };
+  return { name, data, fingerprint, size: () => files.stat(path).bytes };
 }

@@ -2,7 +2,7 @@
 import { fail } from '#protocol/base';
 import { type Catalogue, chooseEntry, readCatalogue, readCurrentCatalogue } from '../catalogue.ts';
 import { isObjectId, keyIdOf } from '../format/epoch.ts';
-import { requireConfirmedKey, requireCurrentKey } from '../key-check.ts';
+import { checkKeyForPrune, requireConfirmedKey } from '../key-check.ts';
 import type { Folder, Listing, Session } from '../session.ts';
 import { FOLDERS } from '../storage/storage.ts';
 import type { Pruned, PruneOptions, Usage } from '../types.ts';
@@ -17,7 +17,7 @@ export async function prune(session: Session, options: Partial<PruneOptions> = {
   if (!isCount(keepDays)) fail('malformed', '"keepDays" must be a whole number, or Infinity');
   if (keepRivals !== undefined && !isCount(keepRivals))
     fail('malformed', '"keepRivals" must be a whole number, or Infinity');
-  await requireCurrentKey(session);
+  await checkKeyForPrune(session);
   const catalogue = await readCurrentCatalogue(session);
   const collector = new Collector(session, catalogue);
   return collector.run(

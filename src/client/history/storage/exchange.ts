@@ -1,7 +1,8 @@
 /** One HTTP request of a storage, and what its failure means. */
-import { type Code, fail, HoldfastError, readAtMost, whyFetchFailed } from '#protocol/base';
+import { type Code, fail, HoldfastError, isBytes, readAtMost, whyFetchFailed } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
 import type { CallOptions } from '../../vault/results.ts';
+import { SilenceWatch, Traffic } from './silence.ts';
 import { element } from './xml.ts';
 
 /** How a storage sends its requests. */
@@ -10,6 +11,8 @@ export interface TransportOptions {
   readonly fetch?: (url: string, init: RequestInit) => Promise<Response>;
   /** How long one request may take: five minutes by default. */
   readonly timeoutMs?: number;
+  /** How long a request may be silent: 20 seconds by default. Pass `Infinity` if your `fetch` returns only whole downloads. */
+  readonly idleMs?: number;
 }
 
 export interface Answer {
@@ -25,6 +28,8 @@ export interface Sending extends CallOptions {
   readonly bytesMax?: number;
   /** Statuses that are no failure, apart from those of success. */
   readonly expected?: readonly number[];
+  readonly traffic?: Traffic;
+  readonly isRetry?: boolean;
 }
 
 const DOCUMENT_BYTES_MAX = 8 << 20;
@@ -63,13 +68,18 @@ export async function exchange(options: TransportOptions, url: string, sending: 
 export const startOf = (body: Uint8Array): string => String.fromCharCode(...body.subarray(0, 512));
 
 async function transfer(
-  { fetch = globalThis.fetch, timeoutMs = 300_000 }: TransportOptions,
+  { fetch = globalThis.fetch, timeoutMs = 300_000, idleMs = 20_000 }: TransportOptions,
   url: string,
-  { signal, init, bytesMax = 0 }: Sending,
+  { signal, init, bytesMax = 0, traffic = new Traffic(), isRetry = false }: Sending,
 ): Promise<Answer> {
   const controller = new AbortController();
   const abort = (): void => controller.abort();
   const timer = setTimeout(abort, timeoutMs);
+  const uploadBytes = isBytes(init.body) ? init.body.length : 0;
+  const watch = new SilenceWatch({ traffic, idleMs, uploadBytes, isRetry }, abort);
+  const noteArrival = (): void => {
+    if (!controller.signal.aborted) watch.noteArrival();
+  };
   signal?.addEventListener('abort', abort);
   // React Native imitates this option with a query parameter, which would break the signature.
   const hasCache = typeof Request !== 'undefined' && 'cache' in Request.prototype;
@@ -77,15 +87,18 @@ async function transfer(
   try {
     return await abortable(async () => {
       const response = await fetch(url, request);
+      traffic.showsProgress = response.body !== undefined;
+      noteArrival();
       const body =
         response.body === undefined
           ? new Uint8Array(await response.arrayBuffer())
-          : await readAtMost(response, Math.max(bytesMax, DOCUMENT_BYTES_MAX));
+          : await readAtMost(response, Math.max(bytesMax, DOCUMENT_BYTES_MAX), noteArrival);
       // An app's own `fetch` may give no headers.
       return { status: response.status, body, header: (name) => response.headers?.get(name) ?? '' };
     }, controller.signal);
   } finally {
     clearTimeout(timer);
+    watch.stop();
     signal?.removeEventListener('abort', abort);
   }
 }

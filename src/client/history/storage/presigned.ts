@@ -2,6 +2,7 @@
 import { fail, fromUtf8, HoldfastError } from '#protocol/base';
 import { RETRY_DELAYS_MS, withRetries } from '../retry.ts';
 import { type Answer, exchange, startOf, type TransportOptions } from './exchange.ts';
+import { Traffic } from './silence.ts';
 import type { ByteRange, HistoryStorage, PutOptions, StoredObject } from './storage.ts';
 import { element } from './xml.ts';
 
@@ -26,11 +27,12 @@ const EXPECTED = { get: [404, 416], list: [], put: [], delete: [404] };
 const PAGES_MAX = 10_000;
 
 export function presignedStorage(sign: Signer, transport: TransportOptions): Required<HistoryStorage> {
+  const traffic = new Traffic();
   let keepsDeleted = false;
 
   function send(request: StorageRequest, call: Call): Promise<Answer> {
     const { operation, name } = request;
-    const { signal, body, range } = call;
+    const { signal, body, range, retryDelaysMs = RETRY_DELAYS_MS } = call;
     const failure = `the storage did not ${operation} ${name}`;
     const once = async (isRetry: boolean): Promise<Answer> => {
       const { url, headers } = await sign(request, { ...call, isRetry }).catch((error) => {
@@ -52,11 +54,13 @@ export function presignedStorage(sign: Signer, transport: TransportOptions): Req
         failure,
         bytesMax,
         expected: EXPECTED[operation],
+        traffic,
+        isRetry,
       });
       const flaw = flawOf(request, answer);
       return flaw === undefined ? answer : fail('unreachable', `${failure}: ${flaw}`, { mayArrive: true });
     };
-    return withRetries(once, RETRY_DELAYS_MS, signal, ({ evidence }) => !(body && evidence['mayArrive']));
+    return withRetries(once, retryDelaysMs, signal, ({ evidence }) => !(body && evidence['mayArrive']));
   }
 
   return {

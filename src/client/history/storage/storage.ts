@@ -14,8 +14,14 @@ export interface ByteRange {
   readonly length: number;
 }
 
+/** Options of every call of a storage. */
+export interface StorageCallOptions extends CallOptions {
+  /** The pauses that the history makes before its retries, for a storage that repeats requests by itself. */
+  readonly retryDelaysMs?: readonly number[];
+}
+
 /** Options of `HistoryStorage.put`. */
-export interface PutOptions extends CallOptions {
+export interface PutOptions extends StorageCallOptions {
   /** This backup drops more than it adds, so a quota should admit the object if it can. */
   readonly freesSpace?: boolean;
 }
@@ -31,11 +37,15 @@ export interface HistoryStorage {
    */
   readonly put: (name: string, bytes: Uint8Array, options: PutOptions) => Promise<void>;
   /** Returns as much of the range as the object has, or undefined if there is no such object. */
-  readonly get: (name: string, range: ByteRange, options: CallOptions) => Promise<Uint8Array | undefined>;
+  readonly get: (
+    name: string,
+    range: ByteRange,
+    options: StorageCallOptions,
+  ) => Promise<Uint8Array | undefined>;
   /** Lists, in any order, every object under a prefix that exists throughout the call, and none deleted before. */
-  readonly list: (prefix: string, options: CallOptions) => Promise<readonly StoredObject[]>;
+  readonly list: (prefix: string, options: StorageCallOptions) => Promise<readonly StoredObject[]>;
   /** Deletes an object. It is no error if there is none. */
-  readonly delete: (name: string, options: CallOptions) => Promise<void>;
+  readonly delete: (name: string, options: StorageCallOptions) => Promise<void>;
   /** Promises that `put` and `get` keep no reference to the bytes. The history then reuses or frees their memory. */
   readonly copies?: boolean;
   /** Says after a delete whether deleted objects still take space, as in a versioned bucket. */

@@ -1,24 +1,32 @@
 /** Tells which keys an account has. `Vault` and `AccountManager` document these calls. */
 
 import { equalBytes, unlessLost } from '#protocol/base';
+import { guessesLeft } from '#protocol/client';
 import { isFromRotation, KEY_HISTORY, PASSCODE, type Registration } from '#protocol/registration';
-import type { KeyState, RotationState } from '../results.ts';
+import type { CheckKeyOptions, KeyState, RotationState } from '../results.ts';
 import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
 import { readMethods } from './overview.ts';
 import { isMadeWith, isOccupied, readRecord, readSlots, type Slot } from './slots.ts';
 
-export const checkKey = (account: Account, key: BackupKey): Promise<KeyState> =>
-  stateOf(account, (passcode) => isMadeWith(passcode, key));
+export const checkKey = (account: Account, key: BackupKey, options?: CheckKeyOptions): Promise<KeyState> =>
+  stateOf(account, (passcode) => isMadeWith(passcode, key), options);
 
 export const checkOwner = (account: Account, ownerKey: Uint8Array): Promise<KeyState> =>
   stateOf(account, ({ core }) => equalBytes(core.ownerKey, ownerKey));
 
 /** The passcode in an active fleet decides: what a retiring one still has is older. */
-async function stateOf(account: Account, isOwn: (passcode: Registration) => boolean): Promise<KeyState> {
+async function stateOf(
+  account: Account,
+  isOwn: (passcode: Registration) => boolean,
+  { onGuessesLeft }: CheckKeyOptions = {},
+): Promise<KeyState> {
   for (const at of inAllFleets(await account.home())) {
-    const { registration } = await readRecord(at, PASSCODE);
-    if (registration !== undefined) return isOwn(registration) ? 'current' : 'replaced';
+    const { registration, reports, isLocked } = await readRecord(at, PASSCODE);
+    if (registration === undefined) continue;
+    if (!isOwn(registration)) return 'replaced';
+    onGuessesLeft?.(isLocked ? 0 : guessesLeft(at.fleet, registration, reports, 0));
+    return 'current';
   }
   return 'nothing';
 }

@@ -28,6 +28,8 @@ export interface Slot {
   readonly generation: number;
   /** The nodes count a registration whose record they have lost. */
   readonly isLost: boolean;
+  /** The nodes have settled a lock. */
+  readonly isLocked?: boolean;
   /** It has a tombstone that is neither from a move nor only closes votes. */
   readonly isRemoved: boolean;
   /** Empty if the record is lost, or the nodes run a release without this slot. */
@@ -48,7 +50,8 @@ export async function readSlot(
   if (status && (status.reports.length === 0 || isAtMost(at, status, 'generation', generation))) {
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
-    return { at, method, registration, generation, isLost: false, isRemoved, reports: status.reports };
+    const { reports, locked: isLocked } = status;
+    return { at, method, registration, generation, isLost: false, isLocked, isRemoved, reports };
   }
   if (status === undefined || status.lost)
     return { at, method, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };

@@ -1,11 +1,16 @@
 import Foundation
 import Holdfast
 
+#if os(Linux)
+  import FoundationNetworking
+#endif
+
 private struct LeftTheScreen: Error {}
 
 @MainActor private final class Screen {
   var code = ""
   var done = 0
+  var leftBytes = -1
 }
 
 @MainActor extension Device {
@@ -15,6 +20,14 @@ private struct LeftTheScreen: Error {}
     var seen = Report()
     seen["statusAtFirst"] = try await "\(vault.status().passcode)"
     seen["weakPasscode"] = await codeOf { try await vault.store(passcode: "123456", key: key) }
+    let weak = await errorOf { try await vault.store(passcode: "240685", key: key) } as? HoldfastError
+    if case .string(let reason) = weak?.evidence["reason"] { seen["refusalReason"] = reason }
+    let offline = await errorOf {
+      _ = try await Holdfast.connect(profile: profile, folder: URL(fileURLWithPath: folder)) { _ in
+        throw URLError(.timedOut)
+      }
+    }
+    seen["offlineLogin"] = (offline as? HoldfastError)?.isRetryable
     try await vault.store(passcode: passcode, key: key)
     if case .wrong(let guessesLeft, _, _, _) = try await vault.recover(passcode: "11111111") {
       seen["guessesAfterWrong"] = guessesLeft
@@ -35,9 +48,12 @@ private struct LeftTheScreen: Error {}
   func backup() async throws -> Report {
     let (key, history) = try await openHistory()
     let screen = Screen()
-    let result = try await history.backup(items: items) { @MainActor in screen.done = $0.done }
+    let result = try await history.backup(items: items) { @MainActor in
+      screen.done = $0.done
+      screen.leftBytes = ($0.totalBytes ?? -1) - $0.bytes
+    }
     _ = try await history.prune(keep: 7)
-    return ["key": key.hex, "uploadedBytes": result.uploadedBytes, "done": screen.done]
+    return ["key": key.hex, "uploadedBytes": result.uploadedBytes, "done": screen.done, "leftBytes": screen.leftBytes]
   }
 
   /// The media are absent during a restore, and then vanish for one backup.

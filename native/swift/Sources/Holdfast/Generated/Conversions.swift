@@ -139,6 +139,7 @@ extension HistoryProgress: FromJSON {
     bytes = try json["bytes"].decoded()
     uploadedBytes = try json["uploadedBytes"].decoded()
     downloadedBytes = try json["downloadedBytes"].decoded()
+    totalBytes = try json["totalBytes"].decoded()
   }
 }
 

@@ -9,6 +9,7 @@ import Foundation
 ///   - fleet: The id of a fleet, or `active`. By default the one that has the account.
 ///   - patienceMs: How long a call waits for the nodes. By default 45 seconds.
 ///   - resetStorage: Replaces damaged state. An unfinished guess may then count twice.
+///   - keptKeys: For a nightly backup: fetches no fleet keys while the device's own are fresh.
 ///   - http: For a proxy, pinned certificates or a private authority.
 ///   - onUnreached: A call goes on without this fleet. Warn the person.
 ///   - login: Gives the token of your app's login. It must not call this vault.
@@ -19,6 +20,7 @@ public func connect(
   policy: VaultPolicy? = nil,
   patienceMs: Int? = nil,
   resetStorage: Bool? = nil,
+  keptKeys: Bool? = nil,
   http: HTTPOptions? = nil,
   onUnreached: (@Sendable (FleetError) async throws -> Void)? = nil,
   login: @escaping @Sendable (LoginRequest) async throws -> String
@@ -31,6 +33,7 @@ public func connect(
     "policy": policy,
     "patienceMs": patienceMs,
     "resetStorage": resetStorage,
+    "keptKeys": keptKeys,
   ]
   if let onUnreached {
     call.callbacks["onUnreached"] = { value in

@@ -279,13 +279,16 @@ public struct HistoryProgress: Sendable, Equatable {
   public var bytes: Int
   public var uploadedBytes: Int
   public var downloadedBytes: Int
+  /// What `bytes` will reach. A backup lowers it as it finds files unchanged.
+  public var totalBytes: Int?
 
-  public init(done: Int, total: Int, bytes: Int, uploadedBytes: Int, downloadedBytes: Int) {
+  public init(done: Int, total: Int, bytes: Int, uploadedBytes: Int, downloadedBytes: Int, totalBytes: Int? = nil) {
     self.done = done
     self.total = total
     self.bytes = bytes
     self.uploadedBytes = uploadedBytes
     self.downloadedBytes = downloadedBytes
+    self.totalBytes = totalBytes
   }
 }
 

@@ -6,15 +6,16 @@ import Foundation
 
 /// The connections of one vault.
 final class HTTPClient: Sendable {
-  /// The script has its own timeouts, which are shorter.
-  private static let timeoutSeconds: TimeInterval = 3600
+  /// How long no byte may move. The script sees only whole answers, so the host finds a silent connection.
+  private let idleSeconds: TimeInterval
 
   private let session: URLSession
   private let transfers: Transfers
 
-  init(options: HTTPOptions) {
+  init(options: HTTPOptions, idleSeconds: TimeInterval = 25) {
+    self.idleSeconds = idleSeconds
     let configuration = URLSessionConfiguration.ephemeral
-    configuration.timeoutIntervalForRequest = Self.timeoutSeconds
+    configuration.timeoutIntervalForRequest = idleSeconds
     options.configure(configuration)
     configuration.urlCache = nil
     configuration.urlCredentialStorage = nil
@@ -32,7 +33,7 @@ final class HTTPClient: Sendable {
   func fetch(_ input: JSON, body: Data?) async throws -> Message {
     try Task.checkCancellation()
     let bytesMax = try Int(json: input["bytesMax"])
-    let task = try session.dataTask(with: Self.request(input, body: body))
+    let task = try session.dataTask(with: request(input, body: body))
     defer { withExtendedLifetime(self) {} }
     let outcome = transfers.start(task, bytesMax: bytesMax)
     return try await withTaskCancellationHandler {
@@ -43,12 +44,12 @@ final class HTTPClient: Sendable {
     }
   }
 
-  private static func request(_ input: JSON, body: Data?) throws -> URLRequest {
+  private func request(_ input: JSON, body: Data?) throws -> URLRequest {
     // URLSession would also read a local file for a server that names one.
     guard let url = try URL(string: String(json: input["url"])), url.host != nil,
       ["http", "https"].contains(url.scheme?.lowercased())
     else { throw HostError("the address is not an HTTP or HTTPS URL") }
-    var request = URLRequest(url: url, timeoutInterval: timeoutSeconds)
+    var request = URLRequest(url: url, timeoutInterval: idleSeconds)
     request.httpMethod = try String(json: input["method"])
     for (name, value) in try [String: String](json: input["headers"]) {
       guard !(name + value).contains(where: \.isNewline) else { throw HostError("a header has a line break") }

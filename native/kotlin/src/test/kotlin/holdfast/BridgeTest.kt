@@ -134,7 +134,7 @@ class BridgeTest {
                 failingAfterCallback.call("run", "f" to Callback.of { throw thrown }, "code" to code) {}
             }
             assertEquals(expected, error.code)
-            assertEquals("IOException", error.message)
+            assertEquals("NetworkError", error.message)
             assertEquals(mapOf("a" to 1L, "b" to "2", "c" to true), error.evidence)
             assertSame(thrown, error.cause)
             assertTrue(error.isRetryable)

@@ -11,6 +11,7 @@ import mockwebserver3.SocketEffect
 import okhttp3.Headers.Companion.headersOf
 import okhttp3.OkHttpClient
 import java.io.IOException
+import java.net.SocketTimeoutException
 import kotlin.test.AfterTest
 import kotlin.test.Test
 import kotlin.test.assertEquals
@@ -56,6 +57,18 @@ class HttpTest {
         assertEquals(503, fetch("PUT").status)
         assertFailsWith<IOException> { fetch("PUT", ByteArray(9)) }
         assertEquals(3, server.requestCount)
+    }
+
+    @Test
+    fun `gives up a silent connection, and takes a new one`() = suspending {
+        val impatient = Http(null, idleMs = 2_000)
+        val headers = emptyMap<String, String>()
+        val request = jsonOf("method" to "GET", "url" to "${server.url("/")}", "headers" to headers, "bytesMax" to 4)
+        server.enqueue(MockResponse.Builder().onResponseStart(SocketEffect.Stall).build())
+        server.enqueue(MockResponse())
+        assertFailsWith<SocketTimeoutException> { impatient.fetch(request, null) }
+        assertEquals(200, impatient.fetch(request, null).status)
+        assertEquals(listOf(0, 1), List(2) { server.takeRequest().connectionIndex })
     }
 
     @Test

@@ -140,6 +140,7 @@ internal fun JsonElement.asHistoryProgress() = HistoryProgress(
     bytes = this["bytes"].asLong(),
     uploadedBytes = this["uploadedBytes"].asLong(),
     downloadedBytes = this["downloadedBytes"].asLong(),
+    totalBytes = this["totalBytes"].orNull()?.asLong(),
 )
 
 internal fun JsonElement.asInterrupted() = Interrupted.entries.first { it.value == asString() }

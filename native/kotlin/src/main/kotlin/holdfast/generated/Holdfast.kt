@@ -18,6 +18,7 @@ public object Holdfast {
      * @param patienceMs How long a call waits for the nodes. By default 45 seconds.
      * @param resetStorage Replaces damaged state. An unfinished guess may then count twice.
      * @param onUnreached A call goes on without this fleet. Warn the person.
+     * @param keptKeys For a nightly backup: fetches no fleet keys while the device's own are fresh.
      * @param login Gives the token of your app's login. It must not call this vault.
      * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
      */
@@ -30,6 +31,7 @@ public object Holdfast {
         resetStorage: Boolean? = null,
         onUnreached: (suspend (FleetError) -> Unit)? = null,
         httpClient: OkHttpClient? = null,
+        keptKeys: Boolean? = null,
         login: suspend (LoginRequest) -> String,
     ): Vault {
         return remote.create(
@@ -41,6 +43,7 @@ public object Holdfast {
             "patienceMs" to patienceMs,
             "resetStorage" to resetStorage,
             "onUnreached" to onUnreached?.let { _ -> Callback.of(onUnreached) { it.asFleetError() } },
+            "keptKeys" to keptKeys,
             "login" to Callback.of(login) { it.asLoginRequest() },
             httpClient = httpClient,
         ) { created, json ->
@@ -50,6 +53,21 @@ public object Holdfast {
                 safetyNumber = json["safetyNumber"].asList { it.asString() },
             )
         }
+    }
+
+    /** Takes the parameters of release 0.6. */
+    public suspend fun connect(
+        profile: String,
+        folder: File,
+        fleet: String?,
+        policy: VaultPolicy?,
+        patienceMs: Long?,
+        resetStorage: Boolean?,
+        onUnreached: (suspend (FleetError) -> Unit)?,
+        httpClient: OkHttpClient?,
+        login: suspend (LoginRequest) -> String,
+    ): Vault {
+        return connect(profile, folder, fleet, policy, patienceMs, resetStorage, onUnreached, httpClient, null, login)
     }
 
     /** Plans the next reminder of the passcode. The pauses grow while the person remembers it. */

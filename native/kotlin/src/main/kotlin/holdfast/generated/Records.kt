@@ -135,6 +135,8 @@ public data class HistoryProgress(
     public val bytes: Long,
     public val uploadedBytes: Long,
     public val downloadedBytes: Long,
+    /** What `bytes` will reach. A backup lowers it as it finds files unchanged. */
+    public val totalBytes: Long? = null,
 )
 
 /** An item in a snapshot. */

@@ -3,6 +3,7 @@ package holdfast.internal
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.isActive
 import kotlinx.serialization.json.JsonElement
+import java.io.IOException
 
 /** A function of the app. The script knows only its number. */
 internal class Callback private constructor(private val function: suspend (JsonElement) -> Any?) {
@@ -17,7 +18,8 @@ internal class Callback private constructor(private val function: suspend (JsonE
     } catch (error: Throwable) {
         // The end of an aborted run must not hide the error of another.
         if (currentCoroutineContext().isActive) lastThrown = error
-        throw error
+        // By this name the script knows a passing fault. The app still gets the original.
+        throw if (error is IOException) HostException("NetworkError") else error
     }
 
     companion object {

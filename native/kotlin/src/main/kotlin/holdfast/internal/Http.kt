@@ -21,8 +21,14 @@ import java.util.concurrent.TimeUnit
 /** Enough for seven nodes, the app's server and the parallel transfers of a history. */
 private const val IDLE_CONNECTIONS_MAX = 16
 
+/** The script sees only whole answers, so the host finds a connection on which nothing moves any more. */
+private const val IDLE_MS = 25_000L
+
+/** What waits in this buffer looks sent. With the usual megabytes, a slow upload would look silent. */
+private const val SEND_BUFFER_BYTES = 128 * 1024
+
 /** The HTTP client of one vault. Of the app's client it keeps how that connects: trust, pins, proxy and DNS. */
-internal class Http(appClient: OkHttpClient?) {
+internal class Http(appClient: OkHttpClient?, idleMs: Long = IDLE_MS) {
     private val pool = ConnectionPool(IDLE_CONNECTIONS_MAX, 1, TimeUnit.MINUTES)
 
     private val client = (appClient?.newBuilder() ?: OkHttpClient.Builder()).let { builder ->
@@ -36,11 +42,15 @@ internal class Http(appClient: OkHttpClient?) {
             .cache(null)
             .followRedirects(false)
             .connectionPool(pool)
-            // The script has its own timeouts. Its abort would leave a dead connection of HTTP/2 in the pool.
+            // An abort by the script would leave a dead connection of HTTP/2 in the pool.
             .protocols(listOf(Protocol.HTTP_1_1))
             .callTimeout(Duration.ZERO)
-            .readTimeout(Duration.ZERO)
-            .writeTimeout(Duration.ZERO)
+            .readTimeout(Duration.ofMillis(idleMs))
+            .writeTimeout(Duration.ofMillis(idleMs))
+            .addNetworkInterceptor { chain ->
+                chain.connection()?.socket()?.sendBufferSize = SEND_BUFFER_BYTES
+                chain.proceed(chain.request())
+            }
             .build()
     }
 

@@ -2,6 +2,7 @@ package app
 
 import holdfast.BackupKey
 import holdfast.History
+import holdfast.HistoryProgress
 import holdfast.Recovered
 import kotlinx.coroutines.CancellationException
 import kotlinx.coroutines.cancelAndJoin
@@ -18,10 +19,15 @@ private suspend fun Phone.openHistory(): Pair<BackupKey, History> {
 
 suspend fun Phone.backup(): Report {
     val (key, history) = openHistory()
-    var done = 0L
-    val result = history.backup(items) { done = it.done }
+    var last: HistoryProgress? = null
+    val result = history.backup(items) { last = it }
     history.prune(7, null, null, null) // by position, as an app of release 0.6 may
-    return mapOf("key" to key.toHex(), "uploadedBytes" to result.uploadedBytes, "done" to done)
+    return mapOf(
+        "key" to key.toHex(),
+        "uploadedBytes" to result.uploadedBytes,
+        "done" to last?.done,
+        "leftBytes" to last?.run { totalBytes?.minus(bytes) },
+    )
 }
 
 /** The media are absent during a restore, and then vanish for one backup. */

@@ -1,6 +1,7 @@
 package app
 
 import holdfast.BackupKey
+import holdfast.Holdfast
 import holdfast.HoldfastException
 import holdfast.PasscodeState
 import holdfast.PasskeyUser
@@ -11,12 +12,19 @@ import holdfast.RelyingParty
 import holdfast.Vault
 import kotlinx.coroutines.delay
 import java.io.File
+import java.io.IOException
 
 suspend fun Phone.tour(): Report = buildMap {
     val vault = connect()
     val key = BackupKey.generate()
     put("statusAtFirst", vault.passcodeState())
     put("weakPasscode", codeOf { vault.store("123456", key) })
+    val weak = runCatching { vault.store("240685", key) }.exceptionOrNull() as HoldfastException
+    put("refusalReason", weak.evidence["reason"])
+    val offline = runCatching {
+        Holdfast.connect(setting("profile"), File(setting("folder")), httpClient = client) { throw IOException() }
+    }.exceptionOrNull() as HoldfastException
+    put("offlineLogin", offline.isRetryable && offline.cause is IOException)
     vault.store(passcode, key)
     put("guessesAfterWrong", (vault.recover("11111111") as Recovered.Wrong).guessesLeft)
     val recovered = vault.recover(passcode) as Recovered.Opened

@@ -1,0 +1,52 @@
+/** Finds the requests on which nothing arrives any more, as after a change from Wi-Fi to mobile data. */
+
+/** `fetch` does not show how far an upload has come, so it gets the time that it takes at 64 kbit/s. */
+const UPLOAD_BYTES_PER_MS = 8;
+
+/** What the requests of one storage know of each other. */
+export class Traffic {
+  /** How often something has arrived. */
+  arrivals = 0;
+  /** False once an answer has come without a stream: then nothing shows until a whole download has ended. */
+  showsProgress = true;
+}
+
+interface Request {
+  readonly traffic: Traffic;
+  readonly idleMs: number;
+  readonly uploadBytes: number;
+  /** It may only be waiting behind the others, as in a browser. So it stays as long as anything arrives for them. */
+  readonly isRetry: boolean;
+}
+
+export class SilenceWatch {
+  readonly #request: Request;
+  readonly #onSilence: () => void;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+
+  constructor(request: Request, onSilence: () => void) {
+    this.#request = request;
+    this.#onSilence = onSilence;
+    this.#wait(request.idleMs + request.uploadBytes / UPLOAD_BYTES_PER_MS);
+  }
+
+  noteArrival(): void {
+    this.#request.traffic.arrivals += 1;
+    this.#wait(this.#request.idleMs);
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+  }
+
+  #wait(ms: number): void {
+    const { traffic, isRetry, idleMs } = this.#request;
+    const { arrivals, showsProgress } = traffic;
+    this.stop();
+    if (!showsProgress || !Number.isFinite(ms)) return;
+    this.#timer = setTimeout(
+      () => (isRetry && traffic.arrivals > arrivals ? this.#wait(idleMs) : this.#onSilence()),
+      ms,
+    );
+  }
+}

@@ -1,0 +1,164 @@
+/** Histories over HTTP, on a network that goes away or falls silent. The timers are fake. */
+import { buffer } from 'node:stream/consumers';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { type HistoryProgress, serverStorage } from '../../../src/client/history/index.ts';
+import { isRetryable } from '../../../src/client/index.ts';
+import { type Fault, MemoryBucket, SERVER } from './memory-bucket.ts';
+import { contentOf, photos, restored, Site } from './site.ts';
+
+const ITEMS = photos(3, 20_000);
+const NEVER = new Promise<never>(() => undefined);
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'Date'] }));
+afterEach(() => void vi.useRealTimers());
+
+/** Lets the time pass whenever nothing else can happen. */
+async function timed<T>(work: Promise<T>): Promise<T> {
+  let isOver = false;
+  const end = () => {
+    isOver = true;
+  };
+  work.then(end, end);
+  while (!isOver) await vi.advanceTimersToNextTimerAsync();
+  return work;
+}
+
+function historyIn(bucket: MemoryBucket, options = {}) {
+  const storage = serverStorage({ url: SERVER, fetch: bucket.fetch, sha256: () => new Uint8Array(32) });
+  return new Site().device({ storage, retryDelaysMs: undefined as never, format: 2, ...options });
+}
+
+async function filledBucket(): Promise<MemoryBucket> {
+  const bucket = new MemoryBucket();
+  await timed(historyIn(bucket).backup(ITEMS));
+  return bucket;
+}
+
+const restore = (bucket: MemoryBucket, options = {}) =>
+  timed(historyIn(bucket, options).open().then(restored));
+
+/** Runs the test for each request, until the fault no longer meets one. */
+async function atEachRequest(test: (at: (fault: Fault) => Fault) => Promise<void>): Promise<void> {
+  for (let position = 0; ; position += 1) {
+    let requests = 0;
+    await test((fault) => (url, init) => (requests++ === position ? fault(url, init) : undefined));
+    if (requests <= position) return expect(position).toBeGreaterThan(5);
+  }
+}
+
+it.each([
+  ['refused', () => Promise.reject(new TypeError('fetch failed'))],
+  ['silent', () => NEVER],
+])('a restore outlasts two minutes of %s connections, from any request on', async (_, fault) => {
+  const bucket = await filledBucket();
+  await atEachRequest(async (at) => {
+    let untilMs = 0;
+    const begin = at(() => {
+      untilMs = Date.now() + 120_000;
+      return undefined;
+    });
+    bucket.fault = (url, init) => begin(url, init) ?? (Date.now() < untilMs ? fault() : undefined);
+    expect(await restore(bucket)).toEqual(contentOf(ITEMS));
+  });
+});
+
+it('ends a restore as retryable when its pauses are used up, and takes those of the app', async () => {
+  const bucket = await filledBucket();
+  bucket.fault = () => Promise.reject(new TypeError('fetch failed'));
+  for (const [retryDelaysMs, seconds] of [
+    [undefined, 155],
+    [[7_000], 7],
+  ] as const) {
+    const beganMs = Date.now();
+    await expect(restore(bucket, { retryDelaysMs })).rejects.toSatisfy(isRetryable);
+    expect(Math.floor((Date.now() - beganMs) / 1000)).toBe(seconds);
+  }
+});
+
+it('replaces any silent request of a backup within 30 seconds, and puts no object twice', () =>
+  atEachRequest(async (at) => {
+    const bucket = new MemoryBucket();
+    bucket.fault = at(() => NEVER);
+    const beganMs = Date.now();
+    await timed(historyIn(bucket).backup(ITEMS));
+    expect(Date.now() - beganMs).toBeLessThan(30_000);
+    expect(new Set(bucket.puts).size).toBe(bucket.puts.length);
+    bucket.fault = undefined;
+    expect(await restore(bucket)).toEqual(contentOf(ITEMS));
+  }));
+
+/** Gives the first download of a pack in ten pieces. */
+function trickle(bucket: MemoryBucket, pauseMs: (piece: number) => number): () => number {
+  let downloads = 0;
+  bucket.fault = (url, init) => {
+    if (!/packs\/./.test(url) || downloads++ > 0) return undefined;
+    const whole = bucket.objectAt(url, init);
+    const size = Math.ceil(whole.length / 10);
+    async function* pieces() {
+      for (let piece = 0; piece < 10; piece += 1) {
+        await new Promise((resolve) => setTimeout(resolve, pauseMs(piece)));
+        yield whole.subarray(piece * size, (piece + 1) * size);
+      }
+    }
+    return Promise.resolve(new Response(pieces() as never, { status: 206 }));
+  };
+  return () => downloads;
+}
+
+it.each([
+  ['keeps a slow download', () => 15_000, 0],
+  ['replaces a download that stops halfway', (piece: number) => (piece < 5 ? 0 : 29_000), 1],
+])('%s', async (_, pauseMs, repeats) => {
+  const bucket = await filledBucket();
+  const snapshot = await timed(historyIn(bucket).open());
+  const downloads = trickle(bucket, pauseMs);
+  expect(await timed(restored(snapshot))).toEqual(contentOf(ITEMS));
+  expect(downloads()).toBe(1 + repeats);
+});
+
+it('lets a request wait behind a download that moves, as in a browser', async () => {
+  const bucket = await filledBucket();
+  const snapshot = await timed(historyIn(bucket, { retryDelaysMs: [0] }).open());
+  trickle(bucket, () => 15_000);
+  const slowly = bucket.fault!;
+  const first = snapshot.read('media/0');
+  bucket.fault = (url, init) =>
+    slowly(url, init) ?? (url === SERVER ? undefined : first.then(() => undefined));
+  await timed(Promise.all([first, snapshot.read('media/1')]));
+  expect(await first).toEqual(new Uint8Array(ITEMS[0]!.data));
+});
+
+it('waits for a whole download where fetch has no streams', async () => {
+  const bucket = await filledBucket();
+  bucket.fault = (url) =>
+    /packs\/./.test(url) ? new Promise((resolve) => setTimeout(resolve, 100_000)) : undefined;
+  const fetch = async (url: string, init: RequestInit) =>
+    Object.defineProperty(await bucket.fetch(url, init), 'body', { value: undefined });
+  const storage = serverStorage({ url: SERVER, fetch });
+  expect(await restore(bucket, { storage, retryDelaysMs: [] })).toEqual(contentOf(ITEMS));
+});
+
+it('gives the total of bytes before the first, and ends at it', async () => {
+  const site = new Site();
+  const history = site.device();
+  async function totalsOf(call: (options: { onProgress(p: HistoryProgress): void }) => Promise<unknown>) {
+    const seen: HistoryProgress[] = [];
+    await call({ onProgress: (progress) => seen.push(progress) });
+    expect(seen.every(({ bytes, totalBytes }) => bytes <= totalBytes)).toBe(true);
+    expect(seen.at(-1)?.totalBytes).toBe(seen.at(-1)?.bytes);
+    return [seen.find(({ bytes }) => bytes > 0)?.totalBytes, seen.at(-1)?.totalBytes];
+  }
+  const sized = { name: 'sized', data: () => new Uint8Array(500), size: async () => 500 };
+  const unsized = { name: 'unsized', data: () => new Uint8Array(70) };
+  const items = [sized, ...ITEMS, unsized];
+  expect(await totalsOf((call) => history.backup(items, call))).toEqual([60_500, 60_570]);
+  expect(await totalsOf((call) => history.backup(items, call))).toEqual([60_500, 570]);
+  const snapshot = await history.open();
+  const drain = (_: unknown, pieces: AsyncIterable<Uint8Array>) => buffer(pieces);
+  expect(await totalsOf((call) => snapshot.restore(drain, { ...call, offset: () => 10 }))).toEqual([
+    60_520, 60_520,
+  ]);
+  expect(await totalsOf((call) => snapshot.read('media/1', call))).toEqual([20_000, 20_000]);
+  for (const pack of site.names('packs/')) site.flip(pack, 30_000);
+  expect(await totalsOf((call) => snapshot.restore(drain, call))).toEqual([60_570, 40_570]);
+});
