@@ -83,7 +83,7 @@ export function refuseCode(): never {
   return fail(
     'malformed',
     'this is a recovery code, not a passcode: enter it as a recovery code. No guess was made',
-    { isRecoveryCode: true },
+    { isRecoveryCode: true, reason: 'recovery-code' },
   );
 }
 

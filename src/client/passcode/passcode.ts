@@ -42,7 +42,7 @@ export function normalisePasscode(typed: string): Secret<Uint8Array> {
  * @param pinDigits the fewest digits of a PIN, if not 6
  * @returns UTF-8, up to 1024 bytes, for `VaultClient.deposit`
  * @throws `malformed` if it is too short or `normalisePasscode` refuses it; `weak-passcode` if it is easy to
- *   guess; `too-large`. Invisible marks and U+FFFD are `malformed` too.
+ *   guess; `too-large`. Invisible marks and U+FFFD are `malformed` too. Each has the evidence `reason`.
  * @example
  * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828', [name]));
  */
@@ -53,11 +53,13 @@ export async function choosePasscode(
 ): Promise<Secret<Uint8Array>> {
   const text = normalise(typed);
   if (!isPlain(text))
-    return fail('malformed', 'the passcode has invisible or wrongly encoded characters: type it by hand');
+    return refuseCharacters('the passcode has invisible or wrongly encoded characters: type it by hand');
   refuseShort(text, pinDigits);
   await refuseWeak(text, about);
   return new Secret(utf8(text));
 }
+
+const refuseCharacters = (message: string): never => fail('malformed', message, { reason: 'characters' });
 
 const isPin = (text: string): boolean => /^\d+$/.test(text);
 
@@ -71,6 +73,9 @@ export function refuseShort(text: string, pinDigits: number): void {
   if (!isShort(text, pinDigits)) return;
   fail('malformed', `this passcode is too short: it needs at least ${pinDigits} digits, or 8 characters`, {
     pin: isPin(text),
+    reason: 'too-short',
+    pinDigits,
+    passwordLength: PASSWORD_LENGTH_MIN,
   });
 }
 
@@ -81,14 +86,14 @@ export function refuseShort(text: string, pinDigits: number): void {
 export const isPlain = (text: string): boolean => !text.includes('\ufffd') && withoutInvisible(text) === text;
 
 function normalise(typed: string): string {
-  if (!isWellFormed(typed)) return fail('malformed', 'the passcode is not well-formed text');
+  if (!isWellFormed(typed)) return refuseCharacters('the passcode is not well-formed text');
   const text = withLatinDigits(typed.normalize('NFKC'))
     .replace(/\p{Zs}/gu, ' ')
     .trim();
-  if (text === '') return fail('malformed', 'the passcode is empty');
-  if (/\p{Cc}/u.test(text)) return fail('malformed', 'the passcode has a tab or another control character');
+  if (text === '') return fail('malformed', 'the passcode is empty', { reason: 'empty' });
+  if (/\p{Cc}/u.test(text)) return refuseCharacters('the passcode has a tab or another control character');
   const length = utf8(text).length;
   return length <= PASSCODE_BYTES_MAX
     ? text
-    : fail('too-large', 'a passcode has at most 1024 bytes', { got: length });
+    : fail('too-large', 'a passcode has at most 1024 bytes', { got: length, reason: 'too-long' });
 }

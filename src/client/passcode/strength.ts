@@ -5,7 +5,7 @@
  * list of leaked passwords also has the common PINs. The estimator is ten times as large as the rest of the
  * client, so it is loaded on first use.
  */
-import { fail } from '#protocol/base';
+import { fail, loadScript } from '#protocol/base';
 
 /**
  * Refuses a PIN among the first 10,000 guesses. That is one PIN in a hundred, and an attacker's ten guesses
@@ -38,19 +38,22 @@ type Pattern =
   | 'spatial'
   | 'wordSequence';
 
-const REASONS: Partial<Readonly<Record<Pattern, string>>> = {
-  date: 'it is a date, and dates are tried first',
-  dictionary: 'it is among the most common ones, or close to one',
-  repeat: 'it repeats itself',
-  sequence: 'it counts up or down',
-  spatial: 'it is a line on the keyboard',
-  regex: 'it is a year',
+type Weakness = readonly [reason: string, explanation: string];
+
+const WEAKNESSES: Partial<Readonly<Record<Pattern, Weakness>>> = {
+  date: ['date', 'it is a date, and dates are tried first'],
+  dictionary: ['common', 'it is among the most common ones, or close to one'],
+  repeat: ['repeat', 'it repeats itself'],
+  sequence: ['sequence', 'it counts up or down'],
+  spatial: ['keyboard', 'it is a line on the keyboard'],
+  regex: ['date', 'it is a year'],
 };
+const COMPOSED: Weakness = ['predictable', 'it is made of parts that attackers try first'];
 
 /**
  * @param text normalised
  * @param about what an attacker may know of the person, such as their name at the account service
- * @throws `weak-passcode` with the reason, without the passcode
+ * @throws `weak-passcode` with the evidence `reason`, without the passcode
  */
 export async function refuseWeak(text: string, about: readonly string[]): Promise<void> {
   const pin = /^\d+$/.test(text);
@@ -61,8 +64,8 @@ export async function refuseWeak(text: string, about: readonly string[]): Promis
   const pattern = weak
     ? sequence.length === 1 && (sequence[0]?.pattern as Pattern | undefined)
     : obviousPattern;
-  const reason = (pattern && REASONS[pattern]) ?? 'it is made of parts that attackers try first';
-  fail('weak-passcode', `this passcode is too easy to guess: ${reason}`, { pin });
+  const [reason, explanation] = (pattern && WEAKNESSES[pattern]) || COMPOSED;
+  fail('weak-passcode', `this passcode is too easy to guess: ${explanation}`, { pin, reason });
 }
 
 /**
@@ -82,17 +85,17 @@ type Estimate = (
   text: string,
   about: readonly string[],
 ) => { guesses: number; sequence: readonly { pattern: string }[] };
-let loaded: Promise<Estimate> | undefined;
+let loaded: Estimate | undefined;
 
-function estimator(): Promise<Estimate> {
-  loaded ??= load();
+async function estimator(): Promise<Estimate> {
+  loaded ??= await load();
   return loaded;
 }
 
 async function load(): Promise<Estimate> {
   const [{ ZxcvbnFactory }, { adjacencyGraphs, dictionary }] = await Promise.all([
-    import('@zxcvbn-ts/core'),
-    import('@zxcvbn-ts/language-common'),
+    loadScript(() => import('@zxcvbn-ts/core')),
+    loadScript(() => import('@zxcvbn-ts/language-common')),
   ]);
   const factory = new ZxcvbnFactory({ graphs: adjacencyGraphs, dictionary });
   return (text, about) => factory.check(text, [...about]);

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { choosePasscode, normalisePasscode } from '../../../src/client/passcode/passcode.ts';
@@ -106,4 +107,22 @@ test('eight of ten random PINs may be chosen', async () => {
 
 test('an existing short passcode is still accepted at recovery, so that stricter rules lock nobody out', () => {
   expect(text('1234')).toBe('1234');
+});
+
+test.for([
+  ['password', 'weak-passcode', 'common'],
+  ['240685', 'weak-passcode', 'date'],
+  ['520520', 'weak-passcode', 'repeat'],
+  ['3456789', 'weak-passcode', 'sequence'],
+  ['2580', 'weak-passcode', 'keyboard'],
+  ['dana1111', 'weak-passcode', 'predictable'],
+  [' ', 'malformed', 'empty'],
+  ['831', 'malformed', 'too-short'],
+  ['830\t947', 'malformed', 'characters'],
+  ['830\u200b947x', 'malformed', 'characters'],
+  ['\ud800830947', 'malformed', 'characters'],
+  ['x'.repeat(1025), 'too-large', 'too-long'],
+] as const)('a refusal has a reason that the manual lists (%#)', async ([typed, code, reason]) => {
+  await expect(choosePasscode(typed, ['dana'], 4)).rejects.toMatchObject({ code, evidence: { reason } });
+  expect(readFileSync('docs/integrate/sdk.md', 'utf8')).toMatch(new RegExp(`^\\|.*\`${reason}\`.*\\|$`, 'm'));
 });

@@ -51,6 +51,7 @@ export async function forgetPasscodes(at: Account): Promise<void> {
 function refuseOldPasscode(): never {
   return fail('weak-passcode', 'this is the old passcode, which the old key reveals: choose another one', {
     isOld: true,
+    reason: 'old-passcode',
   });
 }
 
