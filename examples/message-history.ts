@@ -45,7 +45,7 @@ async function storeNewKey(vault: Vault): Promise<string> {
 
 /** Asks for the passcode once on each device. A phone would keep the key in its keychain. */
 async function connectHistory(): Promise<History> {
-  const vault = await connect({ profile, login });
+  const vault = await connect({ profile, login, keptKeys: command === 'backup' && existsSync(keyFile) });
   if (!existsSync(keyFile)) {
     const isFirst = command === 'backup' && (await vault.status()).kind === 'nothing';
     writeFileSync(keyFile, await (isFirst ? storeNewKey : recoverKey)(vault), { mode: 0o600, flush: true });
@@ -94,7 +94,7 @@ async function backUp(): Promise<void> {
   const history = await connectHistory();
   const copy = join(device, 'copy.db');
   const marks = await copyDatabase(copy);
-  const { keyChecked, missing, rivals, lockedOut, skipped, gone, checkDue } = await history
+  const { keyChecked, missing, rivals, lockedOut, skipped, gone } = await history
     .backup([fileItem('history.db', copy, { inPlace: true })], { marks, skipUnreadable: true })
     .catch(explainFullStorage);
   rmSync(copy);
@@ -105,13 +105,17 @@ async function backUp(): Promise<void> {
   if (lockedOut) process.stderr.write('Your passcode is locked: choose a new one\n');
   for (const { name, why } of skipped) process.stderr.write(`${name} was not backed up: ${why}\n`);
   await history.prune({ keep: 7, keepDays: 30 });
-  if (checkDue) await history.check();
+  const { damage } = await history.check({ budgetBytes: 10e6 });
+  if (damage.length > 0) process.stderr.write('Some backups are damaged. The next one is whole again\n');
 }
 
 async function restore(): Promise<void> {
   if (existsSync(databaseFile)) throw new Error('This device has a history already');
   const history = await connectHistory();
-  const { failed, rivals = [] } = await restoreToFolder(await history.open(), device);
+  const snapshot = await history.open();
+  if (!snapshot.items.some(({ name }) => name === 'history.db'))
+    throw new Error('The backup has no database');
+  const { failed, rivals = [] } = await restoreToFolder(snapshot, device);
   for (const { id } of rivals) process.stderr.write(`The backup ${id} may have further messages\n`);
   if (failed.length > 0) throw new Error(failed.map(({ name, why }) => `${name}: ${why}`).join('\n'));
 }

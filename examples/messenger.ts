@@ -19,6 +19,7 @@ export async function signUp(vault: Vault, pin: string, nowMs: number): Promise<
  * @param marks those in this copy of the database, to which the app has just added one
  * @param restoring whether a new phone has yet to fetch some photos, which would otherwise count as deleted
  * @param tell shows the person what is gone, and the rivals
+ * @returns the damage that a check of 10 MB has found, to show to the person
  * @throws at a full quota, with what the person can do
  */
 export async function backUp(
@@ -40,6 +41,7 @@ export async function backUp(
   await tell(result);
   // A prune could remove the snapshot that the photos still come from.
   if (!restoring) await history.prune({ keep: 7, keepDays: 30 });
+  return (await history.check({ budgetBytes: 10e6 })).damage;
 }
 
 /**

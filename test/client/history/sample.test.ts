@@ -16,7 +16,7 @@ async function phoneOf(site: Site, ...photos: string[]) {
   const media = `${home}/data/media`;
   mkdirSync(media, { recursive: true });
   for (const name of photos) writeFileSync(`${media}/${name}`, noise(name, 500));
-  const person = { tell: vi.fn(), mayDropDays: vi.fn(async () => false) };
+  const person = { tell: vi.fn(), tellOfDamage: vi.fn(), mayDropDays: vi.fn(async () => false) };
   const historyIn = (storage: HistoryStorage) => app.historyOf(site.vault, KEY, storage, home);
   async function copy(): Promise<void> {
     using database = app.openDatabase(`${home}/data/messages.db`);
@@ -92,6 +92,97 @@ it('takes no other snapshot in the place of one that has vanished', async () => 
   expect(readdirSync(phone.media)).toEqual(['a']);
 });
 
+it.each(['damaged', 'taken'])('keeps the note if the database is %s', async (fault) => {
+  const site = new Site();
+  const { id } = await (await phoneOf(site, 'a')).backUp();
+  const phone = await phoneOf(site);
+  const database = `${phone.home}/data/messages.db`;
+  if (fault === 'taken') writeFileSync(database, 'made by the app');
+  const pack = fault === 'damaged' ? await damage(site, 'messages.db') : undefined;
+  for (const _ of [1, 2]) {
+    expect(await phone.restore()).toMatchObject({ failed: [{ name: 'messages.db' }] });
+    expect(readFileSync(`${phone.home}/data/restoring`, 'utf8')).toBe(id);
+  }
+  rmSync(database, { force: true });
+  if (pack !== undefined) site.flip(pack);
+  expect((await phone.restore()).failed).toEqual([]);
+  expect(readdirSync(`${phone.home}/data`)).toEqual(['media', 'messages.db']);
+});
+
+it('refuses a snapshot without a database, and then takes another', async () => {
+  const site = new Site();
+  const { id } = await (await phoneOf(site, 'a')).backUp();
+  const empty = await site.device().backup([]);
+  const phone = await phoneOf(site);
+  await expect(phone.restore(empty.id)).rejects.toThrow('no database');
+  expect((await phone.restore(id)).failed).toEqual([]);
+});
+
+it('reports no success if another phone removes the snapshot while its items are fetched', async () => {
+  const site = new Site();
+  const former = await phoneOf(site, 'a');
+  const { id } = await former.backUp();
+  const phone = await phoneOf(site);
+  let pruned: Promise<unknown> | undefined;
+  const get: HistoryStorage['get'] = async (name, ...rest) => {
+    if (existsSync(`${phone.home}/data/restoring`)) {
+      pruned ??= site.device().delete({ id });
+      await pruned;
+    }
+    return site.storage.get(name, ...rest);
+  };
+  const outcome = await phone.restore(id, { ...site.storage, get }).catch((error: Error) => error);
+  expect(await pruned).toMatchObject({ removed: [id] });
+  expect(outcome).not.toMatchObject({ failed: [] });
+  expect(readFileSync(`${phone.home}/data/restoring`, 'utf8')).toBe(id);
+});
+
+/** Flips the first byte of this item. @returns its pack */
+async function damage(site: Site, item: string): Promise<string> {
+  for (const pack of site.names('packs/')) {
+    site.flip(pack);
+    const content = await site.restored().catch((): Record<string, string> => ({}));
+    if (content[item] === 'failed') return pack;
+    site.flip(pack);
+  }
+  return expect.fail('no pack begins with that item');
+}
+
+it.each([true, false])(
+  'goes on when another phone has pruned the snapshot (own backup: %s)',
+  async (backsUp) => {
+    const site = new Site();
+    const former = await phoneOf(site, 'a', 'b');
+    const { id } = await former.backUp();
+    const phone = await phoneOf(site);
+    await phone.cutRestore();
+    if (backsUp) await phone.backUp();
+    rmSync(`${former.media}/b`);
+    const { id: others } = await former.backUp();
+    expect((await site.device().prune({ keep: 1 })).removed).toContain(id);
+    await expect(phone.restore()).rejects.toMatchObject({ code: 'missing' });
+    const own = await phone.backUp();
+    const database = readFileSync(`${phone.home}/data/messages.db`);
+    writeFileSync(`${phone.home}/data/restoring`, `${own.skipped.length > 0 ? own.id : others} database`);
+    expect((await phone.restore()).failed).toEqual([]);
+    expect(readdirSync(phone.media)).toEqual(backsUp ? ['a', 'b'] : ['a']);
+    expect(readFileSync(`${phone.home}/data/messages.db`)).toEqual(database);
+    expect(await phone.backUp()).toMatchObject({ gone: [], skipped: [] });
+    expect(idsOf(await site.device().list())).toContain(others);
+  },
+);
+
+it('tells of the damage that the nightly check finds', async () => {
+  const site = new Site();
+  const phone = await phoneOf(site, 'a');
+  await phone.backUp();
+  await damage(site, 'media/a');
+  await phone.backUp();
+  expect(phone.person.tellOfDamage.mock.lastCall?.[0]).toContainEqual(
+    expect.objectContaining({ item: 'media/a' }),
+  );
+});
+
 it("keeps the example messenger's snapshot during a restore, and advises at a full quota", async () => {
   const app = await importSample(readFileSync('examples/messenger.ts', 'utf8'));
   const site = new Site();
@@ -148,16 +239,16 @@ it('gives up the earlier days at a full quota only if the person agrees', async 
   expect(site.names('snapshots/')).toHaveLength(2);
 });
 
-it('the example program says that its database has shrunk, and what to do at a full quota', async () => {
+it('the example program tells of a shrunk database, a full quota, and a backup without a database', async () => {
   const site = new Site();
   const device = newFolder();
   writeFileSync(`${device}/backup.key`, KEY);
   const source = readFileSync('examples/message-history.ts', 'utf8')
     .replace('process.argv.slice(2)', 'given.args')
-    .replace('connect({ profile, login })', 'given.vault')
+    .replace(/connect\(\{ profile.*\)(?=;)/, 'given.vault')
     .replace('folderStorage(cloud)', 'given.storage');
-  function run(command: string, storage = site.storage) {
-    vi.stubGlobal('given', { args: ['', '', device, '', command], vault: site.vault, storage });
+  function run(command: string, storage = site.storage, folder = device) {
+    vi.stubGlobal('given', { args: ['', '', folder, '', command], vault: site.vault, storage });
     return importSample(source);
   }
   const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
@@ -176,4 +267,9 @@ it('the example program says that its database has shrunk, and what to do at a f
   const before = site.names('snapshots/').length;
   await run('drop-days');
   expect(site.names('snapshots/').length).toBeLessThan(before);
+  const other = new Site();
+  await other.device().backup([]);
+  const newDevice = newFolder();
+  writeFileSync(`${newDevice}/backup.key`, KEY);
+  await expect(run('restore', other.storage, newDevice)).rejects.toThrow('no database');
 });

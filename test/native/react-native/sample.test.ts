@@ -1,13 +1,14 @@
 /** The sample of docs/integrate/react-native.md, and what `connect` adds there. */
 import '../../client/fast-signatures.ts';
-import { readdirSync } from 'node:fs';
-import { expect, it, vi } from 'vitest';
+import { readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { BackupOptions } from '../../../src/client/history/index.ts';
 import { generateKey } from '../../../src/client/index.ts';
 import { connect } from '../../../src/client/react-native/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { startStore } from '../../backup/s3/object-store.ts';
 import { ALL, usedPhone } from '../../client/history/marked.ts';
+import { SERVER as HISTORY_URL, MemoryBucket } from '../../client/history/memory-bucket.ts';
 import { handlerFor } from '../../client/history/metered.ts';
 import { importPage, newFolder } from '../../client/history/samples.ts';
 import { digestsOf, writeData } from '../scenario.ts';
@@ -69,6 +70,58 @@ it('restores on a new phone what the old one has backed up', async () => {
   await history.backup([], { marks: [...marks, crypto.randomUUID()] });
   await app.restore(history, `file://${after.data}/`, host);
   expect(await host.restoring()).toBeNull();
+  expect(digestsOf(after)).toEqual(digestsOf(before));
+});
+
+async function phonesInMemory() {
+  const bucket = new MemoryBucket();
+  const options = new MemoryFleet().optionsFor('dana');
+  const route = (url: string, init: RequestInit) =>
+    (url.includes('.holdfast.') ? options.fetch : bucket.fetch)(url, init);
+  const vault = await connect({
+    ...newPhone(route),
+    profile: options.profile,
+    login: options.login,
+    argon2id: options.argon2id!,
+  });
+  const key = generateKey();
+  await vault.store('830947', key);
+  const history = vault.openHistory({ key, url: HISTORY_URL });
+  const before = { data: newFolder() };
+  const backUp = () => {
+    writeData(before, 0);
+    return history.backup(['messages.db', 'media'].map((name) => ({ name, file: `${before.data}/${name}` })));
+  };
+  return { bucket, history, backUp, before, after: { data: newFolder() } };
+}
+
+it('keeps the note until the database has arrived, and then minds no change of it', async () => {
+  const { history, backUp, before, after } = await phonesInMemory();
+  const app = await importPage('react-native');
+  const { id } = await backUp();
+  const host = newHost();
+  const [database, media] = [`${after.data}/messages.db`, `${after.data}/media`];
+  const restore = async () => [
+    (await app.restore(history, after.data, host)).failed.length,
+    await host.restoring(),
+  ];
+  for (const path of [database, media]) writeFileSync(path, 'in the way');
+  for (const _ of [1, 2]) expect(await restore()).toEqual([1, id]);
+  rmSync(database);
+  expect(await restore()).toEqual([2, `${id} database`]);
+  rmSync(media);
+  for (const { data } of [before, after]) writeFileSync(`${data}/messages.db`, 'in use');
+  expect(await restore()).toEqual([0, null]);
+  expect(digestsOf(after)).toEqual(digestsOf(before));
+});
+
+it('backs up and restores, with a retry, while Android holds the timers', async () => {
+  const { bucket, history, backUp, before, after } = await phonesInMemory();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  await backUp();
+  bucket.fault = vi.fn().mockRejectedValueOnce(new TypeError('fetch failed'));
+  await history.restore(after.data);
   expect(digestsOf(after)).toEqual(digestsOf(before));
 });
 
