@@ -9,6 +9,7 @@ import { createFleet } from '../../src/operator/dev/fleet/create.ts';
 import { pidOf, start, stop } from '../../src/operator/dev/fleet/processes.ts';
 import { startFleet, startMember, stopFleet } from '../../src/operator/dev/fleet/start.ts';
 import { type FleetLayout, type Member, requireLayout } from '../../src/operator/local/layout.ts';
+import type { Mode } from '../../src/operator/local/run.ts';
 import { activeFleet, type EntryFleet, parseEntry } from '../../src/protocol/fleet/entry.ts';
 import { closing, temporaryFolder } from './cleanup.ts';
 import { sumOf } from './interleave.ts';
@@ -17,6 +18,9 @@ import { logProgress } from './report.ts';
 
 export interface Profile {
   readonly entryFile: string;
+  /** Of a fleet with a log. */
+  readonly rootFile?: string;
+  readonly urls?: readonly string[];
   readonly caFile: string;
   readonly accounts: string;
   readonly tenant: string;
@@ -49,7 +53,6 @@ export class DevelopmentFleet {
   readonly module: string;
   readonly layout: FleetLayout;
   readonly profile: Profile;
-  readonly fleet: EntryFleet;
   readonly #remove: () => Promise<void>;
   readonly #main: string | undefined;
 
@@ -59,10 +62,12 @@ export class DevelopmentFleet {
     this.module = module;
     this.layout = requireLayout(folder);
     this.profile = JSON.parse(readFileSync(join(folder, 'profile.json'), 'utf8')) as Profile;
-    this.fleet = activeFleet(parseEntry(readFileSync(this.profile.entryFile, 'utf8')), {
-      allowSimulated: true,
-    });
     this.#remove = remove;
+  }
+
+  /** Only of a pinned fleet. */
+  get fleet(): EntryFleet {
+    return activeFleet(parseEntry(readFileSync(this.profile.entryFile, 'utf8')), { allowSimulated: true });
   }
 
   /**
@@ -70,16 +75,18 @@ export class DevelopmentFleet {
    * @param module PKCS#11 module with which the nodes open their tokens
    * @param settings further keys of each node's configuration
    * @param main a built program that makes and runs the fleet, in place of the sources
+   * @param mode whether the sources make it with a log
    */
   static async make(
     size: number,
     module: string,
     settings: object = {},
     main?: string,
+    mode: Mode = 'pinned',
   ): Promise<DevelopmentFleet> {
     logProgress(`making a fleet of ${size}`);
     const { folder, remove } = temporaryFolder();
-    if (main === undefined) await createFleet(folder, size, () => undefined);
+    if (main === undefined) await createFleet(folder, size, () => undefined, mode);
     else {
       const down = closing(() => stopFleet(folder));
       devUp(main, folder, '--pinned', '--nodes', `${size}`);

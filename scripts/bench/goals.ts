@@ -80,6 +80,13 @@ const GOALS: readonly Goal[] = [
     figure: 'ratio',
     goal: '>= 0.9',
   },
+  ...['pinned', 'over-the-air'].map((mode) => ({
+    measure: `nights, keys ${mode}: now / client of 0.6`,
+    bench: 'fleet-nights',
+    figure: 'ratio',
+    where: { mode },
+    goal: '>= 2',
+  })),
   {
     measure: 'speed of healing: now / last release',
     bench: 'last-release-heal',

@@ -18,6 +18,7 @@ const run = promisify(execFile);
 const ITEM_BYTES = 2000;
 const NEW_ITEMS = 20;
 const RETENTION = { keep: 7, keepDays: 30 };
+const CHECK_BYTES = 10e6;
 const DAY_MS = 86_400_000;
 
 type Night = Traffic & Record<'seconds' | 'resticSeconds' | 'resticBytes', number>;
@@ -102,11 +103,18 @@ async function measure(bench: string, count: number, measuredNights: number, has
   const { storage, traffic } = meteredStorage(handler, 'dana');
   const packs = await storage.list('packs/', {});
   const listedBytesEach = traffic.listingBytes / packs.length;
+  const checking = meteredStorage(handler, 'dana');
+  await openHistory({ ...device, storage: checking.storage, format: 2 }).check({ budgetBytes: CHECK_BYTES });
   report(bench, {
     items: count,
     upMB: megabytes(mean('upBytes') - NEW_ITEMS * ITEM_BYTES),
     downMB: megabytes(mean('downBytes') + mean('listingBytes')),
     serverCalls: Math.max(...nights.map(({ serverCalls }) => serverCalls)),
+    puts: round(mean('puts')),
+    listings: round(mean('listings')),
+    gets: round(mean('gets')),
+    deletes: round(mean('deletes')),
+    check: checking.traffic,
     listingsMB: megabytes(mean('listingBytes')),
     listedBytesEach: Math.round(listedBytesEach),
     computedListingsMBFor50GB: megabytes((mean('packListings') * listedBytesEach * 50e9) / PACK_BYTES),

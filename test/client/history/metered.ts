@@ -6,7 +6,15 @@ import type { ObjectStore } from '../../backup/s3/object-store.ts';
 const SERVER = 'https://app.invalid/history';
 
 export type Traffic = Record<
-  'upBytes' | 'downBytes' | 'listingBytes' | 'packListings' | 'serverCalls',
+  | 'upBytes'
+  | 'downBytes'
+  | 'listingBytes'
+  | 'packListings'
+  | 'serverCalls'
+  | 'puts'
+  | 'gets'
+  | 'listings'
+  | 'deletes',
   number
 >;
 
@@ -24,7 +32,17 @@ export async function handlerFor(
 }
 
 export function meteredStorage(handler: HistoryHandler, user: string) {
-  const traffic: Traffic = { upBytes: 0, downBytes: 0, listingBytes: 0, packListings: 0, serverCalls: 0 };
+  const traffic: Traffic = {
+    upBytes: 0,
+    downBytes: 0,
+    listingBytes: 0,
+    packListings: 0,
+    serverCalls: 0,
+    puts: 0,
+    gets: 0,
+    listings: 0,
+    deletes: 0,
+  };
   async function send(url: string, init: RequestInit): Promise<Response> {
     const response = await (url === SERVER ? handler.handle(new Request(url, init), user) : fetch(url, init));
     const { byteLength } = await response.clone().arrayBuffer();
@@ -34,6 +52,8 @@ export function meteredStorage(handler: HistoryHandler, user: string) {
     if (query.get('prefix')?.endsWith('packs/') && !query.has('continuation-token'))
       traffic.packListings += 1;
     if (url === SERVER) traffic.serverCalls += 1;
+    else if (init.method === 'GET') traffic[query.has('prefix') ? 'listings' : 'gets'] += 1;
+    else traffic[init.method === 'PUT' ? 'puts' : 'deletes'] += 1;
     return response;
   }
   return { traffic, storage: serverStorage({ url: SERVER, fetch: send }) };
