@@ -2,6 +2,7 @@
 import type { Id } from '#protocol/base';
 import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
 import type { DeviceStores } from '../device-state/stores.ts';
+import { fetchUnder } from '../vault/authority.ts';
 import { type ConnectOptions, connectOn } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { browserArgon2id } from './argon2id.ts';
@@ -17,8 +18,9 @@ import { Database, storesInDatabase } from './stores.ts';
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
-export function connect(options: ConnectOptions): Promise<Vault> {
-  return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, options);
+export async function connect(options: ConnectOptions): Promise<Vault> {
+  const send = fetchUnder(options.profile, (url, init) => fetch(url, init));
+  return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, { fetch: send, ...options });
 }
 
 function browserStores(): DeviceStores {

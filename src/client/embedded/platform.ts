@@ -26,13 +26,13 @@ export function responseOf({ status, headers }: ResponseHead, body: Uint8Array):
   } as unknown as Response;
 }
 
-function fetchOf(vault: number, requests: OpenRequests): MobilePlatform['fetch'] {
+function fetchOf(vault: number, requests: OpenRequests, ca?: string): MobilePlatform['fetch'] {
   return async (url, { method = 'GET', headers = {}, body, signal }) => {
     const [, first = 0, last = 0] =
       /(\d+)-(\d+)/.exec((headers as Record<string, string>)['range'] ?? '') ?? [];
     const bytesMax = Math.max(BODY_BYTES_MAX, Number(last) - Number(first) + 1);
     const payload = typeof body === 'string' ? utf8(body) : (body as Uint8Array | undefined);
-    const params = [{ vault, method, url, headers, bytesMax }];
+    const params = [{ vault, method, url, headers, bytesMax, ca }];
     const answer = await requests.ask<ResponseHead>('fetch', params, { payload, signal });
     return responseOf(answer.result, answer.payload ?? new Uint8Array());
   };
@@ -86,6 +86,7 @@ export function platformFor(vault: number, requests: OpenRequests): MobilePlatfo
     primitives,
     argon2id,
     fetch: fetchOf(vault, requests),
+    fetchTrusting: (ca) => fetchOf(vault, requests, ca),
     watchesSilence: true,
     files: filesOf(files, requests),
   };

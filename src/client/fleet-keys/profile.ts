@@ -19,6 +19,8 @@ export interface Profile {
   readonly urls?: readonly string[];
   /** With `root`: how many cosigners must have cosigned the log. Default: one. */
   readonly thirdParties?: number;
+  /** PEM: the authorities of the nodes' TLS certificates, if the system does not trust those. */
+  readonly ca?: string;
   /** Accepts simulated tokens, which protect nothing. For development only. */
   readonly allowSimulated?: boolean;
   /** With `root`: accepts nodes without an HSM, whose keys only a TPM protects. */
@@ -40,6 +42,9 @@ const schema = v.object({
   root: signed,
   urls: v.exactOptional(v.array(v.httpUrl())),
   thirdParties: v.exactOptional(v.int(0)),
+  ca: v.exactOptional(
+    v.pipe(v.string(), v.regex(/-----BEGIN CERTIFICATE-----/, 'expected certificates in PEM')),
+  ),
   allowSimulated: v.exactOptional(v.boolean()),
   allowTpmOnly: v.exactOptional(v.boolean()),
   custody: v.exactOptional(v.literal('tpm')),

@@ -62,8 +62,10 @@ export async function accessTokenFor(
   );
 }
 
+export const tokenUrlOf = (exchange: string): string => `${exchange.replace(/\/$/, '')}/token`;
+
 async function exchangeToken(token: string, exchange: string, key: ClientKey, fetch: Fetch): Promise<string> {
-  const url = `${exchange.replace(/\/$/, '')}/token`;
+  const url = tokenUrlOf(exchange);
   const form = {
     grant_type: 'urn:ietf:params:oauth:grant-type:token-exchange',
     subject_token_type: 'urn:ietf:params:oauth:token-type:id_token',

@@ -1,6 +1,7 @@
 /** `connect` for a phone, which gives a folder and its native code. */
 
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
+import { fetchUnder } from '../vault/authority.ts';
 import { type ConnectOptions, connect } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { closable } from './closable-storage.ts';
@@ -33,17 +34,20 @@ export async function connectMobile(
   platform: MobilePlatform,
   { folder, ...options }: MobileConnectOptions,
 ): Promise<MobileVault> {
-  const { files, watchesSilence: _, ...native } = platform;
+  const { files, fetchTrusting, watchesSilence: _, ...native } = platform;
   const root = `${absolutePath(folder)}/${STATE_FOLDER}`;
   const limits = options.patienceMs !== undefined && {
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
   };
   const storage = closable(textsIn(files, `${root}/vault`));
-  const vault = await connect({ ...limits, storage, ...native, ...options }).catch(async (error: unknown) => {
-    // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
-    await storage.close();
-    throw error;
-  });
+  const fetch = fetchUnder(options.profile, platform.fetch, fetchTrusting);
+  const vault = await connect({ ...limits, storage, ...native, fetch, ...options }).catch(
+    async (error: unknown) => {
+      // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
+      await storage.close();
+      throw error;
+    },
+  );
   return Object.assign(vault, {
     openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, root, history),
   });

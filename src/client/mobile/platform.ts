@@ -11,6 +11,8 @@ export interface MobilePlatform {
   readonly primitives: NativePrimitives;
   readonly argon2id: Argon2id;
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>;
+  /** Makes a `fetch` that trusts only the certificates in this PEM text. */
+  readonly fetchTrusting?: (ca: string) => MobilePlatform['fetch'];
   /** Its `fetch` returns only whole downloads, and gives up a silent connection by itself. */
   readonly watchesSilence?: boolean;
   readonly files: DeviceFiles;

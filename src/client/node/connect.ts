@@ -5,6 +5,7 @@ import { rootCertificates } from 'node:tls';
 import { asConfiguration, decodeText, propertiesOf, refuseUnreadable } from '#protocol/base';
 import { storesIn } from '../device-state/stores.ts';
 import { membersOf } from '../fleet-keys/profile.ts';
+import { fetchUnder } from '../vault/authority.ts';
 import { type ConnectOptions, connectOn } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { nativeArgon2id } from './argon2id.ts';
@@ -33,8 +34,12 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
   );
   const stores = storesIn(fileStorage(join(stateFolder(), 'holdfast-client')), options.resetStorage);
   // The exchange may have a certificate of a public authority although the nodes do not.
-  const web = own.some(Boolean) && { fetch: fetchWith([...own, ...rootCertificates].join('\n')).fetch };
+  const plain = own.some(Boolean) ? fetchWith([...own, ...rootCertificates].join('\n')).fetch : fetch;
   const profile = { entry, root, ...members };
+  const web =
+    'ca' in members
+      ? { fetch: fetchUnder(profile, plain, (ca) => fetchWith(ca).fetch) }
+      : own.some(Boolean) && { fetch: plain };
   return connectOn({ stores, argon2id: nativeArgon2id }, { ...web, ...options, profile });
 }
 

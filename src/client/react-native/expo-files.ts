@@ -36,8 +36,18 @@ export interface ExpoFileSystem {
 
 const uriOf = (path: string): string => `file://${path.split('/').map(encodeURIComponent).join('/')}`;
 
-function refuse(code: string, message: string): never {
-  throw Object.assign(new Error(`${code}: ${message}`), { code });
+/** Android's errors quote the name of the POSIX error. Apple's have only words, in the language of the app. */
+const CAUSES: readonly (readonly [code: string, words: RegExp])[] = [
+  ['ENOSPC', /\bENOSPC\b|No space left on device|enough space|out of space/],
+  ['EDQUOT', /\bEDQUOT\b/],
+  ['EROFS', /\bEROFS\b|Read-only file system/],
+  ['EACCES', /\bEACCES\b|Permission denied|have permission/],
+  ['EPERM', /\bEPERM\b|Operation not permitted/],
+  ['ENAMETOOLONG', /\bENAMETOOLONG\b|File name too long/],
+];
+
+function refuse(code: string, message: string, cause?: unknown): never {
+  throw Object.assign(new Error(`${code}: ${message}`), { code, cause });
 }
 
 /** Runs a call of Expo, and gives its error a code. */
@@ -45,7 +55,8 @@ function withErrno<T>(work: () => T): T {
   try {
     return work();
   } catch (error) {
-    return refuse('EIO', String(error));
+    const [code = 'EIO'] = CAUSES.find(([, words]) => words.test(String(error))) ?? [];
+    return refuse(code, String(error), error);
   }
 }
 

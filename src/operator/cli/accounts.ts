@@ -24,7 +24,8 @@ export function accountsCommands(): Command {
       const { vaultPage, ...accounts } = readAccountsConfig(config);
       const host = elsewhere ?? accounts.host;
       const service = await startAccounts({ ...accounts, host });
-      const closePage = vaultPage && (await startVaultPage({ ...vaultPage, host }));
+      const closePage =
+        vaultPage && (await startVaultPage({ ...vaultPage, host, nodesHost: accounts.publicHost }));
       say(`accounts: for development only, anyone may log in as anyone: ${service.url}`);
       if (vaultPage) say(`vault page: ${vaultPageUrl(vaultPage.port)}`);
       await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);

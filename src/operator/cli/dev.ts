@@ -6,6 +6,7 @@ import { HttpClient } from '#platform/http';
 import { type Cell, print, printJson, printTable, say } from '#platform/output';
 import { fail, NO_ID } from '#protocol/base';
 import type { ReportedEvent } from '../dev/accounts/notices.ts';
+import { adviceForPhones, writeAppProfile } from '../dev/fleet/apps.ts';
 import { createFleet } from '../dev/fleet/create.ts';
 import { type Stopped, stop } from '../dev/fleet/processes.ts';
 import {
@@ -20,7 +21,14 @@ import { type FleetStatus, fleetStatus, type MemberStatus } from '../dev/fleet/s
 import { runVm } from '../dev/fleet/vm.ts';
 import { memberOf, requireLayout } from '../local/layout.ts';
 import { readRehearsal } from '../local/rehearsal.ts';
-import { folderOption, moduleOption, nodesOption, portsOption, showStepProgress } from './dev/options.ts';
+import {
+  folderOption,
+  hostOption,
+  moduleOption,
+  nodesOption,
+  portsOption,
+  showStepProgress,
+} from './dev/options.ts';
 import { requireSoftHsm, requireSoftwareTpm } from './dev/prerequisites.ts';
 
 interface Common {
@@ -31,6 +39,8 @@ interface Common {
 interface UpOptions extends Common {
   readonly nodes?: number;
   readonly ports?: number;
+  readonly host?: string;
+  readonly login?: string;
   readonly pinned?: true;
   readonly module?: string[];
   readonly appliance?: string;
@@ -48,6 +58,13 @@ export function devCommands(): Command {
   command('up', 'make the fleet if there is none, start what does not run, wait until all are ready')
     .addOption(nodesOption())
     .addOption(portsOption())
+    .addOption(hostOption().conflicts(['appliance', 'image', 'custody']))
+    .addOption(
+      new Option(
+        '--login <file>',
+        "also trust your own login from now on: JSON, as one of the nodes' tenants[].accountServices",
+      ).conflicts('custody'),
+    )
     .addOption(moduleOption())
     .option('--pinned', 'make a new fleet without a log: people get the fleet entry in a file')
     .addOption(
@@ -69,7 +86,7 @@ export function devCommands(): Command {
         .choices(['tpm'])
         .conflicts(['pinned', 'module', 'appliance', 'image']),
     )
-    .action(async (options: UpOptions) => showStatus(await up(options), options.json));
+    .action(async (options: UpOptions) => showStatusForApps(await up(options), options.json));
   command('down', 'stop everything; the fleet stays as it is and can come up again').action(
     async ({ dir, json }: Common) => {
       showStopped(await stopFleet(resolve(dir)), json);
@@ -118,7 +135,7 @@ export function devCommands(): Command {
     .action(async (names: string[], { dir, json }: Common) => {
       refuseAppliances(dir, names);
       await prepareSpares(resolve(dir), names, progress);
-      showStatus(await publishTokens(resolve(dir), progress), json);
+      showStatusForApps(await publishTokens(resolve(dir), progress), json);
     });
   command('replace', "destroy a node's token and store, and wait until its spare votes in its place")
     .argument('<node>', 'node-1, node-2, ...')
@@ -127,7 +144,7 @@ export function devCommands(): Command {
     .action(async (name: string, { dir, json, ...options }: Common & ReplaceOptions) => {
       refuseAppliances(dir, [name]);
       await replaceNode(resolve(dir), name, options, progress);
-      showStatus(await publishTokens(resolve(dir), progress), json);
+      showStatusForApps(await publishTokens(resolve(dir), progress), json);
     });
   command(
     'start-spare',
@@ -146,6 +163,7 @@ Examples:
   holdfast dev up                      5 nodes in .holdfast
   holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
   holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
+  holdfast dev up --nodes 3 --host 192.168.1.20 --login login.json
   holdfast dev up --nodes 3 --appliance
   holdfast dev up --custody tpm --dir /tmp/rehearsal
   holdfast dev status --json
@@ -161,6 +179,8 @@ Examples:
 async function up({
   nodes,
   ports,
+  host,
+  login,
   dir,
   pinned,
   module,
@@ -174,8 +194,17 @@ async function up({
   if (custody === undefined && readRehearsal(folder) === undefined) {
     requireSoftHsm();
     const mode = pinned ? 'pinned' : 'over-the-air';
-    return startFleet(folder, { ...choices, mode, appliances, report: showStepProgress });
+    return startFleet(folder, {
+      ...choices,
+      address: host,
+      loginFile: login && resolve(login),
+      mode,
+      appliances,
+      report: showStepProgress,
+    });
   }
+  if (host !== undefined || login !== undefined)
+    fail('configuration', 'a fleet in TPM custody takes neither --host nor --login');
   requireSoftwareTpm();
   // Other fleets start sooner without these.
   const { startRehearsal } = await import('../dev/rehearsal/up.ts');
@@ -224,6 +253,14 @@ function showStatus(status: FleetStatus, json: true | undefined): void {
       : `Root for clients:        ${status.rootFile}`;
   say(`${pinned}\nTheir TLS authority:     ${status.authorityFile}`);
   if (status.vaultPage !== undefined) say(`Web client:              ${status.vaultPage}`);
+}
+
+/** For the commands that may have changed the fleet's keys or certificates. */
+function showStatusForApps(status: FleetStatus, json: true | undefined): void {
+  const layout = readRehearsal(status.folder) === undefined ? requireLayout(status.folder) : undefined;
+  if (layout !== undefined) writeAppProfile(layout);
+  showStatus(status, json);
+  if (layout !== undefined && !json) say(adviceForPhones(layout));
 }
 
 function row({

@@ -15,19 +15,27 @@ export interface TlsCertificates {
   readonly servers: ReadonlyMap<string, string>;
 }
 
-const hosts = ['localhost', '127.0.0.1', '::1'];
+const LOOPBACK = ['localhost', '127.0.0.1', '::1'];
+/** Apple refuses a server's certificate of more than 825 days, also under an authority that the app trusts. */
+const SERVER_LIFETIME_MS = 824 * 86_400_000;
 
-/** @param validFrom, validUntil milliseconds since 1970 */
+/**
+ * @param validFrom, validUntil milliseconds since 1970
+ * @param host a further address of the servers
+ */
 export async function makeTlsCertificates(
   servers: readonly TlsServer[],
   validFrom: number,
   validUntil: number,
+  host = 'localhost',
 ): Promise<TlsCertificates> {
   const validity = { notBefore: new Date(validFrom), notAfter: new Date(validUntil) };
   const authority = await makeAuthority('Holdfast development authority', validity);
+  const hosts = [...new Set([...LOOPBACK, host])];
+  const ofServers = { ...validity, notAfter: new Date(Math.min(validUntil, validFrom + SERVER_LIFETIME_MS)) };
   const certified = servers.map(
     async ({ name, tlsKey }) =>
-      [name, await certify(authority, { name, publicKey: spkiOf(tlsKey), hosts }, validity)] as const,
+      [name, await certify(authority, { name, publicKey: spkiOf(tlsKey), hosts }, ofServers)] as const,
   );
   return { authority: authority.certificate, servers: new Map(await Promise.all(certified)) };
 }

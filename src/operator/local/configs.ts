@@ -3,7 +3,11 @@
  * Its `node` and `profile` say all that differs: one machine, one user, and a service that trusts everybody.
  */
 
-import { type DevelopmentParameters, vaultPageUrl } from '../ceremony/plans/development-parameters.ts';
+import {
+  type DevelopmentParameters,
+  publicHostOf,
+  vaultPageUrl,
+} from '../ceremony/plans/development-parameters.ts';
 import type { Folder } from '../ceremony/run/folder.ts';
 import { FLEET_FILES } from '../ceremony/steps/development-files.ts';
 import { clientProfile, type Fleet, nodeConfig } from '../deployment/configs.ts';
@@ -25,11 +29,12 @@ export function developmentDeployment(
   folder: Folder,
 ): Fleet {
   const issuer = accountsUrl(accountsPort);
+  const host = publicHostOf({ nodes });
   return {
     runtime: 'systemd',
     sites: nodes.map(({ name, publicPort, peerPort, metricsPort }) => ({
       name,
-      url: `https://${LOOPBACK}:${publicPort}`,
+      url: `https://${host}:${publicPort}`,
       peer: `${LOOPBACK}:${peerPort}`,
       metrics: `${LOOPBACK}:${metricsPort}`,
       node: nodes.some(({ host }) => host) ? withAppliances(overTheAir !== undefined) : {},
@@ -48,7 +53,7 @@ export function developmentDeployment(
       core: null,
       dataDir: 'data',
       // All clients have the same address here, so they share one limit.
-      public: { host: LOOPBACK, requestsPerMinute: 1_000_000 },
+      public: { host, requestsPerMinute: 1_000_000 },
       peer: { host: LOOPBACK },
       tenants: [{ eventsUrl: `${issuer}/events`, guessDelaysMs: [] }],
       // A node that missed a bundle gets it from the others within seconds.
@@ -82,9 +87,11 @@ export function configurationsOf(params: DevelopmentParameters, folder: Folder):
   ]);
 }
 
-export function accountsConfig({ accountsPort, vaultPagePort }: DevelopmentParameters): object {
+export function accountsConfig({ accountsPort, vaultPagePort, nodes }: DevelopmentParameters): object {
+  const publicHost = publicHostOf({ nodes });
   return {
     port: accountsPort,
+    ...(publicHost !== LOOPBACK && { publicHost }),
     issuer: accountsUrl(accountsPort),
     audience: AUDIENCE,
     dataDir: 'data',

@@ -8,6 +8,7 @@ import { developmentFleet } from '../ceremony/plans/development-fleet.ts';
 import {
   type DevelopmentParameters,
   parseDevelopmentParameters,
+  publicHostOf,
 } from '../ceremony/plans/development-parameters.ts';
 import { executePlan, type Progress } from '../ceremony/run/execute.ts';
 import { END, Transcript } from '../ceremony/transcript/transcript.ts';
@@ -32,11 +33,13 @@ export const portsOfFleet = (size: number): number => 3 * size + 5;
 /**
  * Chooses the parameters of a new fleet.
  * @param firstPort the first of its ports; by default it takes any free ports
+ * @param address at which clients reach its nodes
  */
 export async function chooseParameters(
   size = NODES_DEFAULT,
   mode: Mode = 'pinned',
   firstPort?: number,
+  address = '127.0.0.1',
 ): Promise<DevelopmentParameters> {
   const ports = await choosePorts(portsOfFleet(size), firstPort);
   const port = (i: number): number => ports[i] ?? fail('alarm', 'too few ports');
@@ -53,7 +56,7 @@ export async function chooseParameters(
       region: `region-${i + 1}`,
       // Clients refuse a fleet in which one operator runs enough nodes to reach the threshold.
       operator: `operator-${i + 1}`,
-      url: `https://127.0.0.1:${port(3 * i)}`,
+      url: `https://${address}:${port(3 * i)}`,
       publicPort: port(3 * i),
       peerPort: port(3 * i + 1),
       metricsPort: port(3 * i + 2),
@@ -71,9 +74,11 @@ export async function chooseParameters(
 }
 
 export interface Choices {
-  /** The number of nodes. For an existing fleet, this and the next two must match if they are given. */
+  /** The number of nodes. For an existing fleet, this and the other choices must match if they are given. */
   readonly size?: number | undefined;
   readonly firstPort?: number | undefined;
+  /** The IPv4 address at which clients reach the nodes. */
+  readonly address?: string | undefined;
   /** The PKCS#11 modules of the nodes, in turn (modules.ts). */
   readonly modules?: readonly string[] | undefined;
 }
@@ -101,7 +106,7 @@ export async function runDevelopmentCeremony(
   folder: string,
   options: DevelopmentCeremonyOptions,
 ): Promise<void> {
-  const { size, firstPort, modules, mode, report, hosts, finish } = options;
+  const { size, firstPort, address, modules, mode, report, hosts, finish } = options;
   for (const name of modules ?? []) developmentModule(name).requireInstalled?.();
   const workspace = new DevelopmentWorkspace(folder);
   await withFolderLock(folder, async () => {
@@ -113,7 +118,7 @@ export async function runDevelopmentCeremony(
     const [first] = transcript.lines;
     const existing = first && parseDevelopmentParameters(first.facts['parameters']);
     if (existing !== undefined) requireMatching(folder, existing, options);
-    const chosen = existing ?? withModules(await chooseParameters(size, mode, firstPort), modules);
+    const chosen = existing ?? withModules(await chooseParameters(size, mode, firstPort, address), modules);
     const params = existing ?? (await hosts?.make(chosen)) ?? chosen;
     workspace.useModulesOf(params.nodes);
     try {
@@ -134,7 +139,7 @@ export async function runDevelopmentCeremony(
 export function requireMatching(
   folder: string,
   { nodes, vaultPagePort }: DevelopmentParameters,
-  { size, firstPort, modules, hosts }: Choices & { readonly hosts?: unknown },
+  { size, firstPort, address, modules, hosts }: Choices & { readonly hosts?: unknown },
 ): void {
   // Only fleets of format version 1 have no web client.
   if (vaultPagePort === undefined)
@@ -148,6 +153,7 @@ export function requireMatching(
   if (size !== undefined && nodes.length !== size)
     refuse('of another size', '--nodes', { nodes: nodes.length });
   if (hosts !== undefined && nodes[0]?.host === undefined) refuse('without appliances', '--appliance');
+  if (address !== undefined && publicHostOf({ nodes }) !== address) refuse('at another address', '--host');
   if (firstPort !== undefined && nodes[0]?.publicPort !== firstPort) refuse('with other ports', '--ports');
   if (
     modules !== undefined &&

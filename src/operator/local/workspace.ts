@@ -13,6 +13,7 @@ import { join } from 'node:path';
 import { RemoteToken } from '#hsm/provisioning';
 import { fail, type Random, systemRandom, toBase64url } from '#protocol/base';
 import type { DevelopmentNode, DevelopmentParameters } from '../ceremony/plans/development-parameters.ts';
+import { publicHostOf } from '../ceremony/plans/development-parameters.ts';
 import { type ActionListener, Folder } from '../ceremony/run/folder.ts';
 import type { TokenWorkspace } from '../ceremony/steps/create-key.ts';
 import type { DevelopmentFolder } from '../ceremony/steps/development-files.ts';
@@ -92,11 +93,16 @@ export class DevelopmentWorkspace extends Folder implements DevelopmentFolder, T
   }
 
   async certify(
-    { validFrom, validUntil }: DevelopmentParameters,
+    { validFrom, validUntil, nodes }: DevelopmentParameters,
     servers: readonly TlsServer[],
     authorityFile: string,
   ): Promise<void> {
-    const made = await makeTlsCertificates(servers, Date.parse(validFrom), Date.parse(validUntil));
+    const made = await makeTlsCertificates(
+      servers,
+      Date.parse(validFrom),
+      Date.parse(validUntil),
+      publicHostOf({ nodes }),
+    );
     for (const [name, certificate] of made.servers) this.write([name, 'tls.pem'], certificate);
     this.write([authorityFile], made.authority);
   }

@@ -2,16 +2,24 @@
  * A fleet of three real processes on SoftHSM, which a person starts, breaks, inspects and stops with
  * commands.
  */
+import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { openHistory, serverStorage } from '../../../src/client/history/index.ts';
+import { generateKey, type LoginRequest, memoryTexts } from '../../../src/client/index.ts';
+import { connect } from '../../../src/client/node/index.ts';
 import type { FleetStatus, MemberStatus } from '../../../src/operator/dev/fleet/status.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
+import { importPage } from '../../client/history/samples.ts';
 
 /** Six programs start here, perhaps on a busy machine. */
 const BUSY_MS = 400_000;
 const PROGRAMS = ['node-1', 'node-2', 'node-3', 'accounts'];
+
+/** On loopback too, but not the default. */
+const HOST = '127.0.0.2';
 
 let root = '';
 let folder = '';
@@ -27,7 +35,7 @@ let atFirst: FleetStatus;
 beforeAll(async () => {
   root = mkdtempSync(join(tmpdir(), 'holdfast-fleet-'));
   folder = join(root, 'fleet');
-  atFirst = await status('up', '--nodes', '3', '--pinned');
+  atFirst = await status('up', '--nodes', '3', '--pinned', '--host', HOST);
 }, BUSY_MS);
 
 afterAll(async () => {
@@ -54,6 +62,67 @@ it('a running fleet cannot be resized', async () => {
   const { code, err } = await holdfast('dev', 'up', '--nodes', '5', '--dir', folder);
   expect(code).toBe(1);
   expect(err).toMatch(/^error: configuration: .*another size/);
+});
+
+describe('an app', () => {
+  const app = () => JSON.parse(read('app-profile.json'));
+
+  it('finds a profile without paths, a login by nonce, storage, and certificates that Apple takes', async () => {
+    const profile = app();
+    expect([
+      Object.keys(profile).filter((key) => key.endsWith('File')),
+      new URL(profile.accounts).hostname,
+    ]).toEqual([[], HOST]);
+    const login = async ({ nonce }: LoginRequest) =>
+      (await fetch(`${profile.accounts}/login?user=dana&nonce=${nonce}`)).text();
+    const vault = await connect({ profile, login, storage: memoryTexts() });
+    const key = generateKey();
+    await vault.store('830947', key);
+    const storage = serverStorage({
+      url: `${profile.accounts}/history`,
+      headers: () => ({ authorization: 'Bearer d@na/..' }),
+    });
+    const data = new Uint8Array(randomBytes(100_000));
+    for (const _ of [1, 2]) await openHistory({ vault, key, storage }).backup([{ name: 'chat', data }]);
+    const history = openHistory({ vault, key, storage });
+    await history.prune({ keep: 1 });
+    expect([await (await history.open()).read('chat'), (await history.check()).damage]).toEqual([data, []]);
+    expect((await fetch(`${profile.accounts}/bucket/?prefix=../data/`)).status).toBe(400);
+    const { validFromDate, validToDate } = new X509Certificate(read('node-1', 'tls.pem'));
+    expect(Number(validToDate) - Number(validFromDate)).toBeLessThan(825 * 86_400_000);
+  });
+
+  it(
+    'can use its own signer, and a wrong file stops no node',
+    async () => {
+      const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+      const service = { issuer: 'https://users.example.org', audience: 'vault', jwksFile: 'jwks.json' };
+      const { createSigner } = await importPage('login');
+      const signer = await createSigner(
+        privateKey.export({ type: 'pkcs8', format: 'pem' }),
+        service.issuer,
+        'vault',
+      );
+      writeFileSync(join(root, 'jwks.json'), JSON.stringify(signer.jwks));
+      const upWith = (json: object) => {
+        writeFileSync(join(root, 'login.json'), JSON.stringify(json));
+        return holdfast('dev', 'up', '--dir', folder, '--login', join(root, 'login.json'));
+      };
+      expect((await upWith({ ...service, audience: 7 })).err).toMatch(/^error: configuration: .*audience/);
+      expect(pids(await status('status'))).toEqual(pids(atFirst));
+      expect((await upWith(service)).err).toContain(`Everybody who reaches ${HOST} can log in as anyone`);
+      const vault = await connect({
+        profile: app(),
+        login: ({ nonce }) => signer.sign('dana', nonce),
+        storage: memoryTexts(),
+      });
+      expect((await vault.status()).kind).toBe('nothing');
+      atFirst = await status('status');
+      await upWith(service);
+      expect(pids(await status('status'))).toEqual(pids(atFirst));
+    },
+    BUSY_MS,
+  );
 });
 
 it('a fleet reveals nothing to other users, and logs no PIN', () => {

@@ -52,3 +52,7 @@ export function parseDevelopmentParameters(value: unknown): DevelopmentParameter
 
 /** URL of the web client. It uses a host name, because passkeys do not work with an IP address. */
 export const vaultPageUrl = (port: number): string => `http://localhost:${port}`;
+
+/** The address at which clients reach the nodes. */
+export const publicHostOf = ({ nodes: [first] }: Pick<DevelopmentParameters, 'nodes'>): string =>
+  URL.parse(first?.url ?? '')?.hostname ?? '127.0.0.1';

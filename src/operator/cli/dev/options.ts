@@ -1,4 +1,6 @@
 /** Command-line options that the commands for development fleets share. */
+import { isIPv4 } from 'node:net';
+import { networkInterfaces } from 'node:os';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option } from 'commander';
 import { progressLine, say } from '#platform/output';
@@ -36,6 +38,22 @@ export function portsOption(): Option {
     '--ports <first>',
     'ports of a new fleet: this one and those after it (default: any free ones)',
   ).argParser(parsePort);
+}
+
+export function hostOption(): Option {
+  return new Option(
+    '--host <address>',
+    "this machine's IPv4 address at which phones reach a new fleet; all who reach it can log in as anyone (default: 127.0.0.1)",
+  ).argParser(parseAddress);
+}
+
+/** The address becomes part of the fleet's ceremony, so a typing error must not get that far. */
+function parseAddress(text: string): string {
+  const own = Object.values(networkInterfaces()).flatMap((list) => list?.map(({ address }) => address) ?? []);
+  if (isIPv4(text) && (text.startsWith('127.') || own.includes(text))) return text;
+  throw new InvalidArgumentError(
+    `Expected an IPv4 address of this machine: ${own.filter(isIPv4).join(', ')}.`,
+  );
 }
 
 function parsePort(text: string): number {

@@ -7,6 +7,8 @@ import type { AccountsConfig } from './service.ts';
 
 const config = v.strictObject({
   host: v.optional(v.string(), '127.0.0.1'),
+  /** A second address to listen on, for phones. */
+  publicHost: v.exactOptional(v.string()),
   port,
   /** `iss` of the access tokens. */
   issuer: word,

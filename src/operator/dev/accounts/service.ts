@@ -3,6 +3,9 @@
  * own login instead, and the nodes only need its public keys. It refuses to run in production.
  *
  *   POST /login {"user", "clientKey": public JWK}    -> {"pass": JWT}
+ *   POST /login {"user", "nonce"}                    the same
+ *   GET  /login?user=USER&nonce=NONCE                -> the JWT as text, for an app without a JSON library
+ *   histories.ts                                      storage for histories
  *   GET  /.well-known/jwks.json                       the public key
  *   openid.ts                                         the same for web pages, by OpenID Connect
  *   notices.ts                                        the nodes' notices about accounts
@@ -10,8 +13,15 @@
  * An access token (RFC 7519) is signed with ES256, is valid for 15 minutes, and names the client key by its thumbprint
  * (`cnf.jkt`, RFC 9449, section 6.1).
  */
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type RequestListener,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import {
@@ -27,11 +37,14 @@ import { readBody } from '#platform/http';
 import { writeAtomically } from '#platform/system';
 import { codes, fail, HoldfastError } from '#protocol/base';
 import * as v from '#protocol/schema';
+import { isForHistories, serveHistories } from './histories.ts';
 import { Notices } from './notices.ts';
 import { OpenId, type OpenIdOptions, type Reply } from './openid.ts';
 
 export interface AccountsConfig {
   readonly host: string;
+  /** A second address to listen on. */
+  readonly publicHost?: string;
   /** 0 picks any free port. */
   readonly port: number;
   readonly issuer: string;
@@ -52,16 +65,21 @@ export interface RunningAccounts {
 const ACCESS_TOKEN_LIFETIME = '15 minutes';
 const BODY_BYTES_MAX = 4096;
 const NOTICES_BYTES_MAX = 65_536;
+/** Enough for a phone to upload a pack. */
+const REQUEST_TIMEOUT_MS = 120_000;
 const KEY_FILE = 'signing-key.json';
 
 const login = v.strictObject({
   user: v.nonEmptyText(64),
-  clientKey: v.strictObject({
-    kty: v.literal('EC'),
-    crv: v.literal('P-256'),
-    x: v.pipe(v.string(), v.length(43)),
-    y: v.pipe(v.string(), v.length(43)),
-  }),
+  clientKey: v.exactOptional(
+    v.strictObject({
+      kty: v.literal('EC'),
+      crv: v.literal('P-256'),
+      x: v.pipe(v.string(), v.length(43)),
+      y: v.pipe(v.string(), v.length(43)),
+    }),
+  ),
+  nonce: v.exactOptional(v.pipe(v.string(), v.length(43))),
 });
 
 /**
@@ -85,28 +103,33 @@ export async function startAccounts(config: AccountsConfig): Promise<RunningAcco
   const notices = new Notices(config.entryFile, config.issuer);
   const tokens = tokensOf(config, key, notices);
   const openId = new OpenId({ ...config, ...tokens });
-  const server = createServer((request, response) => {
+  const serve: RequestListener = (request, response) => {
     allowOrigin(request, response, config.origins);
     if (request.method === 'OPTIONS') return void response.writeHead(204).end();
-    handle(request, { config, tokens, openId, notices }).then(
-      (reply) => send(response, reply),
-      (error: unknown) => sendError(response, error),
-    );
-  });
-  server.requestTimeout = 10_000;
-  await new Promise<void>((done, failed) =>
-    server.once('error', failed).listen(config.port, config.host, done),
-  );
-  const { port } = server.address() as AddressInfo;
-  return {
-    url: `http://${config.host}:${port}`,
-    close: () =>
-      new Promise((done) => {
-        server.close(() => done());
-        server.closeAllConnections();
-      }),
+    handle(request, { config, tokens, openId, notices })
+      .then((reply) => (reply instanceof Response ? relay(response, reply) : send(response, reply)))
+      .catch((error: unknown) => sendError(response, error));
   };
+  const servers = [await listenOn(config.host, config.port, serve)];
+  const { port } = servers[0]?.address() as AddressInfo;
+  const close = async () => void (await Promise.all(servers.map(closeAtOnce)));
+  try {
+    if (config.publicHost !== undefined) servers.push(await listenOn(config.publicHost, port, serve));
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { url: `http://${config.host}:${port}`, close };
 }
+
+async function listenOn(host: string, port: number, serve: RequestListener): Promise<Server> {
+  const server = createServer({ requestTimeout: REQUEST_TIMEOUT_MS }, serve);
+  await once(server.listen(port, host), 'listening');
+  return server;
+}
+
+const closeAtOnce = (server: Server): Promise<unknown> =>
+  new Promise((done) => server.close(done).closeAllConnections());
 
 interface Dependencies {
   readonly config: AccountsConfig;
@@ -118,8 +141,12 @@ interface Dependencies {
 async function handle(
   request: IncomingMessage,
   { config, tokens, openId, notices }: Dependencies,
-): Promise<Reply> {
-  const { pathname, searchParams } = new URL(request.url ?? '/', config.issuer);
+): Promise<Reply | Response> {
+  const { localAddress, localPort } = request.socket;
+  const origin = localAddress === config.publicHost ? `http://${localAddress}:${localPort}` : config.issuer;
+  const url = new URL(request.url ?? '/', origin);
+  const { pathname, searchParams } = url;
+  if (isForHistories(pathname)) return serveHistories(request, url, join(config.dataDir, 'histories'));
   switch (`${request.method} ${pathname}`) {
     case 'GET /.well-known/jwks.json':
       return { json: await publicKeys(config.dataDir) };
@@ -142,24 +169,27 @@ async function handle(
       await notices.receive({ headers: request.headers, body: await readBody(request, NOTICES_BYTES_MAX) });
       return { json: {} };
     }
-    case 'POST /login':
-      return { json: { pass: await logIn(await readBody(request, BODY_BYTES_MAX), config, tokens) } };
+    case 'GET /login':
+      return new Response(await logIn(Object.fromEntries(searchParams), config, tokens));
+    case 'POST /login': {
+      const given = v.parseJson(await readBody(request, BODY_BYTES_MAX), 'the body');
+      return { json: { pass: await logIn(given, config, tokens) } };
+    }
     default:
       return fail(
         'not-found',
-        'only POST /login, GET /.well-known/jwks.json and GET /.well-known/openid-configuration',
+        'only /login, POST /history, GET /.well-known/jwks.json and GET /.well-known/openid-configuration',
       );
   }
 }
 
-async function logIn(body: string, { audience }: AccountsConfig, { sign }: Tokens): Promise<string> {
-  const input = v.examine(login, v.parseJson(body, 'the body'));
+async function logIn(given: unknown, { audience }: AccountsConfig, { sign }: Tokens): Promise<string> {
+  const input = v.examine(login, given);
   if (!input.success) return fail('malformed', v.describeIssue(input.issues[0]));
-  const { user, clientKey } = input.output;
-  return sign(
-    { sub: user, aud: audience, cnf: { jkt: await calculateJwkThumbprint(clientKey) } },
-    ACCESS_TOKEN_LIFETIME,
-  );
+  const { user, clientKey, nonce } = input.output;
+  const jkt = clientKey === undefined ? nonce : await calculateJwkThumbprint(clientKey);
+  if (jkt === undefined) fail('malformed', 'expected "nonce" or "clientKey" beside "user"');
+  return sign({ sub: user, aud: audience, cnf: { jkt } }, ACCESS_TOKEN_LIFETIME);
 }
 
 type Tokens = Pick<OpenIdOptions, 'sign' | 'verify'>;
@@ -208,6 +238,16 @@ async function signingKey(dataDir: string): Promise<JWK> {
   const key = { ...jwk, alg: 'ES256', kid: await calculateJwkThumbprint(jwk) };
   writeAtomically(file, JSON.stringify(key));
   return key;
+}
+
+async function relay(response: ServerResponse, reply: Response): Promise<void> {
+  const body = Buffer.from(await reply.arrayBuffer());
+  const headers = {
+    ...Object.fromEntries(reply.headers),
+    'cache-control': 'no-store',
+    'content-length': body.length,
+  };
+  response.writeHead(reply.status, headers).end(body);
 }
 
 function send(response: ServerResponse, reply: Reply): void {

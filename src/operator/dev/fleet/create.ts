@@ -35,7 +35,7 @@ export function createFleet(
   mode?: Mode,
   firstPort?: number,
   modules?: readonly string[],
-  hosts?: DevelopmentCeremonyOptions['hosts'],
+  { hosts, address }: Pick<DevelopmentCeremonyOptions, 'hosts' | 'address'> = {},
 ): Promise<void> {
   return runDevelopmentCeremony(folder, {
     size,
@@ -44,6 +44,7 @@ export function createFleet(
     firstPort,
     modules,
     hosts,
+    address,
     finish: setUpTransparency,
   });
 }

@@ -15,6 +15,7 @@ import { parseEntry } from '#protocol/fleet';
 import { successionFileName } from '#protocol/spares';
 import type { RecordedFacts } from '../../ceremony/plan.ts';
 import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
+import { publicHostOf } from '../../ceremony/plans/development-parameters.ts';
 import {
   type DevelopmentSpareParameters,
   developmentSpare,
@@ -110,6 +111,7 @@ export class Site {
       [{ name, tlsKey: publicKeyOf(recorded, successor, 'tls') }],
       Date.parse(this.#params.validFrom),
       Date.parse(this.#params.validUntil),
+      publicHostOf(this.#params),
     );
     fleet.write([FLEET_FILES.authority], `${fleet.read(FLEET_FILES.authority)}${authority}`);
     fleet.write([name, 'tls.pem'], servers.get(name) ?? '');

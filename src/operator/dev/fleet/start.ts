@@ -8,6 +8,7 @@ import type { Progress } from '../../ceremony/run/execute.ts';
 import { type FleetLayout, type Member, membersOf, requireLayout } from '../../local/layout.ts';
 import type { DevelopmentCeremonyOptions, Mode } from '../../local/run.ts';
 import { type ApplianceOptions, attendHosts, BOOT_MS, makeHosts, whileBooted } from './appliance.ts';
+import { trustLogin } from './apps.ts';
 import { createFleet } from './create.ts';
 import { logFile, logTail, pidOf, type Stopped, start, stop } from './processes.ts';
 import { publishOrRefresh } from './publish.ts';
@@ -31,6 +32,10 @@ export interface FleetUpOptions {
   readonly mode: Mode;
   /** The first port, if the fleet is new. By default it takes any free ports. */
   readonly firstPort?: number | undefined;
+  /** The address at which clients reach it, if the fleet is new. By default 127.0.0.1. */
+  readonly address?: string | undefined;
+  /** The file of a further account service for the nodes. */
+  readonly loginFile?: string | undefined;
   /** The nodes' PKCS#11 modules, if the fleet is new. By default all have SoftHSM. */
   readonly modules?: readonly string[] | undefined;
   /** Which nodes run in virtual machines, if the fleet is new. */
@@ -51,15 +56,16 @@ export interface FleetUpOptions {
  */
 export async function startFleet(
   folder: string,
-  { size, mode, firstPort, modules, appliances, report, say }: FleetUpOptions,
+  { size, mode, firstPort, address, loginFile, modules, appliances, report, say }: FleetUpOptions,
 ): Promise<FleetStatus> {
   requireSafeNode();
   const hosts: DevelopmentCeremonyOptions['hosts'] = appliances && {
     make: (params) => makeHosts(folder, params, appliances, say),
     whileBooted: (params, run) => whileBooted(folder, params, run),
   };
-  await createFleet(folder, size, report, mode, firstPort, modules, hosts);
+  await createFleet(folder, size, report, mode, firstPort, modules, { hosts, address });
   const layout = requireLayout(folder);
+  if (loginFile !== undefined) await trustLogin(layout, loginFile);
   const members = membersOf(layout);
   const started: Member[] = [];
   try {

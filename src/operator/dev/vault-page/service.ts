@@ -21,6 +21,8 @@ export interface VaultPageOptions {
   readonly port: number;
   /** The fleet's profile, which people use to set up their devices. */
   readonly profileFile: string;
+  /** The only address to which it relays. */
+  readonly nodesHost?: string | undefined;
 }
 
 const FILES = join(import.meta.dirname, '../../../../share/vault');
@@ -36,7 +38,7 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 const NOT_BUILT = 'The web client is not built. Run: npm run vault-page\n';
 const CLIENT_ID = 'holdfast-vault-page';
-const RELAY = /^\/relay\/127\.0\.0\.1:(\d{1,5})(\/.*)$/;
+const RELAY = /^\/relay\/([\d.]+):(\d{1,5})(\/.*)$/;
 
 const profileFields = v.looseObject({
   accounts: v.string(),
@@ -52,18 +54,19 @@ export async function startVaultPage({
   host,
   port,
   profileFile,
+  nodesHost = '127.0.0.1',
 }: VaultPageOptions): Promise<() => Promise<void>> {
   const clients = new Map<string, HttpClient>();
   const profile = () => v.parse(profileFields, JSON.parse(readFileSync(profileFile, 'utf8')));
   const handle = (request: IncomingMessage, response: ServerResponse): void => {
     const { pathname, search } = new URL(request.url ?? '/', 'http://localhost');
-    const [, node, path] = RELAY.exec(pathname) ?? [];
-    if (node !== undefined) {
+    const [, address, node, path] = RELAY.exec(pathname) ?? [];
+    if (address === nodesHost) {
       // The profile may name another authority later.
       const ca = readFileSync(profile().caFile, 'utf8');
       const client = clients.get(ca) ?? new HttpClient({ tls: { ca } });
       clients.set(ca, client);
-      void relay(request, response, client, new URL(`https://127.0.0.1:${node}${path}${search}`));
+      void relay(request, response, client, new URL(`https://${nodesHost}:${node}${path}${search}`));
     } else if (pathname === '/vault.json')
       send(response, 200, '.json', JSON.stringify(settingsOf(profile())));
     else void sendFile(response, pathname === '/' ? '/index.html' : pathname);

@@ -1,0 +1,98 @@
+/** What an app needs of a development fleet: a profile that names no file, and trust in the app's own login. */
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { readConfig } from '#node/config';
+import { writeAtomically } from '#platform/system';
+import { fail, jsonText, parseJsonFile, propertiesOf, refuseUnreadable } from '#protocol/base';
+import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
+import type { FleetLayout, Member } from '../../local/layout.ts';
+import { stop } from './processes.ts';
+
+const APP_PROFILE = 'app-profile.json';
+
+const readJson = (file: string) => propertiesOf(parseJsonFile(readFileSync(file, 'utf8'), file));
+
+/** Where a phone reaches the account service: at the address of the nodes. */
+function appServerOf({ accounts, nodes: [node] }: FleetLayout): string {
+  return `http://${new URL(node?.url ?? accounts.url).hostname}:${new URL(accounts.url).port}`;
+}
+
+/** Call it again when the entry or the authorities have changed. */
+export function writeAppProfile(layout: FleetLayout): void {
+  const { folder } = layout;
+  const { entryFile: __, rootFile, caFile: _, ...members } = readJson(join(folder, FLEET_FILES.profile));
+  const text = (name: string): string => readFileSync(join(folder, name), 'utf8');
+  const keys = rootFile === undefined ? { entry: text(FLEET_FILES.entry) } : { root: text(FLEET_FILES.root) };
+  const profile = { ...members, accounts: appServerOf(layout), ...keys, ca: text(FLEET_FILES.authority) };
+  writeAtomically(join(folder, APP_PROFILE), jsonText(profile));
+}
+
+/** @returns how a phone reaches the fleet */
+export function adviceForPhones(layout: FleetLayout): string {
+  const server = new URL(appServerOf(layout));
+  const ports = [...layout.nodes.map(({ url }) => new URL(url).port), server.port];
+  const reach =
+    server.hostname === '127.0.0.1'
+      ? ['For an Android phone or emulator:', ...ports.map((port) => `  adb reverse tcp:${port} tcp:${port}`)]
+      : [`Everybody who reaches ${server.hostname} can log in as anyone.`];
+  return [
+    `Profile for apps:        ${join(layout.folder, APP_PROFILE)}`,
+    `Their login and storage: ${server.origin}`,
+    ...reach,
+  ].join('\n');
+}
+
+/**
+ * Gives every node one more account service, or replaces that of the same issuer. It stops the nodes whose
+ * configuration changes.
+ * @param file JSON: one of `tenants[].accountServices`
+ * @throws `configuration`, before it has changed anything
+ */
+export async function trustLogin({ nodes, accounts }: FleetLayout, file: string): Promise<void> {
+  if (nodes.some(({ isAppliance }) => isAppliance))
+    fail('configuration', '--login needs a fleet without appliances');
+  const service = readService(file);
+  if (service['issuer'] === accounts.url)
+    fail('configuration', `${file}: that is the issuer of the fleet's own login: choose another`);
+  for (const node of nodes) {
+    const config = readJson(node.config);
+    const [tenant, ...others] = config['tenants'] as { accountServices: { issuer: string }[] }[];
+    const kept = tenant?.accountServices.filter(({ issuer }) => issuer !== service['issuer']) ?? [];
+    const text = jsonText({
+      ...config,
+      tenants: [{ ...tenant, accountServices: [...kept, service] }, ...others],
+    });
+    if (text === readFileSync(node.config, 'utf8')) continue;
+    requireValid(node, text);
+    // First, so that a call that is cut short leaves no node running with the old configuration.
+    await stop(node);
+    writeAtomically(node.config, text);
+  }
+}
+
+/** Its paths are relative to its own file, and those of a node's configuration to another. */
+function readService(file: string): Record<string, unknown> {
+  let service: Record<string, unknown>;
+  try {
+    service = { ...readJson(file) };
+  } catch (error) {
+    return refuseUnreadable(file, error);
+  }
+  for (const key of ['jwksFile', 'caFile']) {
+    if (typeof service[key] !== 'string') continue;
+    const path = resolve(dirname(file), service[key]);
+    if (!existsSync(path)) fail('configuration', `${file}: ${key}: ${path} is missing`);
+    service[key] = path;
+  }
+  return service;
+}
+
+function requireValid({ config }: Member, text: string): void {
+  const draft = `${config}.new`;
+  writeAtomically(draft, text);
+  try {
+    readConfig(draft);
+  } finally {
+    rmSync(draft);
+  }
+}
