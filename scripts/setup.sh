@@ -30,6 +30,8 @@
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
 #   scripts/setup.sh --swift      also Swift, for the package of iOS apps
+#   scripts/setup.sh --matrix     also Synapse and matrix-js-sdk, for the example; no server is started or left
+#   scripts/setup.sh --keycloak   also Keycloak, for its recipe; no server is started or left
 #   scripts/setup.sh --releases   also a checkout of each release with its own packages, for tests of compatibility
 #   scripts/setup.sh --image      also buildah, a registry, and syft and cosign where micromamba can install them
 #   scripts/setup.sh --strict     fails if a tool cannot be had. Without this flag it says so, and that tool's tests are skipped.
@@ -63,6 +65,8 @@ kryoptic=no
 ml_dsa=no
 image=no
 swift=no
+matrix=no
+keycloak=no
 strict=no
 conda=()
 for flag in "$@"; do
@@ -95,6 +99,8 @@ for flag in "$@"; do
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
     --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-dev libxml2 mount); swift=yes ;;
+    --matrix) tools+=(python3-venv); matrix=yes ;;
+    --keycloak) tools+=(openjdk-17-jre-headless maven); keycloak=yes ;;
     --releases) releases=yes ;;
     --image) tools+=(buildah debootstrap docker-registry); image=yes ;;
     --strict) strict=yes ;;
@@ -420,6 +426,10 @@ from_debian_12() {
   [ $releases = no ] || check_out_releases
   # Here, because it needs Debian's libclang.
   [ $kryoptic = no ] || build_kryoptic
+  # These need Debian's Python and Maven.
+  . scripts/install-servers.sh
+  [ $matrix = no ] || install_synapse
+  [ $keycloak = no ] || install_keycloak
 }
 
 from_debian_13() {
@@ -436,6 +446,7 @@ from_debian_14() {
 from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
+  [ $matrix = no ] || install_apart matrix-js-sdk examples/matrix .matrix
   [ $gradle = no ] || try_conda_forge .gradle gradle --no-deps gradle=9.3.1
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2
   [ $image = no ] || try_conda_forge .image-tools cosign cosign syft

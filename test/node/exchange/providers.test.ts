@@ -3,144 +3,30 @@
  * readers of configurations, the exchange and the node's check of access tokens are the real ones.
  */
 
-import { createHmac } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { decodeJwt, type JWTPayload, SignJWT } from 'jose';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { signIn } from '../../../src/backup/device/login/device-flow.ts';
-import { refreshLogin } from '../../../src/backup/device/login/openid.ts';
-import { parseProfile } from '../../../src/client/fleet-keys/profile.ts';
-import { claimsOf } from '../../../src/client/login/access-token.ts';
-import { type ClientKey, clientKeyOf, generateClientKey } from '../../../src/client/login/client-key.ts';
+import { type ClientKey, generateClientKey } from '../../../src/client/login/client-key.ts';
 import { accessTokenFor, nonceFor } from '../../../src/client/login/id-token.ts';
-import { tenants } from '../../../src/node/core/config/tenants.ts';
-import { accountServices } from '../../../src/node/core/login/account-services.ts';
-import { readConfig } from '../../../src/node/exchange/config.ts';
-import { startExchange } from '../../../src/node/exchange/main.ts';
-import { clientProfile, nodeConfig } from '../../../src/operator/deployment/configs.ts';
-import { readDeployment } from '../../../src/operator/deployment/read.ts';
-import { freePorts } from '../../../src/operator/local/ports.ts';
-import { parsePublishedProfile } from '../../../src/platform/files/profile.ts';
-import * as v from '../../../src/protocol/base/schema.ts';
-import { Secret } from '../../../src/protocol/base/secret.ts';
-import { accountId, PASSCODE } from '../../../src/protocol/registration/slot.ts';
-import { readPage } from '../../docs/pages.ts';
+import { accountId } from '../../../src/protocol/registration/slot.ts';
 import { startProvider, visit, WITH_DPOP } from '../../e2e/web/provider.ts';
-import { example, save } from '../../operator/deployment/example.ts';
+import { BLOCKS, byCommand, type Changes, deployBlock } from './blocks.ts';
 import { PLAYED, SECRET, startProviders } from './providers.ts';
-
-interface Block {
-  readonly accountService: { readonly issuer: string; readonly audience: string | string[] };
-  readonly exchange?: {
-    readonly clientSecretFile?: string;
-    readonly idTokens?: { readonly audiences: string[] };
-  };
-  readonly profile: { readonly accounts?: { readonly clientId: string } };
-}
-
-interface Changes {
-  /** In place of the block's. */
-  readonly realIssuer?: string;
-  readonly node?: object;
-  readonly exchange?: object;
-  readonly profile?: object;
-  readonly byFile?: boolean;
-}
-
-/** The block as `holdfast deploy generate` writes it, from a deployment file filled in as the page says. */
-function generated({ accountService, exchange, profile }: Block) {
-  const audience = [accountService.audience].flat()[0];
-  const clientId = profile.accounts?.clientId ?? exchange?.idTokens?.audiences[0] ?? audience;
-  const { issuer } = accountService;
-  const login = { issuer, clientId, audience, tenant: 'example', node: accountService };
-  const fleet = readDeployment(save(folder, { ...example(), login, profile }));
-  return {
-    accountService: Object(nodeConfig(fleet, 'node-1', {})).tenants[0].accountServices[0],
-    profile: Object(clientProfile(fleet, true)),
-  };
-}
-
-const sections = readPage('docs/integrate/providers.md').matchAll(
-  /^## (.*)\n\n(.*)$[\s\S]*?```json\n([^`]*)/gm,
-);
-const BLOCKS = new Map([...sections].map(([, name = '', tried, json = '']) => [name, { tried, json }]));
 
 const THROUGH_EXCHANGE = ['Keycloak', 'Okta', 'Auth0'];
 
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-providers-'));
 const played = await startProviders();
-afterAll(() => {
-  played.close();
-  rmSync(folder, { recursive: true });
-});
+afterAll(() => played.close());
 
-/** Starts what the block describes. */
-async function deploy(name: string, { realIssuer = '', byFile = false, ...changes }: Changes = {}) {
-  const dataDir = mkdtempSync(join(folder, 'block-'));
-  const [port = 0] = await freePorts(1);
-  const json = (BLOCKS.get(name)?.json ?? '')
-    .replaceAll('https://login.example.org/holdfast', `http://127.0.0.1:${port}`)
-    .replaceAll('https://login.example.org', realIssuer)
-    .replace(/https:\/\/(?!holdfast)/g, played.base + (THROUGH_EXCHANGE.includes(name) ? 'plain/' : ''));
-  const block = JSON.parse(json) as Block;
-  const { accountService, profile } = byFile ? generated(block) : block;
-  const exchange = block.exchange && { ...block.exchange, ...changes.exchange };
-  if (exchange !== undefined) {
-    writeFileSync(join(dataDir, exchange.clientSecretFile ?? 'unused'), `${SECRET}\n`);
-    const file = join(dataDir, 'exchange.json');
-    writeFileSync(file, JSON.stringify({ ...exchange, port, dataDir, trace: { level: 'error' } }));
-    onTestFinished((await startExchange(readConfig(file))).close);
-  }
-  const { accessTokens, stop } = await accountServices({
-    tenants: v.parse(tenants, [
-      { name: 'example', accountServices: [{ ...accountService, ...changes.node }] },
-    ]),
-    dataDir,
-    tag: async (bytes) => createHmac('sha256', 'token').update(bytes).digest(),
-    namespace: 'example.org',
-    clock: Date.now,
-    logEvent: () => undefined,
-  });
-  onTestFinished(stop);
-  const app = parseProfile({ tenant: 'example', ...profile, ...changes.profile });
-  return {
-    profile,
-    exchange: app.exchange,
-    idOf: (user: string) => accountId('example.org', accountService.issuer, user),
-    /** The account that a node sees. The client must compute the same one. */
-    async accountOf(accessToken: string, { publicKey }: ClientKey) {
-      const { account } = (await accessTokens.check(accessToken, PASSCODE, publicKey)).place;
-      const { issuer, subject } = claimsOf(new Secret(accessToken), app.subjectClaim);
-      expect(accountId('example.org', issuer, subject)).toBe(account);
-      return account;
-    },
-  };
-}
-
-/** Signs in as `holdfast setup` does, and renews the login. @returns the accounts that a node sees */
-async function byCommand(
-  { profile, accountOf }: Awaited<ReturnType<typeof deploy>>,
-  changed: object = {},
-  show: (url: string) => void = () => undefined,
+/** @param changes `realIssuer` takes the place of the block's issuer */
+function deploy(
+  name: string,
+  { realIssuer = '', ...changes }: Changes & { readonly realIssuer?: string } = {},
 ) {
-  const whole = { entryFile: 'entry.json', tenant: 'example', allowSimulated: false };
-  const text = JSON.stringify({ ...whole, accounts: { ...profile.accounts, ...changed } });
-  const { accounts } = parsePublishedProfile(text, 'profile.json');
-  if (typeof accounts === 'string') throw new Error('expected a provider');
-  const { key, login } = (await signIn(accounts, show)).stored;
-  const { d: _, ...publicKey } = key;
-  const curve = { name: 'ECDSA', namedCurve: 'P-256' };
-  const pair = {
-    privateKey: await crypto.subtle.importKey('jwk', key, curve, false, ['sign']),
-    publicKey: await crypto.subtle.importKey('jwk', publicKey, curve, true, ['verify']),
-  };
-  const renewed = await refreshLogin(accounts, pair, login);
-  const clientKey = await clientKeyOf(pair);
-  return Promise.all(
-    [login.accessToken, renewed?.accessToken ?? ''].map((accessToken) => accountOf(accessToken, clientKey)),
-  );
+  const base = played.base + (THROUGH_EXCHANGE.includes(name) ? 'plain/' : '');
+  const readdress = (json: string) =>
+    json.replaceAll('https://login.example.org', realIssuer).replace(/https:\/\/(?!holdfast)/g, base);
+  return deployBlock(name, readdress, changes);
 }
 
 const idToken = (name: string, { publicKey }: ClientKey, changed: JWTPayload = {}) =>
@@ -165,7 +51,9 @@ test('every block is tested, and says against what', () => {
   expect(new Set(BLOCKS.keys())).toEqual(new Set([...IN_APPS, ...IN_COMMAND, 'oidc-provider']));
   for (const [name, { tried }] of BLOCKS)
     expect(tried).toMatch(
-      name in PLAYED && name !== 'Keycloak' ? /^Tried against its (documentation|source)/ : /the real one/,
+      name in PLAYED && !name.startsWith('Keycloak')
+        ? /^Tried against its (documentation|source)/
+        : /the real one/,
     );
 });
 
