@@ -1,0 +1,133 @@
+/**
+ * Keeps Matrix's recovery key in the vault's secrets, so that a PIN opens the old messages on a new device.
+ * docs/integrate/matrix.md explains it.
+ */
+import type { LoginRequest, Vault } from '@holdfast/client';
+import type { MatrixClient } from 'matrix-js-sdk';
+import {
+  type CryptoApi,
+  type CryptoCallbacks,
+  decodeRecoveryKey,
+} from 'matrix-js-sdk/lib/crypto-api/index.js';
+import type { SecretStorageKeyDescription } from 'matrix-js-sdk/lib/secret-storage.js';
+
+type RecoveryKey = Uint8Array<ArrayBuffer>;
+type Descriptions = Record<string, SecretStorageKeyDescription>;
+
+const PREFIX = 'matrix.';
+const KEY_BACKUP = 'm.megolm_backup.v1';
+
+/** The `login` of `connect`. It asks the module in holdfast_login.py. */
+export function loginAt(baseUrl: string, accessToken: string) {
+  return async ({ nonce }: LoginRequest): Promise<string> => {
+    const response = await fetch(`${baseUrl}/_synapse/client/holdfast`, {
+      method: 'POST',
+      headers: { authorization: `Bearer ${accessToken}` },
+      body: JSON.stringify({ nonce }),
+    });
+    if (!response.ok) throw new Error(`Synapse answers ${response.status}: ${await response.text()}`);
+    return (await response.json()).token;
+  };
+}
+
+export class Recovery {
+  readonly #client: MatrixClient;
+  readonly #crypto: CryptoApi;
+  readonly #vault: Vault;
+  readonly #key: string;
+
+  /**
+   * @param client after `initRustCrypto` and `startClient`. Its `cryptoCallbacks` must call `getSecretStorageKey`.
+   * @param key the vault's key, which the PIN has opened
+   */
+  constructor(client: MatrixClient, vault: Vault, key: string) {
+    const crypto = client.getCrypto();
+    if (crypto === undefined) throw new Error('call initRustCrypto first');
+    this.#client = client;
+    this.#crypto = crypto;
+    this.#vault = vault;
+    this.#key = key;
+  }
+
+  readonly getSecretStorageKey: NonNullable<CryptoCallbacks['getSecretStorageKey']> = async ({ keys }) => {
+    const found = await this.#find(keys);
+    return found ? [found.id, found.recoveryKey] : null;
+  };
+
+  /** For an account without a recovery key. If it throws, call it again. */
+  async setUp(): Promise<void> {
+    await this.#crypto.bootstrapCrossSigning({});
+    await this.#crypto.bootstrapSecretStorage({
+      createSecretStorageKey: () => this.#create(),
+      setupNewKeyBackup: (await this.#crypto.getKeyBackupInfo()) === null,
+    });
+  }
+
+  /** For a recovery key that another Matrix client has made. @returns false if it is not the account's */
+  async adopt(typed: string): Promise<boolean> {
+    const recoveryKey = decodeRecoveryKey(typed);
+    const [, description] = (await this.#client.secretStorage.getKey()) ?? [];
+    if (description === undefined || !(await this.#fits(recoveryKey, description))) return false;
+    await this.#keep(recoveryKey);
+    return true;
+  }
+
+  /** On a new device. @returns false if the vault lacks the recovery key: ask for it, and `adopt` it */
+  async restore(): Promise<boolean> {
+    if ((await this.#findKeyOfBackup()) === undefined) return false;
+    await this.#loadSecrets();
+    await this.#crypto.restoreKeyBackup();
+    return true;
+  }
+
+  /** Replaces the recovery key, and keeps the messages. If it throws, call it again. */
+  async reset(): Promise<void> {
+    const old = await this.#findKeyOfBackup();
+    // Matrix encrypts under the new key only the secrets that this device has.
+    await this.#loadSecrets();
+    await this.#crypto.bootstrapSecretStorage({
+      createSecretStorageKey: () => this.#create(),
+      setupNewSecretStorage: true,
+    });
+    // Any other key may belong to a reset that is under way on another device.
+    if (old !== undefined && old.name !== (await this.#findKeyOfBackup())?.name)
+      await this.#vault.setSecret(this.#key, old.name, null);
+  }
+
+  async #loadSecrets(): Promise<void> {
+    await this.#crypto.loadSessionBackupPrivateKeyFromSecretStorage();
+    await this.#crypto.bootstrapCrossSigning({});
+  }
+
+  /** The vault has the key before Matrix uses it, so a crash in between loses nothing. */
+  async #create() {
+    const made = await this.#crypto.createRecoveryKeyFromPassphrase();
+    await this.#keep(made.privateKey);
+    return made;
+  }
+
+  /** Each key has a name of its own, so none overwrites one that is still needed. */
+  async #keep(recoveryKey: RecoveryKey): Promise<void> {
+    const [fingerprint] = new BigUint64Array(await crypto.subtle.digest('SHA-256', recoveryKey));
+    await this.#vault.setSecret(this.#key, `${PREFIX}${fingerprint}`, recoveryKey);
+  }
+
+  async #findKeyOfBackup() {
+    return this.#find((await this.#client.secretStorage.isStored(KEY_BACKUP)) ?? {});
+  }
+
+  async #find(descriptions: Descriptions) {
+    for (const [name, bytes] of await this.#vault.secrets(this.#key)) {
+      if (!name.startsWith(PREFIX)) continue;
+      const recoveryKey = Uint8Array.from(bytes);
+      for (const [id, description] of Object.entries(descriptions))
+        if (await this.#fits(recoveryKey, description)) return { id, name, recoveryKey };
+    }
+    return undefined;
+  }
+
+  /** Without a `mac`, `checkKey` would accept every key. */
+  async #fits(recoveryKey: RecoveryKey, description: SecretStorageKeyDescription): Promise<boolean> {
+    return Boolean(description.mac) && this.#client.secretStorage.checkKey(recoveryKey, description);
+  }
+}
