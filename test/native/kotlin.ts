@@ -11,16 +11,27 @@ import { buildWithLibrary, gradle, JAVA, LIBRARY, SHORT_RUN, unzip } from './gra
 const APP = join(import.meta.dirname, 'kotlin');
 const BUILT = join(APP, 'build');
 
+/** Kotlin wants all imports at the top. */
+function fileOf(name: string, blocks: readonly string[]): string {
+  const lines = blocks.join('\n').split('\n');
+  const isImport = (line: string) => line.startsWith('import ');
+  return [
+    `package ${name}`,
+    ...new Set(lines.filter(isImport)),
+    ...lines.filter((line) => !isImport(line)),
+  ].join('\n');
+}
+
 /** It compiles the samples of the manual along with the app. */
 export async function buildKotlinApp(): Promise<Command> {
-  const samples = codeBlocks('docs/integrate/android.md', 'kotlin').filter(
-    (code) => !code.startsWith('// Not compiled'),
-  );
+  const samples = ['android', 'trial']
+    .flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'kotlin'))
+    .filter((code) => !code.startsWith('// Not compiled'));
   const recipe = codeBlocks('docs/integrate/history-databases.md', 'kotlin');
   await buildOnce(BUILT, () => {
     mkdirSync(join(BUILT, 'samples'), { recursive: true });
-    writeFileSync(join(BUILT, 'samples/Samples.kt'), ['package samples', ...samples].join('\n'));
-    writeFileSync(join(BUILT, 'samples/Recipe.kt'), ['package recipe', ...recipe].join('\n'));
+    writeFileSync(join(BUILT, 'samples/Samples.kt'), fileOf('samples', samples));
+    writeFileSync(join(BUILT, 'samples/Recipe.kt'), fileOf('recipe', recipe));
     return buildWithLibrary(APP);
   });
   return [JAVA, ...SHORT_RUN, '-Xmx128m', '-cp', join(BUILT, 'jvm/*'), 'app.MainKt'];

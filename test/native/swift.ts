@@ -28,9 +28,12 @@ const APP_FLAGS = [...QUICK, '-Xswiftc', '-Onone', '--disable-index-store'];
 export async function buildSwiftApp(): Promise<Command> {
   await buildOnce(BUILDS, () => {
     const project = newProject('app');
-    const samples = codeBlocks('docs/integrate/ios.md', 'swift');
+    const samples = ['ios', 'trial'].flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'swift'));
     expect(samples).not.toEqual([]);
-    writeFileSync(join(project, 'Sources/Samples.swift'), samples.join('\n'));
+    writeFileSync(
+      join(project, 'Sources/Samples.swift'),
+      ['import FoundationNetworking', ...samples].join('\n'),
+    );
     return buildProject(project, APP_FLAGS);
   });
   return commandOf(join(BUILDS, 'app'));

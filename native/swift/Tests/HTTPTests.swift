@@ -73,6 +73,12 @@ final class HTTPTests: XCTestCase {
     }
   }
 
+  func testReadsEachCertificateOfAnAuthority() {
+    let block = { "-----BEGIN CERTIFICATE-----\r\n\($0 as String)\n-----END CERTIFICATE-----\n" }
+    let found = Platform.certificates(inPEM: "a comment\n" + block("AQID\nBA==") + block("BQ=="))
+    XCTAssertEqual(found, [Data([1, 2, 3, 4]), Data([5])])
+  }
+
   func testReadsNoLocalFile() async {
     let input: JSON = ["method": "GET", "url": "file://localhost\(#filePath)", "bytesMax": 1 << 20]
     let error = await errorOf { try await client.fetch(input, body: nil) }

@@ -126,9 +126,10 @@ export function devCommands(): Command {
     .addOption(folderOption())
     .addOption(nodesOption())
     .addOption(portsOption())
-    .action(({ dir, nodes, ports }: UpOptions) =>
-      createFleet(resolve(dir), nodes, showStepProgress, 'pinned', ports),
-    );
+    .action(async ({ dir, nodes, ports }: UpOptions) => {
+      await createFleet(resolve(dir), nodes, showStepProgress, 'pinned', ports);
+      writeAppProfile(requireLayout(resolve(dir)));
+    });
   const progress = { report: showStepProgress, say };
   command('spare', 'make a spare token for each of these running nodes, and wait until it has their shares')
     .argument('<node...>', 'node-1, node-2, ...')

@@ -4,7 +4,8 @@ import Foundation
   import FoundationNetworking
 #endif
 
-/// How a vault and its histories use `URLSession`. By default they trust the certificates that the system trusts.
+/// How a vault and its histories use `URLSession`. By default they trust the certificates that the system trusts,
+/// and for the nodes those of the profile's `ca`.
 public struct HTTPOptions: Sendable {
   public typealias ChallengeHandler =
     @Sendable (URLAuthenticationChallenge) -> (URLSession.AuthChallengeDisposition, URLCredential?)
@@ -14,7 +15,7 @@ public struct HTTPOptions: Sendable {
 
   /// - Parameters:
   ///   - configure: Changes an ephemeral configuration, as for a proxy. The cache and cookies stay off.
-  ///   - onChallenge: Decides on a server's certificate, as for pinning or a private authority.
+  ///   - onChallenge: Decides on a server's certificate, as for pinning.
   public init(
     configure: @escaping @Sendable (URLSessionConfiguration) -> Void = { _ in },
     onChallenge: @escaping ChallengeHandler = { _ in (.performDefaultHandling, nil) }

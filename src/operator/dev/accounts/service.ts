@@ -110,8 +110,9 @@ export async function startAccounts(config: AccountsConfig): Promise<RunningAcco
       .then((reply) => (reply instanceof Response ? relay(response, reply) : send(response, reply)))
       .catch((error: unknown) => sendError(response, error));
   };
-  const servers = [await listenOn(config.host, config.port, serve)];
-  const { port } = servers[0]?.address() as AddressInfo;
+  const first = await listenOn(config.host, config.port, serve);
+  const { port } = first.address() as AddressInfo;
+  const servers = [first];
   const close = async () => void (await Promise.all(servers.map(closeAtOnce)));
   try {
     if (config.publicHost !== undefined) servers.push(await listenOn(config.publicHost, port, serve));

@@ -33,9 +33,10 @@ final class HTTPClient: Sendable {
   func fetch(_ input: JSON, body: Data?) async throws -> Message {
     try Task.checkCancellation()
     let bytesMax = try Int(json: input["bytesMax"])
+    let authorities = try String?(json: input["ca"])
     let task = try session.dataTask(with: request(input, body: body))
     defer { withExtendedLifetime(self) {} }
-    let outcome = transfers.start(task, bytesMax: bytesMax)
+    let outcome = transfers.start(task, bytesMax: bytesMax, authorities: authorities)
     return try await withTaskCancellationHandler {
       try await outcome.value()
     } onCancel: {
@@ -70,11 +71,21 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
   private final class Transfer {
     let outcome = Promise<Message>()
     let bytesMax: Int
+    /// In PEM. They replace the system's.
+    let authorities: String?
     var body = Data()
     var failure: HostError?
 
-    init(bytesMax: Int) {
+    init(bytesMax: Int, authorities: String?) {
       self.bytesMax = bytesMax
+      self.authorities = authorities
+    }
+
+    /// Linux does not tell an untrusted certificate from other failures, so each gets the hint.
+    func explain(_ error: any Error) -> HostError {
+      let failure = HostError(redacting: error)
+      if authorities == nil || Platform.takesAuthorities { return failure }
+      return HostError("\(failure.message): Linux cannot use \"ca\" of the profile, so the system must trust it")
     }
   }
 
@@ -86,8 +97,8 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
     self.onChallenge = onChallenge
   }
 
-  func start(_ task: URLSessionTask, bytesMax: Int) -> Promise<Message> {
-    let transfer = Transfer(bytesMax: bytesMax)
+  func start(_ task: URLSessionTask, bytesMax: Int, authorities: String?) -> Promise<Message> {
+    let transfer = Transfer(bytesMax: bytesMax, authorities: authorities)
     lock.withLock { running[task.taskIdentifier] = transfer }
     task.resume()
     return transfer.outcome
@@ -104,7 +115,7 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
 
   func urlSession(_ session: URLSession, task: URLSessionTask, didCompleteWithError error: (any Error)?) {
     guard let transfer = lock.withLock({ running.removeValue(forKey: task.taskIdentifier) }) else { return }
-    let failure = transfer.failure ?? error.map { HostError(redacting: $0) }
+    let failure = transfer.failure ?? error.map(transfer.explain)
     guard failure == nil, let response = task.response as? HTTPURLResponse else {
       return transfer.outcome.settle(.failure(failure ?? HostError("the response is not HTTP")))
     }
@@ -134,14 +145,23 @@ private final class Transfers: NSObject, URLSessionDataDelegate, @unchecked Send
     completionHandler: @escaping @Sendable (URLSession.AuthChallengeDisposition, URLCredential?) -> Void
   ) {
     let (disposition, credential) = onChallenge(challenge)
-    let space = challenge.protectionSpace
-    let wantsPassword = space.authenticationMethod == NSURLAuthenticationMethodHTTPBasic && !space.isProxy()
-    guard wantsPassword, disposition == .performDefaultHandling else {
-      return completionHandler(disposition, credential)
+    guard disposition == .performDefaultHandling else { return completionHandler(disposition, credential) }
+    do {
+      let own = try ownCredential(for: challenge.protectionSpace, authorities: transfer(of: task)?.authorities)
+      completionHandler(own == nil ? .performDefaultHandling : .useCredential, own)
+    } catch {
+      transfer(of: task)?.failure = HostError(redacting: error)
+      completionHandler(.cancelAuthenticationChallenge, nil)
     }
+  }
+
+  /// Nil leaves the challenge to the system.
+  private func ownCredential(for space: URLProtectionSpace, authorities: String?) throws -> URLCredential? {
     // On Linux, the default handling never ends the transfer.
-    transfer(of: task)?.failure = HostError("the server asks for a password")
-    completionHandler(.cancelAuthenticationChallenge, nil)
+    if space.authenticationMethod == NSURLAuthenticationMethodHTTPBasic, !space.isProxy() {
+      throw HostError("the server asks for a password")
+    }
+    return try authorities.flatMap { try Platform.credential(for: space, under: $0) }
   }
 
   private func transfer(of task: URLSessionTask) -> Transfer? {

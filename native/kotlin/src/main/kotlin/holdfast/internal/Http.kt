@@ -16,7 +16,9 @@ import okhttp3.RequestBody
 import okhttp3.Response
 import okio.BufferedSink
 import java.time.Duration
+import java.util.concurrent.ConcurrentHashMap
 import java.util.concurrent.TimeUnit
+import javax.net.ssl.SSLException
 
 /** Enough for seven nodes, the app's server and the parallel transfers of a history. */
 private const val IDLE_CONNECTIONS_MAX = 16
@@ -54,9 +56,13 @@ internal class Http(appClient: OkHttpClient?, idleMs: Long = IDLE_MS) {
             .build()
     }
 
+    /** By the profile's authorities. The pool never gives one client a connection that another has checked. */
+    private val nodeClients = ConcurrentHashMap<String, OkHttpClient>()
+
     /** Answers the script's request `fetch`. */
     suspend fun fetch(request: JsonElement, body: ByteArray?): Answer {
-        val call = client.newCall(requestOf(request, body))
+        val nodeClient = request["ca"].orNull()?.let { nodeClients.computeIfAbsent(it.asString(), client::trusting) }
+        val call = (nodeClient ?: client).newCall(requestOf(request, body))
         // Not a child, because nothing interrupts a DNS lookup. A cancelled call sends nothing after it.
         val answer = background.async { call.execute().use { answerOf(it, request["bytesMax"].asLong()) } }
         try {
@@ -64,6 +70,8 @@ internal class Http(appClient: OkHttpClient?, idleMs: Long = IDLE_MS) {
         } catch (cancellation: CancellationException) {
             call.cancel()
             throw cancellation
+        } catch (error: SSLException) {
+            throw error.whyUntrusted()?.let(::HostException) ?: error
         }
     }
 

@@ -14,6 +14,7 @@ val scenarioSteps = mapOf<String, suspend Phone.() -> Report>(
     "backup" to Phone::backup,
     "nights" to Phone::nights,
     "restore" to Phone::restore,
+    "samples" to Phone::samples,
     "cancel" to Phone::cancelBackup,
 )
 

@@ -1,0 +1,79 @@
+/** The manual's samples for phones, as printed, with only what `holdfast dev up` gives them. */
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { writeAppProfile } from '../../src/operator/dev/fleet/apps.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
+import { importPage } from '../client/history/samples.ts';
+import { TestFleet } from '../e2e/fleet.ts';
+import { type Command, runApp, type Settings } from './backend.ts';
+import { buildKotlinApp } from './kotlin.ts';
+import { librariesFor, librariesWith } from './react-native/libraries.ts';
+import { digestsOf, writeData } from './scenario.ts';
+import { buildSwiftApp } from './swift.ts';
+
+let apps: Record<'kotlin' | 'swift', Command>;
+let fleet: TestFleet;
+
+beforeAll(async () => {
+  const [kotlin, swift] = await Promise.all([buildKotlinApp(), buildSwiftApp()]);
+  apps = { kotlin, swift };
+  fleet = await TestFleet.up(3, undefined, 'over-the-air');
+  writeAppProfile(requireLayout(fleet.folder));
+}, 1_500_000);
+afterAll(() => fleet?.down());
+
+function newPhone(user: string): Settings {
+  const profile = readFileSync(join(fleet.folder, 'app-profile.json'), 'utf8');
+  const home = mkdtempSync(join(fleet.folder, 'phone-'));
+  // Swift's sample keeps its state in Application Support.
+  vi.stubEnv('XDG_DATA_HOME', home);
+  const folders = { folder: join(home, 'state'), data: join(home, 'data') };
+  const { caFile } = fleet.profile;
+  return { profile, server: JSON.parse(profile).accounts, caFile, user, passcode: '830947', ...folders };
+}
+
+it.each([
+  ['kotlin', 'swift'],
+  ['swift', 'kotlin'],
+] as const)('the samples back up in %s, and restore in %s', { timeout: 900_000 }, async (first, second) => {
+  const phone = newPhone(first);
+  writeData(phone, 1);
+  expect(await runApp(apps[first], 'samples', phone)).toEqual({ warnings: [] });
+  const next = newPhone(first);
+  expect(await runApp(apps[second], 'samples', next)).toEqual({ warnings: [] });
+  expect(digestsOf(next)).toEqual(digestsOf(phone));
+});
+
+it('Kotlin and Swift on Linux say why they do not trust the fleet', { timeout: 900_000 }, async () => {
+  const phone = newPhone('erin');
+  const withoutAuthority = JSON.stringify({ ...JSON.parse(phone.profile), ca: undefined });
+  await expect(runApp(apps.kotlin, 'samples', { ...phone, profile: withoutAuthority })).rejects.toThrow(
+    "the server's certificate is not trusted",
+  );
+  await expect(
+    runApp(apps.swift, 'samples', { ...phone, caFile: '/etc/ssl/certs/ca-certificates.crt' }),
+  ).rejects.toThrow('cannot use "ca" of the profile');
+});
+
+it("React Native's samples back up and restore, if the system trusts the authority", {
+  timeout: 900_000,
+}, async () => {
+  const app = await importPage('react-native');
+  const { trialBackend } = await importPage('trial');
+  const unlock = async (phone: Settings, libraries = librariesFor(phone)) => {
+    const { login, url, token } = trialBackend(phone.server, phone.user);
+    const options = { profile: phone.profile, login, libraries, folder: phone.folder };
+    return (await app.unlock(options, phone.passcode, url, token, async () => null)).history;
+  };
+  const host = { restoring: async () => null, setRestoring: vi.fn(), tell: vi.fn() };
+  const [phone, next] = [newPhone('dana'), newPhone('dana')];
+  await expect(unlock(phone, librariesWith(phone.folder, fetch))).rejects.toThrow(
+    'cannot use "ca" of the profile',
+  );
+  writeData(phone, 1);
+  const marks = [crypto.randomUUID()];
+  await app.backUp(await unlock(phone), `${phone.data}/messages.db`, `${phone.data}/media`, marks, host);
+  await app.restore(await unlock(next), next.data, host);
+  expect(digestsOf(next)).toEqual(digestsOf(phone));
+});
