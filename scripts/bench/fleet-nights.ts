@@ -3,7 +3,6 @@
  * the nodes and take more of them, so the nodes' CPU time says how many nights a fleet can serve.
  */
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { commitOf } from '../../test/compat/releases.ts';
 import { checkOut } from '../../test/e2e/earlier-releases.ts';
 import { Child } from './child.ts';
@@ -52,21 +51,12 @@ async function takeTurns(
   logProgress('both SDKs back up in turn');
   for (let turn = 0; turn < TURNS; turn += 1)
     for (const { phones, turns } of sides) {
-      const idle = await idleCores(at, durationMs / TURNS / 2);
       const spentBefore = at.spent().nodes;
       const nights = await phones.call<Nights>('nights', durationMs / TURNS);
-      turns.push({ ...nights, nodeSeconds: at.spent().nodes - spentBefore - idle * nights.seconds });
+      turns.push({ ...nights, nodeSeconds: at.spent().nodes - spentBefore });
     }
   for (const { phones } of sides) await phones.end();
   return sides.map(({ turns }) => turns);
-}
-
-/** Nodes poll each other all the time. On a busy machine, with few nights a second, that would hide their cost. */
-async function idleCores(at: DevelopmentFleet, durationMs: number): Promise<number> {
-  const spentBefore = at.spent().nodes;
-  const beganMs = performance.now();
-  await sleep(durationMs);
-  return (1000 * (at.spent().nodes - spentBefore)) / (performance.now() - beganMs);
 }
 
 function figuresOf(turns: readonly Turn[]) {
