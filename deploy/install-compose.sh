@@ -2,9 +2,14 @@
 # Installs or updates one node with Docker Compose, from the folder that "holdfast deploy" wrote for this host.
 # The containers read that folder, so leave it where it is. Only a container that must read a change is replaced.
 # With an image of release 0.5 or earlier, none is: run "docker compose restart" after a change of node.json.
+# If the node was ready, this waits until it is ready again, and otherwise exits with 6.
+#   --wait=SECONDS        how long to wait at most (default: 300)
+#   --overwrite-shares    installs a folder from before a change of custody
 set -eu
 cd "$(dirname "$0")"
-refuse() { echo "error: $*" >&2; exit 1; }
+. ./install.env
+. ./install-common.sh
+is_ready() { docker compose exec -T server node --input-type=module - /etc/holdfast/node.json <ready.mjs; }
 has_acme() { grep -q '^  certificate:' compose.yaml; }
 stores_pin() { grep -q '^  pin:' compose.yaml; }
 
@@ -24,11 +29,21 @@ up() {
   docker compose up -d --no-recreate "$@"
 }
 
+# An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
+if has_newer_shares .installed/etc; then
+  cp -R .installed/. .
+  chmod -R a+rX etc
+  refuse "$newer_shares. The installed files are back in this folder"
+fi
+
 if ! has_acme; then
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
   cp tls.pem etc/
 fi
 chmod -R a+rX etc
+mkdir -p .installed
+cp -R etc compose.yaml .installed
+! is_ready >/dev/null 2>&1 || touch .was-ready
 # The image does not know the groups of this host by their names.
 sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml | while read -r variable group; do
   number=$(getent group "$group" | cut -d: -f3)
@@ -42,9 +57,14 @@ if has_acme; then
     refuse 'the ACME authority gave no certificate: it must reach this host at port 80'
 fi
 pin_volume=$(docker compose ps -aq core | xargs -r docker inspect | grep -om1 'holdfast-pin-[0-9a-f]\{16\}') || true
+# Custodians may take hours.
+if is_outdated core && ! { [ -n "$pin_volume" ] && stores_pin; }; then rm -f .was-ready; fi
 up $(docker compose config --services)
+# The container that renewed the certificate by ACME.
+has_acme || docker compose up -d --no-recreate --remove-orphans
 if [ -n "$pin_volume" ] && ! stores_pin; then
   echo "warning: the core revokes its stored PIN, but copies of this disk stay valid. \"holdfast deploy custody\" changes the PIN. You can remove the volume $pin_volume." >&2
 fi
+wait_until_ready .was-ready
 if stores_pin; then condition='Unless the node has stored its PIN'; else condition='If the core was started just now'; fi
 echo "$condition, it waits for its custodians: docker compose exec core holdfast custodian give"

@@ -1,15 +1,20 @@
 #!/bin/sh
 # Installs or updates one node under systemd. Run it as root, from the folder that "holdfast deploy" wrote for this host.
 # It restarts only the process that must read a change. If that is the core, custodians must come, unless the host stores its PIN.
-# With --unlock, it then asks for their cards.
+# If the node was ready, this waits until it is ready again, and otherwise exits with 6.
+#   --unlock              asks for the custodians' cards
+#   --wait=SECONDS        how long to wait at most (default: 300)
+#   --overwrite-shares    installs a folder from before a change of custody
 set -eu
 umask 022
 cd "$(dirname "$0")"
 . ./install.env
-refuse() { echo "error: $*" >&2; exit 1; }
+. ./install-common.sh
 etc=/etc/holdfast state=/var/lib/holdfast units=/etc/systemd/system target=/opt/holdfast/$release
+launcher=/usr/local/lib/holdfast-launch
+run_node() { /opt/holdfast/current/node_modules/node-linux-*/bin/node "$@"; }
+is_ready() { run_node ready.mjs $etc/node.json; }
 
-case $* in '' | --unlock) ;; *) refuse 'the only option is --unlock' ;; esac
 [ "$(id -u)" = 0 ] || refuse 'run this as root'
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
@@ -27,6 +32,7 @@ if [ -f $etc/installed ]; then
 elif [ -f $etc/node.json ]; then
   refuse "$etc/node.json was not installed by this script: move it away if it may be replaced"
 fi
+! has_newer_shares $etc || refuse "$newer_shares"
 
 if [ "$store_pin" = tpm ]; then
   why=$(echo 'write tpm trial' | sh etc/pin-store.sh /run/holdfast-trial.cred 2>&1) ||
@@ -35,6 +41,7 @@ if [ "$store_pin" = tpm ]; then
 fi
 
 install -d $etc /etc/sysusers.d /opt/holdfast /usr/local/bin
+! is_ready >/dev/null 2>&1 || touch $etc/was-ready
 printf '%s\n' "$node" "$before" >$etc/installed
 echo "$stage" >$etc/stage
 install -m 0644 holdfast.sysusers.conf /etc/sysusers.d/holdfast.conf
@@ -51,25 +58,30 @@ if [ ! -d "$target" ]; then
 fi
 # Its signature changes with the release key. Only the launcher reads that, at a start.
 cmp -s manifest.note "$target/manifest.note" || install -m 0644 manifest.note "$target"
-if [ "$(readlink /opt/holdfast/current)" != "$release" ]; then
-  touch $etc/restart
-  install -m 0755 "$target"/node_modules/node-linux-*/bin/node /usr/local/bin/node
-  for file in $(cd launcher && find . -type f); do install -D -m 0644 "launcher/$file" "/usr/local/lib/holdfast-launch/$file"; done
+# The launcher has a Node.js of its own, outside the release that it checks. The host's own stays as it is.
+if [ "$(readlink /opt/holdfast/current)" != "$release" ] || [ ! -f $launcher/node ]; then
+  [ "$(readlink /opt/holdfast/current)" = "$release" ] || touch $etc/restart
+  for file in $(cd launcher && find . -type f); do install -D -m 0644 "launcher/$file" "$launcher/$file"; done
+  find "$target" -maxdepth 4 -path '*/node_modules/node-linux-*/bin/node' -exec sh -c 'install "$1" "$0.new" && mv "$0.new" "$0"' $launcher/node {} +
   ln -sfn /opt/holdfast/current/bin/holdfast /usr/local/bin/holdfast
   ln -sfn "$release" /opt/holdfast/current
 fi
+# Release 0.6 had the same Node.js in another place. That alone is no reason to call custodians.
+for unit in $units/holdfast-core.service $units/holdfast-server.service; do
+  [ ! -f $unit ] || sed -i "s,^ExecStart=/usr/local/bin/node ,ExecStart=$launcher/node ," $unit
+done
 
 # The spare starts with an empty store, and gets everything from the other nodes.
 if [ "$before" != "$replaced" ]; then
   systemctl stop holdfast-server holdfast-core
   for old in $state/core $state-server; do [ ! -d $old ] || mv $old "$old.replaced-$before"; done
-  rm -f $etc/tls.pem $state-pin/pin.cred
+  rm -f $etc/tls.pem $etc/was-ready $state-pin/pin.cred
   printf '%s\n' "$node" "$replaced" >$etc/installed
 fi
 
 # Prints a node.json without the keys that only the server reads.
 core_settings() {
-  /usr/local/bin/node -p '
+  run_node -p '
     const settings = JSON.parse(fs.readFileSync(process.argv[1]));
     for (const key of process.argv[2].split(" ")) delete settings[key];
     JSON.stringify({ ...settings, public: settings.public.tlsKeyFile })' "$1" "$server_keys" 2>/dev/null || echo "unreadable: $1"
@@ -78,15 +90,23 @@ core_settings() {
 for file in etc/* $(find units -type f); do
   case $file in etc/*) to=$etc/${file#etc/} ;; *) to=$units/${file#units/} ;; esac
   cmp -s "$file" "$to" && continue
+  # A certificate is for one request, and from one authority.
+  case $file in etc/tls.csr | etc/acme*) [ ! -s $etc/tls.pem ] || touch $etc/certify ;; esac
   echo "$file" | grep -Eq "$reread_files" || case $file in
-    */tls.csr) [ ! -f "$to" ] || touch $etc/certify ;;
-    */acme.env | *certificate* | */pin-store.sh | units/holdfast-pin*) ;;
     units/holdfast-server.*) touch $etc/restart-server ;;
     etc/node.json) if [ "$(core_settings "$file")" = "$(core_settings "$to")" ]; then touch $etc/restart-server; else touch $etc/restart; fi ;;
     *) touch $etc/restart ;;
   esac
   install -D -m 0644 "$file" "$to"
 done
+if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
+  # The timer would replace the folder's certificate. acme.env goes last, so that a run that is cut short does this again.
+  [ ! -f $units/holdfast-certificate.timer ] || systemctl disable --now holdfast-certificate.timer
+  systemctl stop 'holdfast-certificate*.service'
+  install -m 0644 tls.pem $etc
+  rm -f $units/holdfast-certificate.timer $units/holdfast-certificate*.service $etc/certificate-is-due.sh $etc/acme.env
+fi
+[ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
 # A certificate that was renewed on this host is newer than the one in the folder.
 if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
 
@@ -119,15 +139,21 @@ systemctl daemon-reload
 [ "$store_pin" = never ] || systemctl enable --now holdfast-pin.socket
 if [ -f etc/acme.env ]; then
   { [ -s $etc/tls.pem ] && [ ! -f $etc/certify ]; } || systemctl start holdfast-certificate || refuse 'no certificate yet: see journalctl -u holdfast-certificate'
-  systemctl enable --now holdfast-certificate.timer
+  systemctl enable holdfast-certificate.timer
+  # It may be running with the schedule of an earlier release.
+  systemctl restart holdfast-certificate.timer
 fi
 if [ -f $etc/restart ]; then
+  # Custodians may take hours.
+  [ -n "$unlock" ] || [ -f $state-pin/pin.cred ] || rm -f $etc/was-ready
   systemctl try-restart holdfast-core holdfast-server
 elif [ -f $etc/restart-server ]; then
   systemctl try-restart holdfast-server
 fi
 systemctl enable --now holdfast-core holdfast-server
 rm -f $etc/restart $etc/restart-server $etc/certify
-[ $# = 0 ] || exec /usr/local/bin/holdfast custodian give --all
+[ -z "$unlock" ] || /usr/local/bin/holdfast custodian give --all
+wait_until_ready $etc/was-ready
+[ -z "$unlock" ] || exit 0
 if [ "$store_pin" = never ]; then condition='If it was started just now'; else condition='Unless it has stored its PIN'; fi
 echo "${node%% *} is installed. $condition, it waits for its custodians: holdfast custodian give"

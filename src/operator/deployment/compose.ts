@@ -112,7 +112,6 @@ export function composeFiles({ file, image, tls }: Deployment, node: ContainerNo
   };
   return {
     'compose.yaml': yamlText('Generated. Put your changes into compose.override.yaml.', compose),
-    'install.sh': deployFile('install-compose.sh'),
     'copy-token.sh': deployFile('copy-token.sh'),
   };
 }

@@ -23,8 +23,9 @@ import { nodeConfig, tokenConfig } from './configs.ts';
 import type { Deployment, Site } from './deployment.ts';
 import { nodeEntryOf } from './fleet-lineage/entries.ts';
 import { readFleetLineage, stageOf } from './fleet-lineage/lineage.ts';
+import { installerFiles } from './installer.ts';
 import { kubernetesFiles } from './kubernetes/node.ts';
-import { type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
+import { deployFile, type Files, LOGIN_CA, PROJECT, RELEASE_KEYS, readAuthority, within } from './layout.ts';
 import { signedRoots } from './logged/roots.ts';
 import { pinStoreFiles } from './pin-store.ts';
 import { type Release, releaseKeyOf } from './release.ts';
@@ -114,7 +115,12 @@ export function hostFiles(
     etc,
   };
   if (deployment.runtime === 'compose')
-    return { ...common, ...legoFiles(deployment, request), ...composeFiles(deployment, node) };
+    return {
+      ...common,
+      ...legoFiles(deployment, request),
+      ...composeFiles(deployment, node),
+      ...installerFiles('install-compose.sh', ceremonies, inForce),
+    };
   if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
   const settings = {
     node: `${site.name} of the fleet ${ceremonies.entry.fleets[0]?.fleet.id}`,
@@ -127,11 +133,7 @@ export function hostFiles(
   };
   return {
     ...common,
-    'install.sh': readText(join(PROJECT, 'deploy/install.sh')),
-    // Schemas allow no quote in these values.
-    'install.env': Object.entries(settings)
-      .map(([name, value]) => `${name}='${value}'\n`)
-      .join(''),
+    ...installerFiles('install.sh', ceremonies, inForce, settings),
     'release.tar': { copyOf: release.file },
     [NOTE_FILE]: release.note,
     [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(ceremonies)}\n`,
@@ -164,6 +166,10 @@ function launcherFiles(): Files {
   return within('launcher', { ...Object.fromEntries(files), 'package.json': '{"type":"module"}\n' });
 }
 
+/** install.sh leaves the host's /usr/local/bin/node alone, which only an installation by hand uses. */
+const withOwnNode = (unit: string): string =>
+  unit.replace('ExecStart=/usr/local/bin/node ', 'ExecStart=/usr/local/lib/holdfast-launch/node ');
+
 function unitFiles(
   { writable, devices, groups }: Site,
   environment: Readonly<Record<string, string>>,
@@ -181,7 +187,7 @@ function unitFiles(
   return {
     'holdfast.sysusers.conf': readText(join(PROJECT, 'deploy/holdfast.sysusers.conf')),
     'needrestart.conf': readText(join(PROJECT, 'deploy/needrestart.conf')),
-    ...Object.fromEntries(units.map((unit) => [`units/${unit}`, readText(join(PROJECT, 'deploy', unit))])),
+    ...Object.fromEntries(units.map((unit) => [`units/${unit}`, withOwnNode(deployFile(unit))])),
     'units/holdfast-core.service.d/module.conf': `[Service]\n${lines.join('')}`,
   };
 }

@@ -11,13 +11,15 @@ export const SERVER_KEYS = [
   'lostSharesAccepted',
   'snapshotSecretDigest',
 ];
-/** The files that are read whenever they are needed. */
-const REREAD_FILES = /\.(succession|shares)\.json$/;
+/** The files that are read whenever they are needed, or that only the services for certificates and the PIN read. */
+const REREAD_FILES =
+  /(\.(succession|shares)\.json|tls\.csr|acme\.env|pin-store\.sh)$|certificate|holdfast-pin/;
 
 /** For install.sh, which compares a host's folder with what is installed. */
 export const RESTART_RULE = { server_keys: SERVER_KEYS.join(' '), reread_files: REREAD_FILES.source };
 
-const digestOf = (value: object): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
+export const digestOf = (value: object): string =>
+  createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
 /** For containers, which are replaced when their digest changes. @param etc the files for /etc/holdfast */
 export function settingsDigests(etc: Files): { readonly core: string; readonly server: string } {
