@@ -106,7 +106,12 @@ export function deployCommands(): Command {
         );
       return hold(loaded, DEPLOYMENT, parameters, options);
     });
-  command('generate', 'write the files again, after a change to the deployment file')
+  command('generate', 'write the files again, and list what has changed and the steps that follow')
+    .option('--dry-run', 'only list them, and write nothing')
+    .option(
+      '--hide-accounts',
+      'allow another issuer, tenant or subject claim, with which nobody finds their key',
+    )
     .option(
       '--metrics <url...>',
       'for a new host name: the metrics listener of a node that has lost its old one',
@@ -220,6 +225,7 @@ export function deployCommands(): Command {
 Examples:
   holdfast deploy ceremony --script > script.html
   holdfast deploy ceremony
+  holdfast deploy generate --dry-run
   holdfast deploy up --key ada.key
   holdfast deploy replace node-2 --dead
   holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3`,

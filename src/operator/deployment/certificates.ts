@@ -1,13 +1,17 @@
-/** Certifies the nodes, if the deployment file names the key of its authority. */
-import { createPrivateKey, type KeyObject, type X509Certificate } from 'node:crypto';
+/** The certificates in the hosts' folders. `deploy` issues them itself, if the file names the key of its authority. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { rootCertificates } from 'node:tls';
 import { readCertificates, readConfiguredFile, readText, writeAtomically } from '#platform/system';
 import { fail } from '#protocol/base';
+import { tryVerify } from '#protocol/statements';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
 import { hasOtherHosts, hostsOf } from './addresses.ts';
 import { CeremonyHistory } from './ceremony-history.ts';
-import type { Deployment } from './deployment.ts';
+import { requestOf } from './certificate-requests.ts';
+import type { Deployment, Site } from './deployment.ts';
+import type { Folder } from './fleet-lineage/lineage.ts';
 import { HOSTS } from './layout.ts';
 
 const DAY_MS = 86_400_000;
@@ -43,21 +47,61 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
   return { certificate: own.toString(), key };
 }
 
-/** Writes each tls.pem that is missing, ends soon, or has other names than a moved site. Only then does it need the key. */
+/** What a host's folder needs: no other tls.pem, one that `deploy` issues, or one that the operator must obtain. */
+export type CertificateNeed = 'none' | 'issue' | 'obtain';
+
+const hostFile = ({ at }: Deployment, { name }: Site, file: string): string => at(`${HOSTS}/${name}/${file}`);
+
+/** Whether the folder's tls.pem was for another key or name, or ACME takes its place. Ask before tls.csr is written. */
+export function isCertificateObsolete(folder: Folder, site: Site): boolean {
+  const request = hostFile(folder.deployment, site, 'tls.csr');
+  if (folder.deployment.tls.acme !== undefined) return true;
+  return existsSync(request) && readText(request) !== requestOf(folder, site.name);
+}
+
+/** @returns the chain in the host's folder, if it has a readable one that clients accept */
+function trustedChain(folder: Folder, site: Site): readonly X509Certificate[] {
+  const { at, tls } = folder.deployment;
+  const file = hostFile(folder.deployment, site, 'tls.pem');
+  if (!existsSync(file) || isCertificateObsolete(folder, site)) return [];
+  const chain = tryVerify(() => readCertificates(file, 'tls.pem')) ?? [];
+  const authorities = tls.caFile
+    ? readCertificates(at(tls.caFile), 'tls.caFile')
+    : rootCertificates.map((pem) => new X509Certificate(pem));
+  const isTrusted = (certificate: X509Certificate): boolean =>
+    authorities.some(
+      (authority) =>
+        certificate.raw.equals(authority.raw) ||
+        (certificate.checkIssued(authority) && certificate.verify(authority.publicKey)),
+    );
+  return chain.some(isTrusted) ? chain : [];
+}
+
+export function certificateNeed(folder: Folder, site: Site): CertificateNeed {
+  const { acme, caKeyFile } = folder.deployment.tls;
+  if (acme !== undefined) return 'none';
+  const [leaf] = trustedChain(folder, site);
+  if (caKeyFile === undefined) return leaf === undefined ? 'obtain' : 'none';
+  const fits =
+    leaf !== undefined && (!hasOtherHosts(folder, site) || hasExactly(leaf, hostsOf(folder, site)));
+  return fits && leaf.validToDate > validFor(RENEW_DAYS).notAfter ? 'none' : 'issue';
+}
+
+/**
+ * Writes each tls.pem that is missing, ends soon, is from an authority that clients no longer trust, or has other names
+ * than a moved site. Only then does it need the key.
+ */
 export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (deployment.tls.caKeyFile === undefined) return;
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
   if (folder.ceremonies.retirement !== undefined) return;
   for (const site of deployment.sites) {
-    const { name } = site;
-    const hosts = hostsOf(folder, site);
-    const at = (file: string): string => deployment.at(`${HOSTS}/${name}/${file}`);
-    const [before] = existsSync(at('tls.pem')) ? readCertificates(at('tls.pem'), 'tls.pem') : [];
-    const fits = before !== undefined && (!hasOtherHosts(folder, site) || hasExactly(before, hosts));
-    if (fits && before.validToDate > validFor(RENEW_DAYS).notAfter) continue;
+    if (certificateNeed(folder, site) !== 'issue') continue;
     const authority = ownAuthority(deployment) ?? fail('alarm', 'a key without its authority');
-    const node = { name, publicKey: keyOfRequest(readText(at('tls.csr'))), hosts };
-    writeAtomically(at('tls.pem'), await certify(authority, node, validFor(730)), { isPublic: true });
+    const publicKey = keyOfRequest(requestOf(folder, site.name));
+    const node = { name: site.name, publicKey, hosts: hostsOf(folder, site) };
+    const certificate = await certify(authority, node, validFor(730));
+    writeAtomically(hostFile(deployment, site, 'tls.pem'), certificate, { isPublic: true });
   }
 }
 

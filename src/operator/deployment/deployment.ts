@@ -63,6 +63,8 @@ export interface Deployment extends Omit<DeploymentFile, 'sites' | 'signing' | '
   /** Absolute paths of the file and of its folder. */
   readonly file: string;
   readonly folder: string;
+  /** The file as its schema reads it. */
+  readonly parsed: DeploymentFile;
   /** Makes a path of the file absolute. */
   readonly at: (path: string) => string;
   readonly people: Omit<DeploymentFile['people'], 'custodians'> & { readonly custodians: readonly Keeper[] };
@@ -104,7 +106,7 @@ export function locateToken(
 /** @param file an absolute path */
 export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
   const folder = dirname(file);
-  const base = { ...parsed, file, folder, at: (path: string) => resolve(folder, path) };
+  const base = { ...parsed, parsed, file, folder, at: (path: string) => resolve(folder, path) };
   const custodians = keepersOf(parsed.people.custodians);
   const sites = parsed.sites.map(({ name, region, url, node, ...site }): Site => {
     const { agent, endorsement, provider, uncloneable, ...spare } = site.spare ?? { module: SOFTHSM };

@@ -3,22 +3,25 @@
 import type { CeremonyHistory } from './ceremony-history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from './deployment.ts';
 
-/**
- * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
- *   sentence with the command that ends the old cards
- */
-export function formerCustodians({ people, sites }: Deployment, ceremonies: CeremonyHistory): string[] {
+/** The tokens that have cards, with the role and the custodians that the file gives them. */
+export function cardGroups({ people, sites }: Deployment, ceremonies: CeremonyHistory) {
   const central = Object.entries({ [RELEASE_ROLE]: [ceremonies.signingToken], ...LOGGED_ROLES });
-  const groups = [
+  return [
     ...central.map(([role, tokens]) => ({ role, tokens, custodians: people.custodians })),
     ...sites.map(({ name, role, custodians }) => {
       const { inForce, spare } = ceremonies.tokensOf(name);
       return { role, custodians, tokens: spare === undefined ? [inForce] : [inForce, spare] };
     }),
-  ];
-  const cards = groups.flatMap(({ role, tokens, custodians }) =>
+  ].map((group) => ({ ...group, tokens: group.tokens.filter((token) => ceremonies.hasCards(token)) }));
+}
+
+/**
+ * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
+ *   sentence with the command that ends the old cards
+ */
+export function formerCustodians(deployment: Deployment, ceremonies: CeremonyHistory): string[] {
+  const cards = cardGroups(deployment, ceremonies).flatMap(({ role, tokens, custodians }) =>
     tokens
-      .filter((token) => ceremonies.hasCards(token))
       .flatMap((token) =>
         ceremonies.custodyOf(token).shares.map(({ custodian }) => ({ role, token, custodian })),
       )
@@ -31,7 +34,7 @@ export function formerCustodians({ people, sites }: Deployment, ceremonies: Cere
     const what = held.map(({ token }) => token);
     return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
   });
-  const behind = sites
+  const behind = deployment.sites
     .filter(({ name }) => ceremonies.newerCards(ceremonies.tokensOf(name).inForce) !== undefined)
     .map(
       ({ name, role }) =>

@@ -9,20 +9,25 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname } from 'node:path';
-import { say } from '#platform/output';
-import { readText } from '#platform/system';
+import { dirname, relative } from 'node:path';
 import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
 import { changedUrls, recordAddresses, requirePublishableUrls } from './addresses.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
+import { certificateNeed, isCertificateObsolete } from './certificates.ts';
 import { clientProfile } from './configs.ts';
-import { type Deployment, LOGGED_ROLES } from './deployment.ts';
+import { type Deployment, LOGGED_ROLES, type Site } from './deployment.ts';
 import { clientEntry, newestInService } from './fleet-lineage/entries.ts';
-import { type FleetLineage, readFleetLineage, takesUsers } from './fleet-lineage/lineage.ts';
-import { requireNoRollback, saveSummary } from './fleet-lineage/summary.ts';
-import { hostFiles } from './hosts.ts';
+import {
+  type FleetLineage,
+  type Folder,
+  type Member,
+  readFleetLineage,
+  takesUsers,
+} from './fleet-lineage/lineage.ts';
+import { requireNoRollback, type Summary, saveSummary, withSummary } from './fleet-lineage/summary.ts';
+import { hostFiles, type SignedRelease } from './hosts.ts';
 import {
   CLIENTS,
   type Files,
@@ -36,62 +41,124 @@ import {
 } from './layout.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
-import { pinStoreWarnings, requireReleaseForPinStore } from './pin-store.ts';
+import { requireReleaseForPinStore } from './pin-store.ts';
+import { requireSameAccounts } from './plan/accounts.ts';
+import { recordOf, stalePaths } from './plan/digests.ts';
+import { type Plan, planBetween, showChanges } from './plan/plan.ts';
+import { type GenerationRecord, readRecord, saveRecord } from './plan/record.ts';
 import { noteOf, type Release, releaseKeyOf } from './release.ts';
 import { sheets } from './sheets.ts';
 import { snapshotJobFiles } from './snapshot-job.ts';
+import { requireReleaseForSecrets } from './snapshot-secrets.ts';
 import { DELIVERED_FILES } from './token-files.ts';
 
-/** @throws `configuration` if the file contradicts the fleet entry, or its release is not signed */
+export interface GenerationOptions {
+  /** For a plan that is only shown. It needs neither the release's signature nor the operator's secrets. */
+  readonly isPreview?: boolean | undefined;
+  readonly hidesAccounts?: boolean | undefined;
+}
+
+type Source = Folder & { readonly release: Release };
+
+/** All files, and how they differ from the last ones. Making it changes nothing. */
+export class Generation {
+  /** By their paths from the deployment's folder. */
+  readonly files: Files;
+  readonly plan: Plan;
+  readonly #own: Member;
+  readonly #summary: Summary;
+  readonly #before: GenerationRecord | undefined;
+  readonly #after: GenerationRecord;
+
+  /** @throws `configuration` if the file contradicts the fleet entry or hides accounts, or its release is not signed */
+  constructor(source: Source, { isPreview = false, hidesAccounts = false }: GenerationOptions = {}) {
+    const { deployment, ceremonies, release } = source;
+    requireSameFleet(deployment, ceremonies);
+    if (!hidesAccounts) requireSameAccounts(source);
+    const lineage = readFleetLineage(source);
+    const { own } = lineage;
+    requireNoRollback(own);
+    requirePublishableUrls(own);
+    requireReleaseForPinStore(deployment, release);
+    requireReleaseForSecrets(deployment, release);
+    const note = noteOf(release, ceremonies);
+    if (note === undefined && !isPreview)
+      fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
+    this.#own = own;
+    this.#summary = {
+      state: own.state,
+      measurements: measurementsOf(deployment, release),
+      urls: changedUrls(own),
+    };
+    const all = {
+      ...(!isPreview && loggedFiles(deployment, ceremonies, release)),
+      ...fleetFiles(withSummary(lineage, this.#summary), { ...release, note: note ?? '' }),
+    };
+    this.files = Object.fromEntries(
+      Object.entries(all).map(([path, content]) => [
+        relative(deployment.folder, deployment.at(path)),
+        content,
+      ]),
+    );
+    this.#before = readRecord(deployment);
+    this.#after = recordOf(own, runningSites(own), release, this.files);
+    const hosts = runningSites(own).map((site) => ({ site, certificate: certificateNeed(own, site) }));
+    this.plan = planBetween(this.#before, this.#after, deployment, hosts);
+  }
+
+  write(): void {
+    const own = this.#own;
+    const { at } = own.deployment;
+    recordAddresses(own);
+    saveSummary(own.deployment, this.#summary);
+    if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
+    for (const site of runningSites(own)) clearHost(own, site);
+    const spares = globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') });
+    for (const path of [SHEETS, ...spares, ...stalePaths(this.#before, this.#after)])
+      rmSync(at(path), { recursive: true, force: true });
+    for (const [path, content] of Object.entries(this.files)) write(at(path), content);
+  }
+
+  /** Call it last. A run that fails before has told nobody its steps, so the next must find the same. */
+  finish(): void {
+    saveRecord(this.#own.deployment, this.#after);
+  }
+}
+
+/** For commands that name their own next steps, and certify nothing. @throws as `Generation` */
 export function generate(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
-  const { at } = deployment;
-  requireSameFleet(deployment, ceremonies);
-  const lineage = readFleetLineage({ deployment, ceremonies });
+  const generation = new Generation({ deployment, ceremonies, release });
+  generation.write();
+  showChanges(generation.plan);
+  generation.finish();
+}
+
+const runningSites = ({ deployment, state }: Member): readonly Site[] =>
+  state === 'retired' ? [] : deployment.sites;
+
+function fleetFiles(lineage: FleetLineage, release: SignedRelease): Files {
   const { own } = lineage;
-  requireNoRollback(own);
-  requirePublishableUrls(own);
-  const sites = own.state === 'retired' ? [] : deployment.sites;
-  requireReleaseForPinStore(deployment, release);
-  const note =
-    noteOf(release, ceremonies) ??
-    fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);
-  recordAddresses(own);
-  saveSummary(deployment, {
-    state: own.state,
-    measurements: measurementsOf(deployment, release),
-    urls: changedUrls(own),
-  });
+  const { deployment, ceremonies } = own;
+  const sites = runningSites(own);
   const tokens = sites.flatMap(({ name }) => {
     const { inForce, spare } = ceremonies.tokensOf(name);
     return spare === undefined ? [inForce] : [inForce, spare];
   });
   const logged = proposedRoots(ceremonies).length > 0 ? Object.values(LOGGED_ROLES).flat() : [];
   const custody = [ceremonies.signingToken, ...tokens, ...logged].map((token) => ceremonies.custodyOf(token));
-  const files: Files = Object.assign(
-    { [RELEASE_KEYS]: `${releaseKeyOf(ceremonies)}\n`, [`${release.file}.note`]: note },
-    loggedFiles(deployment, ceremonies, release),
+  return Object.assign(
+    { [RELEASE_KEYS]: `${releaseKeyOf(ceremonies)}\n`, [`${release.file}.note`]: release.note },
     own.state === 'planned' ? {} : sharedFiles(lineage),
     own.state === 'retired' ? {} : within(SNAPSHOT_JOB, snapshotJobFiles(deployment, ceremonies, release)),
     within(SHEETS, sheets(deployment, custody)),
-    ...sites.map((site) =>
-      within(`${HOSTS}/${site.name}`, hostFiles(deployment, ceremonies, site, { ...release, note })),
-    ),
+    ...sites.map((site) => within(`${HOSTS}/${site.name}`, hostFiles(deployment, ceremonies, site, release))),
     ...sites.map((site) => {
       const spare = ceremonies.tpmCustodyOf(ceremonies.tokensOf(site.name).spare ?? '');
       return spare
-        ? within(
-            `${HOSTS}/${spare.token}`,
-            hostFiles(deployment, ceremonies, site, { ...release, note }, spare),
-          )
+        ? within(`${HOSTS}/${spare.token}`, hostFiles(deployment, ceremonies, site, release, spare))
         : {};
     }),
   );
-  if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
-  for (const warning of pinStoreWarnings(deployment)) say(`warning: ${warning}`);
-  for (const { name } of sites) clearHost(at(`${HOSTS}/${name}`), files[`${HOSTS}/${name}/tls.csr`]);
-  for (const folder of [SHEETS, ...globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') })])
-    rmSync(at(folder), { recursive: true, force: true });
-  for (const [path, content] of Object.entries(files)) write(at(path), content);
 }
 
 /** By their absolute paths. Each folder has the same files for clients, so nobody hands out those of a fleet that users leave. */
@@ -164,13 +231,13 @@ export function requireSameFleet(
     fail('configuration', `${file}: ${key}: the fleet was made with "${made}", and that cannot change`);
 }
 
-/** Removes what earlier runs wrote, and sets a certificate aside if the node has another key or name now. */
-function clearHost(folder: string, request: unknown): void {
+/** Removes what earlier runs wrote, and sets a certificate aside that the node must not get any more. */
+function clearHost(own: Member, site: Site): void {
+  const folder = own.deployment.at(`${HOSTS}/${site.name}`);
   for (const name of ['etc', 'units', 'softhsm', DELIVERED_FILES, 'launcher'])
     rmSync(`${folder}/${name}`, { recursive: true, force: true });
-  const before = `${folder}/tls.csr`;
   const certificate = `${folder}/tls.pem`;
-  if (existsSync(before) && existsSync(certificate) && readText(before) !== request)
+  if (existsSync(certificate) && isCertificateObsolete(own, site))
     renameSync(certificate, `${certificate}.old`);
 }
 

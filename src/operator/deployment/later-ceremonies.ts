@@ -24,7 +24,7 @@ export interface Context {
 export const ceremonyName = ({ deployment, ceremonies }: Context): string =>
   `${ceremonies.name ?? deployment.name} ${ceremonies.nextNumber}`;
 
-export function siteNamed({ deployment: { sites } }: Context, name: string): Site {
+export function siteNamed({ deployment: { sites } }: Pick<Context, 'deployment'>, name: string): Site {
   const known = sites.map((site) => site.name).join(', ');
   return sites.find((site) => site.name === name) ?? fail('configuration', `${name} is none of ${known}`);
 }

@@ -1,5 +1,5 @@
 /** Where things are: beside the deployment file, and on a node's host. */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { withLockFile } from '#platform/deployment';
 import { readConfiguredFile, readText } from '#platform/system';
 import { fail } from '#protocol/base';
@@ -40,6 +40,10 @@ export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';
 /** The checkout, package or release of this program, which has deploy/ and the launcher. */
 export const PROJECT = join(import.meta.dirname, '../../..');
 
+/** For messages: from the working directory. */
+export const shownPath = ({ at }: { readonly at: (path: string) => string }, path: string): string =>
+  relative('.', at(path)) || '.';
+
 export const deployFile = (name: string): string => readText(join(PROJECT, 'deploy', name));
 
 /** Generated files by their relative paths: a text, or a file or folder to copy. */
@@ -47,6 +51,14 @@ export type Files = Readonly<Record<string, string | { readonly copyOf: string }
 
 export const within = (folder: string, files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, content]) => [`${folder}/${name}`, content]));
+
+/** The reverse of `within`, which leaves all other files out. */
+export const inside = (folder: string, files: Files): Files =>
+  Object.fromEntries(
+    Object.entries(files)
+      .filter(([path]) => path.startsWith(`${folder}/`))
+      .map(([path, content]) => [path.slice(folder.length + 1), content]),
+  );
 
 /** Two commands at once could each make a key of the operator's, or mix their files. @throws `overloaded` */
 export const withDeploymentLock = <T>(

@@ -30,13 +30,18 @@ export const secretFileOf = (deployment: Deployment, { name }: Site): string =>
 export const missingSecretFiles = (deployment: Deployment): string[] =>
   deployment.sites.map((site) => secretFileOf(deployment, site)).filter((file) => !existsSync(file));
 
+/** @throws `configuration` */
+export function requireReleaseForSecrets(deployment: Deployment, release: Release): void {
+  if (hasSecretPerNode(deployment) && hasSnapshotJob(release) && !takesSecretPerNode(release))
+    fail('configuration', `snapshots.secrets: "per-node" needs release 0.7, not ${release.version}`);
+}
+
 /**
  * A node's own secret is not derived from the shared one, which every node has seen.
  * @returns whether any is new
  */
 export function makeSnapshotSecrets(deployment: Deployment, release: Release): boolean {
-  if (hasSecretPerNode(deployment) && hasSnapshotJob(release) && !takesSecretPerNode(release))
-    fail('configuration', `snapshots.secrets: "per-node" needs release 0.7, not ${release.version}`);
+  requireReleaseForSecrets(deployment, release);
   const missing = new Set(hasSnapshots(release) ? missingSecretFiles(deployment) : []);
   for (const file of missing) {
     mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
@@ -44,6 +49,10 @@ export function makeSnapshotSecrets(deployment: Deployment, release: Release): b
   }
   return missing.size > 0;
 }
+
+/** Writing the files makes a missing secret of one node, but not the shared one, which an installed job may still have. */
+export const lacksSharedSecret = (deployment: Deployment, release: Release): boolean =>
+  hasSnapshotJob(release) && !hasSecretPerNode(deployment) && missingSecretFiles(deployment).length > 0;
 
 /** The deployment, with the digest of this site's secret among the nodes' settings. */
 export function withSnapshotSecret(deployment: Deployment, site: Site, release: Release): Deployment {

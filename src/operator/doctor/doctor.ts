@@ -19,6 +19,7 @@ import { Report } from '../report.ts';
 import { checkAddresses } from './addresses.ts';
 import { checkAppliances } from './appliances.ts';
 import { checkChain } from './certificates.ts';
+import { checkChanges } from './changes.ts';
 import {
   checkCustodians,
   checkPlanned,
@@ -107,6 +108,8 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
   const cards = ceremonies && (await report.check('cards', () => formerCustodians(deployment, ceremonies)));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
+  if (ceremonies)
+    await report.check('changes', () => checkChanges(report, { deployment, ceremonies }, release));
   const entry = tryVerify(() => ceremonies && addressedEntry({ deployment, ceremonies }));
   const metrics = await listenersOf(report, deployment, options.metrics);
   const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);

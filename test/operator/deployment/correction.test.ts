@@ -238,7 +238,7 @@ test('a later ceremony takes a correction for its new token alone, and the room 
   await expect(makeSpare()).rejects.toThrow('CKR_PIN_LEN_RANGE');
   module.pins = SHORT;
   await expect(makeSpare({ module: module.path })).rejects.toThrow('another command or file');
-  const ceremonies = await makeSpare();
+  const { ceremonies } = await makeSpare();
   expect(ceremonies.locationOf('node-1-spare-1')).toMatchObject({ pins: SHORT });
   expect(ceremonies.all[1]?.parameters['pages']).toBe(16);
 });

@@ -1,8 +1,8 @@
-/** `holdfast deploy generate`: gets what the witness and moved nodes must sign, and writes the files. */
+/** `holdfast deploy generate`: gets what the witness and moved nodes must sign, writes the files, and prints the plan. */
 import { print, say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
 import { hostOf } from '../../clients/https.ts';
-import { formerUrls, newlyMoved, requirePublishableUrls } from '../../deployment/addresses.ts';
+import { formerUrls, newlyMoved } from '../../deployment/addresses.ts';
 import {
   possibleUrls,
   renewRequest,
@@ -10,25 +10,80 @@ import {
   requestOf,
   sitesWithOutdatedRequest,
 } from '../../deployment/certificate-requests.ts';
-import type { Site } from '../../deployment/deployment.ts';
+import type { Deployment, Site } from '../../deployment/deployment.ts';
+import { Generation } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
 import { listenersAt, siteNodes } from '../../deployment/node-access.ts';
+import { type HostPlan, type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
+import { noteOf } from '../../deployment/release.ts';
+import {
+  hasSecretPerNode,
+  hasSnapshots,
+  missingSecretFiles,
+  secretFileOf,
+} from '../../deployment/snapshot-secrets.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
+import { nextSteps, showNext } from './next-steps.ts';
 import type { AccessOptions } from './snapshot.ts';
 import { generateAll, load } from './steps.ts';
 
-export async function generateFiles(options: AccessOptions): Promise<void> {
+interface GenerateOptions extends AccessOptions {
+  readonly dryRun?: true;
+  readonly hideAccounts?: true;
+}
+
+export async function generateFiles(options: GenerateOptions): Promise<void> {
   const context = await load(options);
-  requirePublishableUrls(context);
+  const hidesAccounts = options.hideAccounts;
+  // Also without --dry-run, so that a file that is refused leaves no request or root behind.
+  const preview = new Generation(context, { isPreview: true, hidesAccounts });
+  if (options.dryRun) return showDryRun(context, preview.plan);
   for (const site of sitesWithOutdatedRequest(context)) await getRequest(context, site, options);
   for (const site of newlyMoved(context)) showMove(context, site);
   try {
     await fetchSignedRoots(context.deployment, context.ceremonies);
   } finally {
     // The other files do not wait for the witness.
-    await generateAll(context);
+    await generateAll(context, { hidesAccounts });
   }
+}
+
+/** It asks neither nodes nor the witness. */
+function showDryRun(context: Context, plan: Plan): void {
+  const { ceremonies, release } = context;
+  const moved = sitesWithOutdatedRequest(context);
+  const foreseen = withNewRequests(withNewSecrets(plan, context), context.deployment, moved);
+  for (const site of newlyMoved(context)) showMove(context, site);
+  showChanges(foreseen);
+  showDowntime(foreseen);
+  const signing = moved.map(({ name }) => ` ${name} must run, to sign a request for its new names.`).join('');
+  const first =
+    noteOf(release, ceremonies) === undefined
+      ? 'Sign the release, which also writes the files: holdfast deploy sign'
+      : `Run this command without --dry-run.${signing}`;
+  showNext('Nothing is written.', [first, ...nextSteps(context, foreseen)]);
+}
+
+/** The plan as it will be once each node has its own secret for snapshots. */
+function withNewSecrets(plan: Plan, { deployment, release }: Context): Plan {
+  const missing = hasSecretPerNode(deployment) && hasSnapshots(release) ? missingSecretFiles(deployment) : [];
+  if (missing.length === 0) return plan;
+  const hosts = plan.hosts.map((host): HostPlan => {
+    const isNew = missing.includes(secretFileOf(deployment, host.site));
+    return isNew && (host.effect ?? 'reload') === 'reload' ? { ...host, effect: 'server' } : host;
+  });
+  return { ...plan, hosts, parts: [...plan.parts, 'snapshotJob'] };
+}
+
+/** The plan as it will be once these sites have signed their requests. */
+function withNewRequests(plan: Plan, { tls }: Deployment, sites: readonly Site[]): Plan {
+  const certificate = tls.acme ? 'none' : 'obtain';
+  const hosts = plan.hosts.map(
+    (host): HostPlan =>
+      sites.includes(host.site) ? { ...host, certificate, effect: host.effect ?? 'reload' } : host,
+  );
+  return { ...plan, hosts };
 }
 
 async function getRequest(context: Context, site: Site, { metrics }: AccessOptions): Promise<void> {

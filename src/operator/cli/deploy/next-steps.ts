@@ -1,93 +1,90 @@
 /** Says what was generated, and what to do with it. */
 
-import { existsSync } from 'node:fs';
-import { relative } from 'node:path';
 import { print } from '#platform/output';
 import { propertiesOf } from '#protocol/base';
 import { rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
 import { readRequest, requestDigest } from '#transparency/witness';
 import type { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { copySteps } from '../../deployment/copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
+import { dueCeremonies } from '../../deployment/due-ceremonies.ts';
 import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
-import { publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
-import { formerCustodians } from '../../deployment/former-custodians.ts';
+import { isPublished, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
+import type { Context } from '../../deployment/later-ceremonies.ts';
 import {
   APPROVE,
-  CEREMONIES,
   CLIENTS,
-  HOSTS,
   OPERATOR,
   REQUEST_FILE,
   SHEETS,
   SNAPSHOT_JOB,
+  SNAPSHOT_SECRET,
+  shownPath,
 } from '../../deployment/layout.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
+import type { Plan } from '../../deployment/plan/plan.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
-import { hasSnapshotJob, missingSecretFiles, snapshotSecretsOf } from '../../deployment/snapshot-secrets.ts';
+import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshot-secrets.ts';
+import { certificateSteps, installAllStep, installSteps } from './host-steps.ts';
 
-export function showGenerated(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
-  const { at, sites, runtime, level } = deployment;
+/** The steps that bring a plan into force, in their order. */
+export function nextSteps(context: Context, plan: Plan): string[] {
+  const { deployment, ceremonies, release } = context;
+  const { own } = readFleetLineage(context);
   const shown = (path: string): string => shownPath(deployment, path);
-  const { own } = readFleetLineage({ deployment, ceremonies });
-  const running = own.state === 'retired' ? [] : sites;
-  const uncertified = running.filter(
-    ({ name }) => !deployment.tls.acme && !existsSync(at(`${HOSTS}/${name}/tls.pem`)),
-  );
-  const install = runtime === 'kubernetes' ? 'kubectl apply -k NODE' : 'sh NODE/install.sh';
-  const isPublished = existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
-  const toPublish = [
-    ...standbyWitnessSteps(deployment, ceremonies),
-    ...(proposalsOf(deployment, ceremonies, release).length > 0 ? [APPROVE] : []),
-    publishStep(deployment),
-    ...(isPublished ? [] : [`Install the timer, as root: sh ${shown(`${OPERATOR}/install.sh`)}`]),
+  // An appliance also gets the operator's own files, which no plan compares.
+  const isWhole = plan.isFirst || deployment.runtime === 'appliance';
+  const has = (part: Plan['parts'][number]): boolean => isWhole || plan.parts.includes(part);
+  const isPending = pendingRoot(deployment, ceremonies) !== undefined;
+  const toLog = isPending || !takesUsers(own) ? [] : logSteps(context, has('log'));
+  if (own.state === 'retired' && !isPending)
+    return toLog.length > 0 ? toLog : ['Nothing: this fleet is retired.'];
+
+  const preparation = [
+    ...copySteps(context),
+    ...dueCeremonies(context),
+    ...plan.hosts.flatMap((host) => certificateSteps(deployment, host)),
+    ...(isPending ? signingSteps(context) : []),
   ];
-  const toLog =
-    signedRoots(deployment).length > 0
-      ? toPublish
-      : ['The fleet is pinned until you run "holdfast deploy root".'];
-  const steps = [
-    `Keep copies of ${shown(CEREMONIES)} in two places. Without it, the cards open no token.`,
-    ...uncertified.map(
-      ({ name }) =>
-        `Have ${shown(`${HOSTS}/${name}/tls.csr`)} certified, and put the chain beside it as tls.pem.`,
-    ),
-    runtime === 'appliance'
-      ? `Give each custodian a copy of ${shown(HOSTS)}. For each node, run: holdfast appliance install NODE --key KEY`
-      : `Bring each folder of ${shown(HOSTS)} to its host, and run there: ${install}`,
-    ...(ceremonies.policy &&
-    ceremonies.policy.releaseKey !== (deployment.appliance?.releaseKey ?? releaseKeyOf(ceremonies))
-      ? ['The hosts have sealed another release key. Run: holdfast appliance policy --key KEY']
-      : []),
-    ...(level === 'logged' ? toLog : []),
-    ...sites.flatMap((site) => custodySteps(site, ceremonies)),
-    ...snapshotSteps(deployment, release),
-    `Give users the folder ${shown(CLIENTS)}, and each custodian their sheet from ${shown(SHEETS)}.`,
+  // `deploy up` does the rest.
+  if (isPending && deployment.runtime === 'appliance') return preparation;
+  const publishesFirst = plan.hasNewRelease && !isWhole && isPublished(deployment);
+  return [
+    ...preparation,
+    ...(publishesFirst ? toLog : []),
+    ...(isWhole ? [installAllStep(deployment)] : installSteps(deployment, plan)),
+    ...policySteps(context),
+    ...(publishesFirst ? [] : toLog),
+    ...deployment.sites.flatMap((site) => custodySteps(site, ceremonies)),
+    ...snapshotSteps(deployment, release, has('snapshotJob')),
+    ...(has('clients') && takesUsers(own) ? [`Give users the folder ${shown(CLIENTS)}.`] : []),
+    ...(has('sheets') ? [`Give each custodian their sheet from ${shown(SHEETS)}.`] : []),
+    ...(takesUsers(own) ? [] : ['When all nodes are ready, run: holdfast deploy succeed']),
   ];
-  const isUnattended = sites.every(({ custody }) => custody === 'tpm');
-  const afterJoin =
-    isUnattended && !isPublished ? 'holdfast deploy up --key KEY' : 'holdfast deploy generate';
-  const toSucceed = [
-    ...steps.slice(0, 2 + uncertified.length),
-    `Give each custodian their sheet from ${shown(SHEETS)}.`,
-    ...snapshotSteps(deployment, release),
-    'When all nodes are ready, run: holdfast deploy succeed',
-  ];
-  if (!takesUsers(own)) return showNext('The files are written.', toSucceed);
-  if (own.state === 'retired' && !pendingRoot(deployment, ceremonies))
-    return showNext(
-      'The files are written.',
-      level === 'logged' ? toLog : ['Nothing: this fleet is retired.'],
-    );
-  const next = pendingRoot(deployment, ceremonies)
-    ? [...steps.slice(0, 1 + uncertified.length), ...signingSteps(shown(REQUEST_FILE), afterJoin)]
-    : steps;
-  showNext('The files are written.', [...formerCustodians(deployment, ceremonies), ...next]);
 }
 
-export const shownPath = ({ at }: Deployment, path: string): string => relative('.', at(path));
+function logSteps({ deployment, ceremonies, release }: Context, hasChanged: boolean): string[] {
+  if (deployment.level !== 'logged') return [];
+  if (signedRoots(deployment).length === 0)
+    return ['The fleet is pinned until you run "holdfast deploy root".'];
+  const timer = `Install the timer, as root: sh ${shownPath(deployment, `${OPERATOR}/install.sh`)}`;
+  return [
+    ...standbyWitnessSteps(deployment, ceremonies),
+    ...(proposalsOf(deployment, ceremonies, release).length > 0 ? [APPROVE] : []),
+    ...(hasChanged || !isPublished(deployment) ? [publishStep(deployment)] : []),
+    ...(isPublished(deployment) ? [] : [timer]),
+  ];
+}
+
+function policySteps({ deployment, ceremonies }: Context): string[] {
+  const { policy } = ceremonies;
+  return policy && policy.releaseKey !== (deployment.appliance?.releaseKey ?? releaseKeyOf(ceremonies))
+    ? ['The hosts have sealed another release key. Run: holdfast appliance policy --key KEY']
+    : [];
+}
 
 export function publishStep(deployment: Deployment): string {
   const { config, give } = publishingCommands(deployment, '.');
@@ -98,12 +95,13 @@ export function showNext(done: string, steps: readonly string[]): void {
   print(`\n${done} Next:\n${steps.map((step) => `  * ${step}`).join('\n')}`);
 }
 
-function snapshotSteps(deployment: Deployment, release: Release): string[] {
+function snapshotSteps(deployment: Deployment, release: Release, hasChanged: boolean): string[] {
   if (!hasSnapshotJob(release)) return [];
-  if (missingSecretFiles(deployment).length > 0)
+  if (lacksSharedSecret(deployment, release))
     return [
-      `Daily snapshots need ${snapshotSecretsOf(deployment)}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
+      `Daily snapshots need ${SNAPSHOT_SECRET}. Put it back, or have "holdfast deploy snapshot FILE" make one.`,
     ];
+  if (!hasChanged) return [];
   const install =
     deployment.runtime === 'kubernetes'
       ? `kubectl apply -k ${SNAPSHOT_JOB}`
@@ -113,7 +111,11 @@ function snapshotSteps(deployment: Deployment, release: Release): string[] {
   ];
 }
 
-function signingSteps(file: string, afterJoin: string): string[] {
+function signingSteps({ deployment }: Context): string[] {
+  const isUnattended = deployment.sites.every(({ custody }) => custody === 'tpm');
+  const afterJoin =
+    isUnattended && !isPublished(deployment) ? 'holdfast deploy up --key KEY' : 'holdfast deploy generate';
+  const file = shownPath(deployment, REQUEST_FILE);
   const request = readRequest(file);
   const partners = standbyWitnessOf(parseRoot(request.root)) ? 'the witness, its standby' : 'the witness';
   return [

@@ -35,12 +35,12 @@ import {
 import { possibleQuorum, stopRisks } from '../../deployment/fleet-lineage/stop-risks.ts';
 import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
-import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
+import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
 import type { SiteNode } from '../../deployment/node-access.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
-import { publishStep, showNext, shownPath } from './next-steps.ts';
+import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP } from './snapshot.ts';
 import { type HoldOptions, hold, type LoadOptions, load, perform, requireReady } from './steps.ts';
 import { writeFolders } from './succeed.ts';

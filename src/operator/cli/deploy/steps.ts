@@ -19,22 +19,24 @@ import { buildScript } from '../../ceremony/script/script.ts';
 import { COPIES_FILE } from '../../ceremony/steps/replacement.ts';
 import { describeChange } from '../../ceremony/transcript/correction.ts';
 import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { requireInputs } from '../../deployment/ceremony-inputs.ts';
 import { certifyHosts } from '../../deployment/certificates.ts';
 import { firstParameters } from '../../deployment/first-ceremony.ts';
 import { readFleetLineage } from '../../deployment/fleet-lineage/lineage.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../../deployment/fleet-lineage/rules.ts';
-import { generate, requireSameFleet } from '../../deployment/generate.ts';
+import { Generation, type GenerationOptions, requireSameFleet } from '../../deployment/generate.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import { SIGNING_SOCKET } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
+import { type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
 import { readDeployment } from '../../deployment/read.ts';
 import { noteOf, readRelease } from '../../deployment/release.ts';
 import { hasSecretPerNode, makeSnapshotSecrets } from '../../deployment/snapshot-secrets.ts';
 import { holdCeremony, requireKeys } from '../ceremony/hold.ts';
 import { checkDeployment } from '../doctor.ts';
-import { showGenerated } from './next-steps.ts';
+import { nextSteps, showNext } from './next-steps.ts';
 import { planResumption, type Resumption } from './resume.ts';
 
 export interface LoadOptions {
@@ -68,20 +70,28 @@ export async function load({
   return { deployment, ceremonies, softHsms, release: await readRelease(deployment) };
 }
 
-/** @returns the ceremonies as they are now */
-export function writeFiles({ deployment, release }: Context): Promise<CeremonyHistory> {
+/** @returns the ceremonies as they are now, and what has changed */
+export function writeFiles(
+  { deployment, release }: Context,
+  options: GenerationOptions = {},
+): Promise<{ ceremonies: CeremonyHistory; plan: Plan }> {
   return withLineageLock(deployment, async () => {
     const ceremonies = new CeremonyHistory(deployment);
     await writeOperatorSecrets(deployment, ceremonies);
     if (hasSecretPerNode(deployment)) makeSnapshotSecrets(deployment, release);
-    generate(deployment, ceremonies, release);
+    const generation = new Generation({ deployment, ceremonies, release }, options);
+    generation.write();
+    showChanges(generation.plan);
     await certifyHosts(deployment);
-    return ceremonies;
+    generation.finish();
+    return { ceremonies, plan: generation.plan };
   });
 }
 
-export async function generateAll(context: Context): Promise<void> {
-  showGenerated(context.deployment, await writeFiles(context), context.release);
+export async function generateAll(context: Context, options: GenerationOptions = {}): Promise<void> {
+  const { ceremonies, plan } = await writeFiles(context, options);
+  showDowntime(plan);
+  showNext('The files are written.', nextSteps({ ...context, ceremonies }, plan));
 }
 
 /** Holds a ceremony, writes the files, and says what comes next. */
@@ -133,6 +143,8 @@ export async function requireReady(
   // Afterwards the files are generated, which needs the signature.
   if (kind !== REMOTE_SIGNING && !('release' in wanted) && noteOf(release, ceremonies) === undefined)
     fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign" first`);
+  // The checks of a first ceremony list all its problems at once, so they come first.
+  if (ceremonies.all.length > 0) requireInputs(loaded, kind, wanted);
   const begun = ceremonies.unfinished;
   if (begun !== undefined)
     return { ...planResumption(begun, plan, loaded.deployment), folder: begun.folder, verdict: 'begun' };
@@ -148,6 +160,7 @@ export async function requireReady(
       'configuration',
       'the checks have failed, and nothing was done: correct these errors, and check again with holdfast doctor',
     );
+  if (ceremonies.all.length === 0) requireInputs(loaded, kind, wanted);
   return { folder, verdict, parameters: wanted, changes: [] };
 }
 

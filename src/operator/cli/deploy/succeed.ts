@@ -18,11 +18,11 @@ import {
   takesUsers,
 } from '../../deployment/fleet-lineage/lineage.ts';
 import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/fleet-lineage/links.ts';
-import { CLIENTS, HOSTS } from '../../deployment/layout.ts';
+import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { hasSecretPerNode } from '../../deployment/snapshot-secrets.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
-import { publishStep, showNext, shownPath } from './next-steps.ts';
+import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP, requireSites } from './snapshot.ts';
 import { load, writeFiles } from './steps.ts';
 import { exitWaiting } from './waiting.ts';

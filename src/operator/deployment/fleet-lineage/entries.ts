@@ -28,8 +28,8 @@ function listFleets(members: readonly Member[], fleetsIn: (member: Member) => re
 }
 
 export function clientEntry(lineage: FleetLineage): FleetEntry {
-  const fleets = listFleets(lineage.all.filter(takesUsers), ({ deployment, ceremonies }) =>
-    fleetsOf(ceremonies.entry).map((fleet) => withUrls(fleet, summaryOf(deployment).urls)),
+  const fleets = listFleets(lineage.all.filter(takesUsers), (member) =>
+    fleetsOf(member.ceremonies.entry).map((fleet) => withUrls(fleet, summaryOf(member).urls)),
   );
   return withFleets(newestInService(lineage).ceremonies.entry, fleets);
 }

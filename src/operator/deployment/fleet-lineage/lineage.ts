@@ -22,6 +22,8 @@ export const STATES = ['planned', 'joining', 'active', 'retiring', 'retired'] as
 
 export interface Member extends Folder {
   readonly state: (typeof STATES)[number];
+  /** In place of the one in its folder, while its files are not written yet. */
+  readonly summary?: { measurements: string[]; urls: Record<string, string> } | undefined;
 }
 
 export interface FleetLineage {

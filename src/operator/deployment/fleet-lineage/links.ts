@@ -45,6 +45,9 @@ export function predecessorsOf(deployment: Deployment): Deployment[] {
 export const publisherOf = (deployment: Deployment): Deployment =>
   predecessorsOf(deployment).find(({ level }) => level === 'logged') ?? deployment;
 
+export const isPublished = (deployment: Deployment): boolean =>
+  existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
+
 /** What people type to publish, with paths from the deployment's folder or from `from`. */
 export function publishingCommands(deployment: Deployment, from = deployment.folder) {
   const path = (file: string): string => relative(from, publisherOf(deployment).at(file));

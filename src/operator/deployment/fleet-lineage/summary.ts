@@ -4,7 +4,7 @@ import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
-import { type Member, STATES } from './lineage.ts';
+import { type FleetLineage, type Member, STATES } from './lineage.ts';
 
 const SUMMARY_FILE = 'fleet-state.json';
 
@@ -21,9 +21,16 @@ function readSummary({ at }: Deployment): Summary | undefined {
 }
 
 /** @throws `missing` */
-export const summaryOf = (deployment: Deployment): Summary =>
+export const summaryOf = ({ deployment, summary }: Member): Omit<Summary, 'state'> =>
+  summary ??
   readSummary(deployment) ??
   fail('missing', `${deployment.at(SUMMARY_FILE)} is missing: run "holdfast deploy generate" in that folder`);
+
+/** The lineage as it is once its own summary is saved. */
+export function withSummary(lineage: FleetLineage, summary: Member['summary']): FleetLineage {
+  const own = { ...lineage.own, summary };
+  return { ...lineage, own, all: [...lineage.earlier, own, ...lineage.later] };
+}
 
 export function saveSummary({ at }: Deployment, summary: Summary): void {
   writeAtomically(at(SUMMARY_FILE), jsonText(summary), { isPublic: true });

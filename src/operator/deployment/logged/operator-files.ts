@@ -159,11 +159,9 @@ export function operatorConfigFile({ all }: FleetLineage): Files {
   return { [publisher.deployment.at(OPERATOR_CONFIG)]: jsonText(operatorConfig(publisher, members)) };
 }
 
-function memberConfig(
-  { deployment, ceremonies, state }: Member,
-  path: (file: string) => string,
-): FleetConfig {
-  const { measurements, urls } = summaryOf(deployment);
+function memberConfig(member: Member, path: (file: string) => string): FleetConfig {
+  const { deployment, ceremonies, state } = member;
+  const { measurements, urls } = summaryOf(member);
   return {
     ...fleetConfig(deployment, ceremonies, measurements, path),
     ...((state === 'retiring' || state === 'retired') && { state }),

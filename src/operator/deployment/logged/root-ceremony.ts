@@ -171,7 +171,7 @@ export async function firstRootOf({ deployment, ceremonies }: Context, nowMs: nu
 }
 
 /** The operator's keys of `last`, with the partners in the file. */
-function bytesAfter({ deployment, ceremonies }: Context, last: Root, version: number, expiresMs: number) {
+function bytesAfter({ deployment, ceremonies }: Folder, last: Root, version: number, expiresMs: number) {
   const { witnessRootKey, ...partners } = partnerKeys(deployment, ceremonies);
   return makeRoot({
     ...partners,
@@ -189,8 +189,13 @@ function bytesAfter({ deployment, ceremonies }: Context, last: Root, version: nu
 }
 
 /** Whether the root names exactly the partners in the file. */
-const isCurrent = (context: Context, last: Root): boolean =>
-  equalBytes(bytesAfter(context, last, last.version, last.expires), last.signedBytes);
+const isCurrent = (folder: Folder, last: Root): boolean =>
+  equalBytes(bytesAfter(folder, last, last.version, last.expires), last.signedBytes);
+
+export function isRootOutdated(folder: Folder): boolean {
+  const [last] = folder.deployment.level === 'logged' ? proposedRoots(folder.ceremonies) : [];
+  return last !== undefined && !isCurrent(folder, last);
+}
 
 /** @param next the text of the root to sign */
 function nextRootParameters(context: Context, before: Root, next: string): object {

@@ -134,7 +134,7 @@ export const EFFECTS: Rows = {
 };
 
 /** @param key such as `sites[].node.public.drainMs` */
-function rowOf(key: string): Row {
+export function rowOf(key: string): Row {
   if (Object.hasOwn(EFFECTS, key)) return EFFECTS[key] as Row;
   const dot = key.lastIndexOf('.');
   return dot < 0 ? fail('alarm', `the key ${key} has no effect in the table`) : rowOf(key.slice(0, dot));

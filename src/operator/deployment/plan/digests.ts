@@ -1,0 +1,105 @@
+/** Makes the record of generated files, with digests by who reads them. */
+import { readFileSync, statSync } from 'node:fs';
+import { normalize } from 'node:path';
+import { parse } from 'yaml';
+import { hash } from '#protocol/statements';
+import type { Site } from '../deployment.ts';
+import type { Folder } from '../fleet-lineage/lineage.ts';
+import type { Patch } from '../kubernetes/kustomize.ts';
+import { CLIENTS, type Files, HOSTS, inside, OPERATOR_CONFIG, SHEETS, SNAPSHOT_JOB } from '../layout.ts';
+import { measurementsOf } from '../logged/operator-files.ts';
+import { signedRoots } from '../logged/roots.ts';
+import type { Release } from '../release.ts';
+import { digestOf, settingsDigests } from '../restarts.ts';
+import { accountsOf } from './accounts.ts';
+import type { GenerationRecord, HostDigests } from './record.ts';
+import { settingsOf } from './settings.ts';
+
+/** Other files name the digest of a release, and a token's files are installed only once. */
+function contentOf(path: string, content: Files[string]): string {
+  if (typeof content === 'string') return content;
+  return path.endsWith('.tar') || !statSync(content.copyOf).isFile()
+    ? ''
+    : hash(readFileSync(content.copyOf));
+}
+
+const digestOfFiles = (files: Files): string =>
+  digestOf(Object.entries(files).map(([path, content]) => [path, contentOf(path, content)]));
+
+/** What a runtime compares, besides the files of /etc/holdfast, before it restarts a process. */
+const DEFINITIONS = {
+  systemd: (files: Files) => ({
+    core: [files['units/holdfast-core.service'], inside('units/holdfast-core.service.d', files)],
+    server: files['units/holdfast-server.service'],
+  }),
+  compose: (files: Files) => parse(String(files['compose.yaml'])).services,
+  kubernetes(files: Files) {
+    const { namespace, images, patches } = parse(String(files['kustomization.yaml']));
+    const ofPod = patches.filter(({ target }: Patch) => target.kind === 'StatefulSet');
+    return { core: [namespace, images, ofPod, files['node.yaml']] };
+  },
+  appliance: (files: Files) => ({ core: digestOfFiles(files) }),
+} satisfies Record<string, (files: Files) => { core: unknown; server?: unknown }>;
+
+/** @param files those of the site's folder */
+function hostDigestsOf(
+  { deployment: { runtime }, ceremonies }: Folder,
+  site: Site,
+  { measurement }: Release,
+  files: Files,
+): HostDigests {
+  const { inForce } = ceremonies.tokensOf(site.name);
+  const settings = settingsDigests(inside('etc', files));
+  const { core, server }: { core: unknown; server?: unknown } = DEFINITIONS[runtime](files);
+  return {
+    unlock: digestOf([runtime, site.storePin, inForce, ceremonies.custodyOf(inForce).ceremony]),
+    core: digestOf([measurement, settings.core, core]),
+    server: digestOf([settings.server, server]),
+    reload: digestOfFiles(files),
+  };
+}
+
+/** What the next entry in the log is made from. A later fleet has its operator.json in the folder of the first. */
+function logDigest({ deployment }: Folder, files: Files): string {
+  const [, config] = Object.entries(files).find(([path]) => path.endsWith(OPERATOR_CONFIG)) ?? [];
+  return digestOf([config && JSON.parse(String(config)).fleets, signedRoots(deployment).length]);
+}
+
+const topFolderOf = (path: string): string => path.split('/')[0] ?? '';
+
+/** @param sites those that run */
+export function recordOf(
+  folder: Folder,
+  sites: readonly Site[],
+  release: Release,
+  files: Files,
+): GenerationRecord {
+  const { deployment } = folder;
+  const digestIn = (name: string): string => digestOfFiles(inside(name, files));
+  return {
+    settings: settingsOf(deployment, release),
+    accounts: accountsOf(deployment),
+    measurements: measurementsOf(deployment, release),
+    hosts: Object.fromEntries(
+      sites.map((site) => [
+        site.name,
+        hostDigestsOf(folder, site, release, inside(`${HOSTS}/${site.name}`, files)),
+      ]),
+    ),
+    parts: {
+      clients: digestIn(CLIENTS),
+      snapshotJob: digestIn(SNAPSHOT_JOB),
+      sheets: digestIn(SHEETS),
+      log: logDigest(folder, files),
+    },
+    paths: Object.keys(files).filter((path) => [HOSTS, CLIENTS, SNAPSHOT_JOB].includes(topFolderOf(path))),
+  };
+}
+
+/** The files that are no longer generated. A folder that gets none at all stays: it may have the last copy of a secret. */
+export function stalePaths(before: GenerationRecord | undefined, { paths }: GenerationRecord): string[] {
+  const folders = new Set(paths.map(topFolderOf));
+  return (before?.paths ?? []).filter(
+    (path) => !paths.includes(path) && folders.has(topFolderOf(normalize(path))),
+  );
+}

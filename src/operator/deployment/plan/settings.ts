@@ -1,0 +1,51 @@
+/** The deployment file as a flat list of keys and values, and how two such lists differ. */
+import { readFileSync, statSync } from 'node:fs';
+import { isObject } from '#platform/system';
+import { hash } from '#protocol/statements';
+import type { Deployment } from '../deployment.ts';
+import { namedFiles } from '../named-files.ts';
+import type { Release } from '../release.ts';
+import { type Effect, effectsOf, rowOf } from './effects.ts';
+
+/** By keys such as `sites[node-1].url`. Values are JSON. */
+type Settings = Readonly<Record<string, string>>;
+
+export interface Change {
+  readonly key: string;
+  readonly from: string | undefined;
+  readonly to: string | undefined;
+  readonly effects: readonly Effect[];
+  readonly warning: string | undefined;
+}
+
+function flatten(key: string, value: unknown): [string, string][] {
+  if (value === undefined) return [];
+  if (!isObject(value)) return [[key, JSON.stringify(value)]];
+  return Object.entries(value).flatMap(([name, inner]) => flatten(`${key}.${name}`, inner));
+}
+
+/** A key that names a file also has the digest of its content, which can change under the same name. */
+export function settingsOf(deployment: Deployment, release: Release): Settings {
+  // The path of the fleet before may change, and readFleetLineage refuses another fleet.
+  const { sites, succeeds: _, ...keys } = deployment.parsed;
+  const settings = Object.fromEntries([
+    ...Object.entries(keys).flatMap(([key, value]) => flatten(key, value)),
+    ...sites.flatMap(({ name, ...site }) => flatten(`sites[${name}]`, site)),
+  ]);
+  const digests = namedFiles(deployment)
+    .filter(({ isPublic, path }) => isPublic && statSync(path, { throwIfNoEntry: false })?.isFile())
+    .map(({ key, path }) => [key, hash(readFileSync(path))] as const);
+  for (const [key, digest] of [...digests, ['release', release.measurement] as const])
+    settings[key] = `${settings[key]} (${digest.slice(0, 8)})`;
+  return settings;
+}
+
+export function changesBetween(before: Settings, after: Settings, runtime: Deployment['runtime']): Change[] {
+  return Object.keys({ ...after, ...before })
+    .filter((key) => before[key] !== after[key])
+    .map((key) => {
+      const row = key.replace(/^sites\[.*?\]/, 'sites[]');
+      const effects = effectsOf(row, runtime);
+      return { key, from: before[key], to: after[key], effects, warning: rowOf(row).warning };
+    });
+}

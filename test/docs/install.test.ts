@@ -1,0 +1,165 @@
+/**
+ * Follows plans with install.sh on a host with systemd, lego and Pebble. The release's Node.js is this checkout's, but
+ * sleeps in place of a node. production-guide.test.ts and stored-pin.test.ts wait for real nodes.
+ */
+import { X509Certificate } from 'node:crypto';
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { someEdits } from '../operator/deployment/edits.ts';
+import { PaperDeployment } from '../operator/deployment/paper.ts';
+import { runs } from '../sweep.ts';
+import { Host } from './host.ts';
+import { runInOrder } from './production-fleet.ts';
+import { whyNoSandbox } from './sandbox.ts';
+
+const RUNTIME = '#!/bin/sh\ncase $1 in */launch.ts) exec sleep infinity ;; esac\nexec /srv/node "$@"\n';
+const INSTALL = 'sh node-1/install.sh';
+const OWN_NODE = '/usr/local/lib/holdfast-launch/node';
+const TIMER = 'holdfast-certificate.timer';
+const obstacle = await whyNoSandbox();
+
+describe('a host with systemd', { timeout: 600_000 }, () => {
+  let paper: PaperDeployment;
+  let host: Host;
+  const installed = (path: string) => readFileSync(join(host.root, path), 'utf8');
+  const issuer = () => new X509Certificate(installed('etc/holdfast/tls.pem')).issuer;
+  const starts = async () => (await host.invocations()).match(/(?<==)\w+/g) ?? [];
+
+  function bring(folder = paper.at('hosts/node-1')): void {
+    rmSync(join(host.home, 'node-1'), { recursive: true, force: true });
+    cpSync(folder, join(host.home, 'node-1'), { recursive: true, preserveTimestamps: true });
+  }
+
+  /** @returns the plan */
+  async function change(...edits: object[]): Promise<string> {
+    paper.edit(...edits);
+    const plan = await paper.generate();
+    bring();
+    await host.type(INSTALL);
+    return plan;
+  }
+
+  runInOrder(obstacle);
+  beforeAll(async () => {
+    if (obstacle !== undefined) return;
+    paper = await PaperDeployment.create(RUNTIME);
+    host = new Host(join(paper.root, 'install'), [
+      '--private-network',
+      `--bind-ro=${process.execPath}:/srv/node`,
+    ]);
+    await host.boot();
+  });
+  afterAll(async () => {
+    await host?.powerOff();
+    paper?.remove();
+  });
+
+  test("the host's own Node.js stays, and wrong options change nothing", async () => {
+    writeFileSync(join(host.root, 'usr/local/bin/node'), 'its own');
+    bring();
+    for (const option of ['--force', '--wait=soon'])
+      expect(await host.try(`${INSTALL} ${option}`)).toMatchObject({ code: 1 });
+    expect(existsSync(join(host.root, 'etc/holdfast'))).toBe(false);
+    await change();
+    expect(installed('usr/local/bin/node')).toBe('its own');
+    await host.type('systemctl is-active holdfast-core && systemctl is-active holdfast-server');
+  });
+
+  test('the units of release 0.6 get the new place of Node.js without a restart', async () => {
+    const before = await starts();
+    const units = '/etc/systemd/system/holdfast-{core,server}.service';
+    await host.type(`sed -i s,=${OWN_NODE},=/usr/local/bin/node, ${units} && rm ${OWN_NODE}`);
+    await host.type(`systemctl daemon-reload && ${INSTALL} && test -x ${OWN_NODE}`);
+    expect(await host.type('systemctl show -p ExecStart holdfast-core')).toContain(OWN_NODE);
+    expect(await starts()).toEqual(before);
+  });
+
+  test('install.sh restarts exactly what the plan says', async () => {
+    const withoutAcme = someEdits.filter((edits) => !JSON.stringify(edits).includes('acme'));
+    const seen = new Set<string>();
+    const single = [[{ node: { peerCalls: { connectionsMax: 8 } } }], [], []];
+    for (const edits of [...single, ...fc.sample(withoutAcme, runs(4, 60))]) {
+      const [core, server] = await starts();
+      const plan = await change(...edits);
+      const [planned = 'nothing'] = /(?<=node-1 to its host, and restart its )\w+/.exec(plan) ?? [];
+      const after = await starts();
+      const restarted = after[0] === core ? (after[1] === server ? 'nothing' : 'server') : 'core';
+      expect(restarted, plan).toBe(planned);
+      seen.add(planned);
+      await host.type(
+        'for file in node-1/etc/*; do cmp $file /etc/holdfast/$(basename $file) || exit; done; cmp node-1/tls.pem /etc/holdfast/tls.pem',
+      );
+    }
+    expect(seen.size).toBe(3);
+  });
+
+  test('each change of the authority brings its certificate at once, and going back ends the renewal', async () => {
+    await change();
+    const before = await starts();
+    const key = '-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout pebble.key';
+    await host.type(
+      `openssl req -x509 ${key} -subj /CN=Directory -addext subjectAltName=IP:127.0.0.1 -out pebble.pem`,
+    );
+    await host.type('echo 127.0.0.1 north.example >>/etc/hosts');
+    cpSync(join(host.home, 'pebble.pem'), paper.at('pebble.pem'));
+    const issuers = [issuer()];
+    for (const port of [14_000, 14_001]) {
+      const server = `https://127.0.0.1:${port}/dir`;
+      const tls = { caFile: 'pebble.pem', caKeyFile: null, acme: { email: 'ops@example.org', server } };
+      await expect(change({ tls })).rejects.toThrow('no certificate yet');
+      expect(issuer()).toBe(issuers.at(-1));
+      const pebble = {
+        listenAddress: `127.0.0.1:${port}`,
+        certificate: '/root/pebble.pem',
+        privateKey: '/root/pebble.key',
+        httpPort: 80,
+      };
+      writeFileSync(join(host.home, `${port}.json`), JSON.stringify({ pebble }));
+      await host.type(
+        `systemd-run --setenv=PEBBLE_VA_NOSLEEP=1 --setenv=PEBBLE_WFE_NONCEREJECT=0 pebble -config ~/${port}.json`,
+      );
+      await expect.poll(() => host.try(`curl --cacert pebble.pem ${server}`)).toMatchObject({ code: 0 });
+      await host.type(`${INSTALL} && systemctl is-active ${TIMER}`);
+      issuers.push(issuer());
+    }
+    expect(issuers).toEqual(['CN=ca', expect.stringContaining('Pebble'), expect.stringContaining('Pebble')]);
+    expect(issuers[2]).not.toBe(issuers[1]);
+
+    // Release 0.6 renewed each week, and had no service that checks.
+    const units = join(host.root, 'etc/systemd/system');
+    writeFileSync(join(units, TIMER), '[Timer]\nOnCalendar=weekly\nRandomizedDelaySec=1d\nPersistent=true\n');
+    rmSync(join(units, 'holdfast-certificate-check.service'));
+    await host.type(`systemctl daemon-reload && systemctl restart ${TIMER} && ${INSTALL}`);
+    const [timer] = JSON.parse(await host.type(`systemctl list-timers --output=json ${TIMER} | cat`));
+    expect(timer.activates).toBe('holdfast-certificate-check.service');
+    expect(timer.next / 1000).toBeLessThanOrEqual(Date.now() + 2 * 3_600_000);
+
+    await change();
+    expect(issuer()).toBe('CN=ca');
+    expect(
+      await host.type('systemctl list-timers --all; ls /etc/holdfast /etc/systemd/system/*'),
+    ).not.toMatch(/acme|certificate/);
+    expect(await starts()).toEqual(before);
+  });
+
+  test('a folder from before a change of custody is refused, unless a flag allows it', async () => {
+    const older = join(paper.root, 'older');
+    cpSync(paper.at('hosts/node-1'), older, { recursive: true });
+    paper.edit({ sites: [{ custodians: ['Fay north', 'Gus north', 'Ida north'] }] });
+    await paper.changeCustody();
+    bring();
+    await host.type(INSTALL);
+    const before = await starts();
+    bring(older);
+    expect(await host.try(INSTALL)).toMatchObject({
+      code: 1,
+      screen: expect.stringContaining('--overwrite-shares'),
+    });
+    expect(installed('etc/holdfast/node-1.shares.json')).toContain('Ida north');
+    expect(await starts()).toEqual(before);
+    await host.type(`${INSTALL} --overwrite-shares`);
+    expect(installed('etc/holdfast/node-1.shares.json')).not.toContain('Ida north');
+  });
+});

@@ -1,0 +1,122 @@
+/** A deployment after its first ceremony, which is real. Its release is a stand-in, and no node runs. */
+import { createHash } from 'node:crypto';
+import {
+  cpSync,
+  createWriteStream,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { collect, packRelease } from '../../../src/node/release/archive.ts';
+import { makeAuthority } from '../../../src/operator/authority.ts';
+import { generateFiles } from '../../../src/operator/cli/deploy/generate.ts';
+import { hold, load } from '../../../src/operator/cli/deploy/steps.ts';
+import { validFor } from '../../../src/operator/deployment/certificates.ts';
+import { merged } from '../../../src/operator/deployment/configs.ts';
+import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
+import { printedBy } from '../../cli/printed.ts';
+import { FACTS, layOut } from '../../node/release/small.ts';
+import { ScriptedPrompter } from '../ceremony/prompter.ts';
+import { example, save } from './example.ts';
+
+export class PaperDeployment {
+  readonly root = mkdtempSync(join(tmpdir(), 'holdfast-paper-'));
+  readonly prompter = new ScriptedPrompter();
+  /** The deployment's folder. */
+  folder = join(this.root, 'vault');
+  readonly #first = {
+    ...example((name) => this.prompter.keyOf(name)),
+    tls: { caFile: 'ca.pem', caKeyFile: 'ca-key.pem' },
+    snapshots: { secrets: 'shared' },
+  };
+  /** What the first ceremony has printed. */
+  firstScreen = '';
+
+  /** Only node-1 has a spare. @param runtime a script that takes the place of the release's Node.js */
+  static async create(runtime?: string): Promise<PaperDeployment> {
+    const made = new PaperDeployment();
+    mkdirSync(made.folder);
+    for (const site of made.#first.sites.slice(1)) site.spare = undefined;
+    for (const name of ['ca', 'other-ca']) {
+      const { certificate, key } = await makeAuthority(name, validFor(3650));
+      writeFileSync(made.at(`${name}.pem`), certificate);
+      writeFileSync(made.at(`${name}-key.pem`), key.export({ type: 'pkcs8', format: 'pem' }));
+    }
+    const release = layOut(made.root);
+    if (runtime !== undefined) writeFileSync(join(release, FACTS.runtime.file), runtime);
+    await pipeline(
+      packRelease(release, collect(release, { ...FACTS, version: '1.0.0' })),
+      createWriteStream(made.at('release.tar')),
+    );
+    const context = await load({ file: made.edit() });
+    const parameters = firstParameters(context.deployment, context.release, Date.now());
+    made.firstScreen = await printedBy(() =>
+      hold(context, 'deployment', parameters, { prompter: made.prompter }),
+    );
+    cpSync(made.folder, join(made.root, 'first'), { recursive: true });
+    return made;
+  }
+
+  get file(): string {
+    return this.at('holdfast.yaml');
+  }
+
+  at(path: string): string {
+    return join(this.folder, path);
+  }
+
+  read(path: string): string {
+    return readFileSync(this.at(path), 'utf8');
+  }
+
+  /** Goes on with a copy of the folder as the ceremony left it, under this name. */
+  startOver(name = 'vault'): void {
+    rmSync(this.folder, { recursive: true, force: true });
+    this.folder = join(this.root, name);
+    cpSync(join(this.root, 'first'), this.folder, { recursive: true });
+  }
+
+  /** Saves the first file with these changes, in which `null` removes a key. @returns its path */
+  edit(...changes: readonly object[]): string {
+    return save(this.folder, changes.reduce<unknown>(merged, this.#first) as object);
+  }
+
+  /** `holdfast deploy generate`. @returns the screen */
+  generate(options: { dryRun?: true; hideAccounts?: true } = {}): Promise<string> {
+    return printedBy(() => generateFiles({ file: this.file, ...options }));
+  }
+
+  /** `holdfast deploy custody node-1`. @returns the screen */
+  async changeCustody(): Promise<string> {
+    const softhsm = new Map([['node-1', this.at('ceremonies/1-deployment/node-1')]]);
+    const context = await load({ file: this.file, softhsm });
+    return printedBy(() =>
+      hold(context, 'change-custody', custodyParameters(context, 'node-1'), { prompter: this.prompter }),
+    );
+  }
+
+  /** The digests of the files that match, by their paths. */
+  contents(pattern = '**'): Record<string, string> {
+    const paths = globSync(pattern, { cwd: this.folder }).filter((path) => statSync(this.at(path)).isFile());
+    return Object.fromEntries(
+      paths.map((path) => [
+        path,
+        createHash('sha256')
+          .update(readFileSync(this.at(path)))
+          .digest('hex'),
+      ]),
+    );
+  }
+
+  remove(): void {
+    rmSync(this.root, { recursive: true, force: true });
+  }
+}
