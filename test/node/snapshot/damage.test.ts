@@ -146,9 +146,9 @@ test('the restore ends with exit code 9, also when it is repeated', async () => 
   });
   const running = disaster.running.map((site) => disaster.fleet.node(site));
   const restored = await restoreSnapshot(disaster.fleet.file, running, () => undefined);
-  endRestore({ ...restored, lostRecords: 0 });
+  await endRestore({ ...restored, lostRecords: 0 }, []);
   expect(process.exitCode).toBeUndefined();
-  endRestore(restored);
+  await endRestore(restored, []);
   expect(process.exitCode).toBe(9);
 });
 

@@ -45,8 +45,15 @@ export class Disaster {
     };
   }
 
-  static async prepare(fates: readonly Fate[], sparesPerSite = 1, options?: FleetOptions): Promise<Disaster> {
+  /** @param before runs while nobody knows of the spares */
+  static async prepare(
+    fates: readonly Fate[],
+    sparesPerSite = 1,
+    options?: FleetOptions,
+    before?: (fleet: SparedFleet) => Promise<void>,
+  ): Promise<Disaster> {
     const fleet = await SparedFleet.make(fates.length, INTERVALS, sparesPerSite, options);
+    await before?.(fleet);
     fleet.announceSpares();
     return new Disaster(fleet, fates);
   }

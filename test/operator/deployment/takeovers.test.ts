@@ -68,7 +68,7 @@ async function snapshotOfSpares(): Promise<ScannedSnapshot> {
     recipients,
     digest: 'ab'.repeat(32),
     takenMs: Date.now(),
-    parts: [{ records: 1 }],
+    parts: [{ records: 1, incomplete: 0 }],
     lostRecords: 0,
   } as never;
 }

@@ -4,9 +4,9 @@ import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
 import { tokenConfig } from '../../deployment/configs.ts';
+import { copySteps } from '../../deployment/copies.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
 import { type Context, siteNamed, takeOverParameters } from '../../deployment/later-ceremonies.ts';
-import { CEREMONIES } from '../../deployment/layout.ts';
 import { listenersAt } from '../../deployment/node-access.ts';
 import { askListeners, inspectHosts } from '../../deployment/restore/hosts.ts';
 import { installStep, SEND_TO_WITNESS } from '../../deployment/restore/next-steps.ts';
@@ -17,7 +17,7 @@ import { makeSnapshotSecrets } from '../../deployment/snapshot-secrets.ts';
 import { isPinned } from '../../deployment/snapshots.ts';
 import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { raisedAbove } from '../../fleet-snapshots/proposal.ts';
-import { reportLostRecords, showPlan } from '../operator/snapshot.ts';
+import { reportLosses, showPlan } from '../operator/snapshot.ts';
 import type { RestoreRun } from './restore-run.ts';
 import { metricsOf, NEEDS_METRICS } from './snapshot.ts';
 import { hold, perform, writeFiles } from './steps.ts';
@@ -35,7 +35,7 @@ export async function startSpares(
   const due = sites.filter(({ needsTakeover }) => needsTakeover);
   if (due.length === 0 && isRestored(deployment, snapshot.digest)) {
     print('This snapshot is restored already. "holdfast doctor" lists what is left to do.');
-    reportLostRecords(snapshot);
+    await reportLosses(snapshot, metricsOf(deployment, options) ?? []);
     return undefined;
   }
   const now = due.filter(({ name }) => name === (options.site ?? name));
@@ -57,7 +57,7 @@ export async function startSpares(
   run.propose(raisedAbove(plan, await readmissionAtNodes(run)));
   await writeFiles(run.context);
   if (batches.length > 0) {
-    print(`\nThe files are written. Keep copies of ${CEREMONIES} in two places.`);
+    print(`\nThe files are written. ${copySteps(run.context).join(' ')}`);
     if (!isPinned(deployment)) print(SEND_TO_WITNESS);
   }
 

@@ -74,7 +74,7 @@ async function restore(run: RestoreRun): Promise<void> {
   await getApproval(run, plan, nodes);
   if (unfinishedRestore(run.context.deployment)) run.record(plan, 'sent');
   await restoreSnapshot(path, nodes, say);
-  await finish(run, plan);
+  await finish(run, plan, nodes);
 }
 
 async function abandon(run: RestoreRun): Promise<void> {
@@ -133,7 +133,7 @@ async function getApproval(
   });
 }
 
-async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
+async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly SnapshotNode[]): Promise<void> {
   const { deployment, ceremonies, release } = run.context;
   // While a node is absent, the others need the readmission at each start.
   const endsReadmission = plan.absent.length === 0;
@@ -143,7 +143,10 @@ async function finish(run: RestoreRun, plan: RestorePlan): Promise<void> {
   }
   run.record(plan, 'finished');
 
-  endRestore(run.request.snapshot);
+  await endRestore(
+    run.request.snapshot,
+    nodes.map(({ url }) => url),
+  );
   if (endsReadmission && !isPinned(deployment)) print(endReadmissionStep(run.context));
   // Later nodes end it by themselves.
   else if (endsReadmission && release.version.startsWith('0.5.'))

@@ -6,11 +6,13 @@ import { decodeText, signedStatement } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
 import type { FleetSnapshot } from '#protocol/fleet-snapshots';
+import type { Signed } from '#protocol/statements';
 import { SNAPSHOT_SECRET } from '../../deployment/layout.ts';
 import { siteNodes } from '../../deployment/node-access.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { type NodeAccess, type SnapshotNode, snapshotNodes } from '../../fleet-snapshots/client.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
+import { keysLeftBehind } from '../../fleet-snapshots/left-behind.ts';
 import { pinnedEntryFor, planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { reportToNodes } from '../../fleet-snapshots/report.ts';
 import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
@@ -70,12 +72,17 @@ function reportDrill(): Command {
     .action(async (path: string, { file, metrics, secretFile }: ReportOptions) => {
       const receipt = decodeText(signedStatement, readJsonLine(path, 'the receipt'), path);
       const nodes = metrics ? snapshotNodes({ metrics, secretFile }) : await siteNodes(readDeployment(file));
-      const failures = await reportToNodes(nodes, 'report', { receipt });
-      if (failures.length === nodes.length)
-        fail('not-allowed', `no node takes the receipt: ${failures.join('; ')}`);
-      for (const why of failures) say(`warning: not recorded: ${why}`);
-      print('The drill is recorded.');
+      await recordDrill(nodes, receipt);
     });
+}
+
+/** @throws `not-allowed` if no node takes the receipt */
+export async function recordDrill(nodes: readonly SnapshotNode[], receipt: Signed): Promise<void> {
+  const failures = await reportToNodes(nodes, 'report', { receipt });
+  if (failures.length === nodes.length)
+    fail('not-allowed', `no node takes the receipt: ${failures.join('; ')}`);
+  for (const why of failures) say(`warning: not recorded: ${why}`);
+  print('The drill is recorded.');
 }
 
 function proposeRestore(): Command {
@@ -115,7 +122,7 @@ function restore(): Command {
   )
     .argument('<file>', 'the snapshot')
     .action(async (file: string, access: NodeAccess) => {
-      endRestore(await restoreSnapshot(file, snapshotNodes(access), say));
+      await endRestore(await restoreSnapshot(file, snapshotNodes(access), say), access.metrics);
     });
 }
 
@@ -137,16 +144,21 @@ export async function endSnapshot(taken: Taken, nodes: readonly SnapshotNode[]):
   if (!taken.isRestorable) process.exitCode = EXIT.incomplete;
 }
 
-export function endRestore(snapshot: FleetSnapshot): void {
+/** @param metrics the listeners of the restored nodes */
+export function endRestore(snapshot: FleetSnapshot, metrics: readonly string[]): Promise<void> {
   print('The fleet is restored. Take a new snapshot as soon as its new spares are current.');
-  reportLostRecords(snapshot);
+  return reportLosses(snapshot, metrics);
 }
 
 /** Also sets the exit code, because 0 would say that all keys are back. */
-export function reportLostRecords({ lostRecords }: FleetSnapshot): void {
-  if (lostRecords === 0) return;
+export async function reportLosses(snapshot: FleetSnapshot, metrics: readonly string[]): Promise<void> {
+  const { lostRecords } = snapshot;
+  const lacking =
+    lostRecords > 0 && `Records that the snapshot lacks, because the nodes had lost them: ${lostRecords}.`;
+  const losses = [lacking, await keysLeftBehind(snapshot, metrics)].filter(Boolean);
+  if (losses.length === 0) return;
   say(
-    `Records that the snapshot lacks, because the nodes had lost them: ${lostRecords}. Keep the older snapshots, and ask people to run "holdfast status" on their devices.`,
+    `${losses.join(' ')} Keep the older snapshots, and ask people to run "holdfast status" on their devices.`,
   );
   process.exitCode = EXIT.incomplete;
 }

@@ -1,0 +1,27 @@
+/** Tells whether a restore has brought back every key of its snapshot. */
+import { HoldfastError } from '#protocol/base';
+import type { FleetSnapshot } from '#protocol/fleet-snapshots';
+import { fetchCounts } from '../clients/shares.ts';
+import { parseListener } from './client.ts';
+
+/**
+ * The snapshot says only how many keys some spare cannot open. Whether enough shares of those are left depends on
+ * the sites that took part, so the nodes count.
+ * @param metrics the listeners of the restored nodes, as in `--metrics`
+ * @returns a sentence, unless every key has enough shares
+ */
+export async function keysLeftBehind(
+  { parts }: FleetSnapshot,
+  metrics: readonly string[],
+): Promise<string | undefined> {
+  const incomplete = Math.max(...parts.map((part) => part.incomplete));
+  if (incomplete === 0) return undefined;
+  try {
+    const { slots, threshold } = await fetchCounts(metrics.map((text) => parseListener(text).url));
+    const count = slots.slice(0, threshold).reduce((sum, keys) => sum + keys, 0);
+    return count === 0 ? undefined : `Keys that too few of the restored nodes can open: ${count}.`;
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    return `Keys that some spare cannot open, and that may be lost: ${incomplete}. No node has counted them: run "holdfast operator shares".`;
+  }
+}
