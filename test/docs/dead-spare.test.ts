@@ -138,18 +138,14 @@ test('a fleet keeps a key, and devices of three releases know its spares', LONG,
   }
 });
 
-async function drill(ceremony: string, spare: string) {
+async function drill() {
   await snapshot();
-  const conf = `SOFTHSM2_CONF=${vault(`ceremonies/${ceremony}/${spare}/softhsm2.conf`)}`;
-  return operator.try(
-    `${conf} ${typed('holdfast token drill').replace('node-1-spare-1', spare)}`,
-    room.inTurn(['Carl', 'Eve'], 'nodes'),
-  );
+  return operator.try(typed('holdfast deploy drill'), room.inTurn(['Carl', 'Eve'], 'nodes'));
 }
 
 test('a spare dies, and a ceremony that is cut and repeated replaces it once', LONG, async () => {
   await operator.type('rm -r ceremonies/1-deployment/node-1-spare-1/tokens/*');
-  expect((await drill('1-deployment', 'node-1-spare-1')).code).not.toBe(0);
+  expect(await drill()).toMatchObject({ screen: expect.stringContaining('--replace node-1-spare-1') });
   const command = `${typed('holdfast deploy spare node-1 --replace')} --softhsm node-1=${onHost(0)}`;
   // It fails after the token has signed its request.
   const obstacle = vault('ceremonies/2-replace-spare/withdrawal.json');
@@ -172,7 +168,7 @@ test('a spare dies, and a ceremony that is cut and repeated replaces it once', L
   expect(await operator.type(command)).toContain('withdrawn already');
   install(0);
   await untilSpareIsCurrent(ports, 0);
-  await expect.poll(() => drill('2-replace-spare', 'node-1-spare-2'), PATIENT).toMatchObject({ code: 0 });
+  await expect.poll(drill, PATIENT).toMatchObject({ code: 0 });
 });
 
 test(

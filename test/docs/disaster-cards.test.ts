@@ -42,13 +42,13 @@ async function replaceToken(site: number, spare: string): Promise<void> {
   const software = hostOf(site).software!;
   rmSync(join(software.hsm, 'tokens'), { recursive: true });
   software.hsm = hsmOf(spare);
-  await typeAt(site, commandsAfterLosing('A token'));
+  await typeAt(site, commandsAfterLosing('A token', 'appliance'));
   await unlock(site);
 }
 
 async function heal(site: number): Promise<void> {
   const { agent } = hostOf(site).software!;
-  await typeAt(site, commandsAfterLosing('A disk'));
+  await typeAt(site, commandsAfterLosing('A disk', 'appliance'));
   await expect.poll(() => hostOf(site).software!.agent === agent, PATIENT).toBe(false);
   await unlock(site);
   await allVote();
@@ -80,7 +80,7 @@ test('one site loses its host and disk, another its token, and these two open th
   await fleet.powerOn(3);
   file.sites[0].agent = fleet.agent(3);
   fleet.save();
-  await typeAt(0, commandsAfterLosing('A host with custodians'));
+  await typeAt(0, commandsAfterLosing('A host with custodians', 'appliance'));
   await heal(0);
   await replaceToken(1, 'node-2-spare-1');
   await allVote();
@@ -97,7 +97,7 @@ test(
     for (const site of SITES) await hostOf(site).powerOff();
     for (const [site, spare] of ['node-1-spare-1', 'node-2-spare-2', 'node-3-spare-1'].entries())
       await replaceToken(site, spare);
-    const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
+    const [restore = ''] = commandsAfterLosing('All hosts or tokens, or a majority', 'appliance');
     const entry = (): string => readFileSync(vault('hosts/node-1/etc/fleet-entry.json'), 'utf8');
     expect(await operator.try(restore)).toMatchObject({ code: 6 });
     const approved = entry();
@@ -112,9 +112,11 @@ test(
 test('a node starts with new cards and a new release key, and opens the key', LONG, async () => {
   room.cards.delete('Eve: nodes');
   await hostOf(0).powerOff();
-  await typeAt(0, [`${commandsAfterLosing('Cards')[0]} --softhsm node-1=${hsmOf('node-1-spare-1')}`]);
+  await typeAt(0, [
+    `${commandsAfterLosing('Cards', 'appliance')[0]} --softhsm node-1=${hsmOf('node-1-spare-1')}`,
+  ]);
   expect(room.cards.has('Eve: nodes')).toBe(true);
-  await typeAt(0, commandsAfterLosing('The release key, or its cards').slice(0, 1));
+  await typeAt(0, commandsAfterLosing('The release key, or its cards', 'appliance').slice(0, 1));
   await fleet.powerOn(serving[0]!);
   await install(0);
   await allVote();

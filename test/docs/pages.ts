@@ -18,14 +18,21 @@ export function codeBlocks(page: string, language: string): string[] {
   return [...readPage(page).matchAll(fenced)].map(([, code = '']) => code);
 }
 
+/** The text under the heading that begins so. */
+export const sectionOf = (page: string, heading: string): string =>
+  readPage(page)
+    .split(/^#+ /m)
+    .find((text) => text.startsWith(heading)) ?? '';
+
+/** The lines of a text's shell blocks. */
+export const commandsIn = (text: string): string[] =>
+  [...text.matchAll(/^```sh\n(.*?)\n```$/gms)].flatMap(([, code = '']) => code.split('\n'));
+
 /** The lines of a page's shell blocks, under the heading that begins so. */
 export function commandsUnder(page: string, heading: string): string[] {
-  const section = readPage(page)
-    .split(/^#+ /m)
-    .find((text) => text.startsWith(heading));
-  const blocks = [...(section ?? '').matchAll(/^```sh\n(.*?)\n```$/gms)];
-  if (blocks.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
-  return blocks.flatMap(([, code = '']) => code.split('\n'));
+  const commands = commandsIn(sectionOf(page, heading));
+  if (commands.length === 0) throw new Error(`${page} has no commands under "${heading}"`);
+  return commands;
 }
 
 /** The command between backticks that begins so. */

@@ -7,9 +7,10 @@ import { parse, stringify } from 'yaml';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
 import { isLong } from '../sweep.ts';
+import { onSoftHsm } from './disaster-rows.ts';
 import { Host } from './host.ts';
 import { Machine, pathWithCommand, Room, user } from './machines.ts';
-import { codeBlocks, commandsUnder, indentedCommand, inlineCommand, ROOT } from './pages.ts';
+import { codeBlocks, commandsUnder, inlineCommand, ROOT } from './pages.ts';
 import { Partner } from './partner.ts';
 import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
 
@@ -96,18 +97,19 @@ export class ProductionFleet {
     return this.operator.type(command, this.room.person);
   }
 
-  /** Types commands of the disaster page, which shows them for node-1 on an appliance, with its changes for systemd. */
+  /** Types commands of the disaster page, which shows them for node-1, where that page says. */
   async typeAt(site: number, commands: readonly string[]): Promise<void> {
     for (const command of commands) {
-      if (command.startsWith('holdfast appliance install')) await this.install(site);
-      else if (command.includes('--repair heal')) await this.#heal(site);
-      else await this.type(command.replaceAll('node-1', NODES[site]!));
+      const line = command.replaceAll('node-1', NODES[site]!);
+      if (line.startsWith('holdfast')) await this.type(line);
+      else if (line.startsWith('scp')) this.host(site).receive(this.vault(line.split(' ')[2]!));
+      else await this.host(site).type(line, this.room.inTurn(['Carl', 'Eve'], 'nodes'));
     }
   }
 
-  async #heal(site: number): Promise<void> {
-    for (const start of ['touch /var/lib/holdfast-server', 'systemctl restart holdfast-server'])
-      await this.host(site).type(indentedCommand('docs/operate/disaster-recovery.md', start));
+  /** The disaster page's form of a command that opens the SoftHSM on which a node runs. */
+  onSoftHsm(site: number, command: string): string {
+    return onSoftHsm(command, `${this.host(site).root}/var/lib/holdfast`);
   }
 
   /** Steps 1 and 2. */

@@ -4,7 +4,7 @@
  * addresses and people's keys differ from the guide's file.
  * @needs build
  */
-import { existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
@@ -13,6 +13,7 @@ import type { Machine, Room } from './machines.ts';
 import { indentedCommand } from './pages.ts';
 import {
   commandsOf,
+  GUIDE,
   inline,
   NODES,
   PATIENT,
@@ -21,6 +22,7 @@ import {
   SITES,
 } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
+import { expectShown, typeShown } from './shown-output.ts';
 import { untilSpareIsCurrent } from './trial-deployment.ts';
 
 const UNITS = 'holdfast-server holdfast-core';
@@ -58,7 +60,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
     const [ceremony = ''] = commandsOf('3.');
     const wrongKey = await operator.try(`${ceremony} --key Ada=bea.key`, room.person);
     expect([wrongKey.screen, room.questions]).toEqual([expect.stringContaining('another key for Ada'), 0]);
-    await fleet.type(ceremony);
+    expectShown(GUIDE, 'The files', await fleet.type(ceremony));
     const cards = ['Carl', 'Dora', 'Eve'].flatMap((name) => [`${name}: release`, `${name}: nodes`]);
     expect([...room.cards.keys()]).toEqual(cards);
     expect(readFileSync(vault('sheets/dora.txt'), 'utf8')).toContain('node-3, node-3-spare-1');
@@ -116,6 +118,24 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
       screen: expect.stringContaining('this host runs node-1'),
     });
     expect(await host.invocations()).toBe(before);
+    await host.type('test ! -e /usr/local/bin/node');
+  });
+
+  test('a change is planned, and install.sh ends only when the node is ready again', async () => {
+    const host = fleet.host(0);
+    const setMetrics = (metrics: string) => fleet.edit(({ sites }) => Object.assign(sites[0], { metrics }));
+    setMetrics('127.0.0.1:9465');
+    await typeShown(operator, GUIDE, 'holdfast deploy generate --dry-run');
+    setMetrics(`127.0.0.1:${fleet.ports[6]}`);
+    fleet.edit(({ sites }) => Object.assign(sites[0].node.public, { requestsPerMinute: 6001 }));
+    const [, install = ''] =
+      /restart its server: (.*)/.exec(await operator.type(inline('holdfast deploy generate'))) ?? [];
+    host.receive(vault('hosts/node-1'));
+    const { InvocationID } = await host.show('holdfast-core');
+    expect(await host.try(`${install} --wait=0`)).toMatchObject({ code: 6 });
+    expect(await host.type(install)).toContain('installed, and ready');
+    expect((await fetch(`${fleet.metricsUrl(0)}/ready`)).status).toBe(200);
+    expect(await host.show('holdfast-core')).toMatchObject({ InvocationID });
   });
 
   test("SIGHUP ends nothing, and a change of the server's settings calls no custodian", {
@@ -197,7 +217,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
         Promise.all(fleet.hosts.filter((_, j) => j !== i).map((host) => host.invocations()));
       const before = await others();
       await fleet.host(i).type(`systemctl stop ${UNITS}`);
-      const screen = await fleet.type(`${command.replace('node-1', name)} ${fleet.softHsmOption(i)}`);
+      const screen = await fleet.type(fleet.onSoftHsm(i, command).replace(/(?<= )node-1/g, name));
       expect(screen.match(/(?<=old cards still open )node-\d/g) ?? []).toEqual(NODES.slice(i + 1));
       cards.add(room.cards.get('Carl: nodes'));
       await fleet.installAll();
@@ -305,22 +325,21 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
 
   test('a running node replaces its dead spare, and the new one opens a snapshot', async () => {
     rmSync(vault('ceremonies/1-deployment/node-2-spare-1/tokens'), { recursive: true });
-    const [replace = ''] = commandsAfterLosing('A spare');
-    await fleet.typeAt(1, [`${replace} ${fleet.softHsmOption(1)}`]);
-    for (const site of [1, 0, 2]) await fleet.install(site);
+    const [replace = '', ...install] = commandsAfterLosing('A spare');
+    await fleet.typeAt(1, [fleet.onSoftHsm(1, replace), ...install]);
+    for (const site of [0, 2]) await fleet.install(site);
     await fleet.allVote();
 
-    const [config] = globSync(vault('ceremonies/*/node-2-spare-2/softhsm2.conf'));
     const snapshot = restoreCommand('holdfast deploy snapshot');
-    const drill = restoreCommand('holdfast token drill').replace('node-1-spare-1', 'node-2-spare-2');
+    const drill = restoreCommand('holdfast deploy drill').replace('node-1', 'node-2');
     const drillNewSnapshot = async (): Promise<string> => {
       expect(await operator.type(`rm -f monday.snapshot; ${snapshot}`)).not.toContain('warning');
-      return operator.type(`SOFTHSM2_CONF=${config} ${drill}`, room.inTurn(['Eve', 'Eve', 'Carl'], 'nodes'));
+      return operator.type(drill, room.inTurn(['Eve', 'Eve', 'Carl'], 'nodes'));
     };
     // The nodes learn of the new spare, and copy shares for it, in the background.
     await expect
       .poll(drillNewSnapshot, PATIENT)
-      .toMatch(/was given already.*opens ([1-9]) of \1 shares of node-2/s);
+      .toMatch(/was given already.*opens ([1-9]) of \1 shares of node-2.*The drill is recorded/s);
     await fleet.publish();
   });
 

@@ -91,10 +91,8 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
     for (const command of ['holdfast snapshots list', 'holdfast snapshots get'])
       await typeShown(host, PAGE, command);
     await fetchSnapshot();
-    const config = fleet.vault('ceremonies/1-deployment/node-1-spare-1/softhsm2.conf');
-    const drill = `SOFTHSM2_CONF=${config} ${indentedCommand(PAGE, 'holdfast token drill')}`;
+    const drill = indentedCommand(PAGE, 'holdfast deploy drill');
     expectShown(PAGE, 'This token', await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')));
-    await operator.type(indentedCommand(PAGE, 'holdfast operator report-drill'));
   });
 
   test('the pages show what the commands print', async () => {

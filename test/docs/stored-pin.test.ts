@@ -111,6 +111,19 @@ describe('hosts that store their PIN', { timeout: 900_000 }, () => {
     await fleet.expectBackupOpens();
   });
 
+  test('a loop over the hosts restarts every core, and goes on only when a node is ready', async () => {
+    fleet.edit(({ login }) => Object.assign(login, { minWaitSeconds: 3600 }));
+    const steps = [...(await fleet.type(GENERATE)).matchAll(/restart its core: (.*)/g)];
+    expect(steps).toHaveLength(3);
+    for (const [site, [, install = '']] of steps.entries()) {
+      const before = await fleet.host(site).show('holdfast-core');
+      fleet.host(site).receive(fleet.vault(`hosts/node-${site + 1}`));
+      await fleet.host(site).type(install);
+      expect((await fetch(`${fleet.metricsUrl(site)}/ready`)).status).toBe(200);
+      expect((await fleet.host(site).show('holdfast-core'))['InvocationID']).not.toBe(before['InvocationID']);
+    }
+  });
+
   test("the server's user can reach neither store nor key", async () => {
     const asServer = 'setpriv --reuid holdfast-server --regid holdfast-socket --clear-groups';
     for (const path of [

@@ -108,7 +108,7 @@ export async function typeTpmCustody(kind: Hosts): Promise<void> {
     serving[0] = 3;
     await powerOn(3);
     await until(3, { state: 'unconfigured' });
-    await fleet.typeAt(0, commandsAfterLosing('A host or its disk, under TPM custody'));
+    await fleet.typeAt(0, commandsAfterLosing('A host or its disk, under TPM custody', 'appliance'));
     await allVote();
     await publish();
     await expect

@@ -8,7 +8,7 @@ import { PROCESSES } from './tpm-hosts.ts';
 const fleet = await tpmFleet(PROCESSES, 300_000, 6);
 const { LONG, file, hosts, operator, room, serving } = fleet;
 const { typed, snapshot, restore, onOldDevice } = deadSpareSteps(operator);
-const [replaceSpare = '', install] = commandsAfterLosing('A spare');
+const [replaceSpare = '', install] = commandsAfterLosing('A spare', 'appliance');
 const [DEAD, NEW, OF_SECOND_SITE] = [3, 4, 5];
 
 async function boot(host: number): Promise<void> {

@@ -43,7 +43,7 @@ test("a spare's agent opens the snapshot, and another host does not", LONG, asyn
 });
 
 test("the hosts take a new operator's key from their first partition", LONG, async () => {
-  const [make, publicKey, copy] = commandsAfterLosing("The operator's key");
+  const [make, publicKey, copy] = commandsAfterLosing("The operator's key", 'appliance');
   await operator.type(`${publicKey} && mformat -C -f 1440 -i efi :: && mcopy -i efi operator.pem ::`);
   rmSync(vault('ada.key'));
   file.people.operator.key = (await operator.type(make!)).trim();
@@ -63,7 +63,7 @@ test('the operator publishes again after it has lost its whole folder', LONG, as
   await operator.type('holdfast deploy custody publishing', room.person);
   await fleet.witness.join();
   expect(await doctor()).toContain('recover-state');
-  await fleet.typeAt(0, commandsAfterLosing("The operator's state"));
+  await fleet.typeAt(0, commandsAfterLosing("The operator's state", 'appliance'));
 });
 
 test(
@@ -71,7 +71,7 @@ test(
   LONG,
   async () => {
     rmSync(vault('ceremonies/1-deployment/code-1'), { recursive: true });
-    const commands = commandsAfterLosing('The release key, or its cards');
+    const commands = commandsAfterLosing('The release key, or its cards', 'appliance');
     await fleet.typeAt(0, commands);
     const image = await fleet.signNextImage();
     await fleet.witness.approve();
@@ -96,7 +96,7 @@ test(
 
 test('the operator publishes with new keys', LONG, async () => {
   await operator.type('rm -r ceremonies/*-operator-keys/publishing');
-  const commands = commandsAfterLosing('The tokens for publishing, or their cards');
+  const commands = commandsAfterLosing('The tokens for publishing, or their cards', 'appliance');
   await fleet.typeAt(0, commands.slice(0, 2));
   await fleet.witness.join();
   const { code, screen } = await fleet.tryPublish(commands.slice(2).join(' && '));
@@ -110,7 +110,7 @@ test('the spares restore it once the witness has approved, and the key opens', L
     await fleet.powerOn(3 + site);
     await fleet.until(3 + site, { state: 'unconfigured' });
   }
-  const [atAllSites = ''] = commandsAfterLosing('All hosts or tokens, or a majority');
+  const [atAllSites = ''] = commandsAfterLosing('All hosts or tokens, or a majority', 'appliance');
   const restore = atAllSites.replace('node-3', '--without node-3');
   expect(await operator.try(restore, room.person)).toMatchObject({ code: 6 });
   for (const site of [0, 1]) await fleet.install(site);

@@ -200,7 +200,9 @@ if (isLong)
     images = createServer({ key, cert }, express().use(express.static(at(operator, 'images'))));
     const before = total('commands');
     const custodians = room.inTurn(['Carl', 'Dora', 'Dora', 'Eve'], 'publishing');
-    const command = `NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')} ${typed('Upgrade')}`;
+    // A real server of images has a certificate that every machine trusts.
+    await operator.type(`export NODE_EXTRA_CA_CERTS=${at(third, 'tls.pem')}`);
+    const command = typed('Upgrade');
     const upgrade = begin(operator, command, (shown) =>
       operator.screen.includes('The ceremony is done') ? custodians(shown) : room.person(shown),
     );

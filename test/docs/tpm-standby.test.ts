@@ -16,7 +16,7 @@ import { PROCESSES } from './tpm-hosts.ts';
 
 const PAGE = 'docs/operate/standby.md';
 const [, nameInRoot = '', ...deliverRoot] = commandsUnder(PAGE, 'Name a standby');
-const [signTakeover = '', generate = '', policy = ''] = commandsAfterLosing('The witness');
+const [signTakeover = '', generate = '', policy = ''] = commandsAfterLosing('The witness', 'appliance');
 
 const fleet = await tpmFleet(PROCESSES, 300_000);
 const { LONG, file, operator, room, witness, third, vault } = fleet;
@@ -54,7 +54,9 @@ test('a new policy begins to wait', LONG, async () => {
 });
 
 test('the witness is lost, and the standby continues its log', LONG, async () => {
-  expect(commandsUnder(PAGE, 'Let the standby take over')).toEqual(commandsAfterLosing('The witness'));
+  expect(commandsUnder(PAGE, 'Let the standby take over')).toEqual(
+    commandsAfterLosing('The witness', 'appliance'),
+  );
   await witness.stop();
   rmSync(witness.home, { recursive: true });
   Object.assign(file.logged, { witness: 'standby.json', standby: undefined });

@@ -146,15 +146,11 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     cpSync(join(archive.home, 'monday.snapshot'), fleet.vault('monday.snapshot'));
     await skipTo(calendar.day + 1);
     for (const node of NODES) {
-      const drill = indentedCommand('docs/operate/restore.md', 'holdfast token drill').replace(
+      const drill = indentedCommand('docs/operate/restore.md', 'holdfast deploy drill').replace(
         'node-1',
         node,
       );
-      const spare = `SOFTHSM2_CONF=ceremonies/1-deployment/${node}-spare-1/softhsm2.conf`;
-      const screen = await fleet.operator.type(
-        `rm -f receipt.json; ${spare} ${drill}`,
-        fleet.room.inTurn(['Eve', 'Carl'], 'nodes'),
-      );
+      const screen = await fleet.operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes'));
       expect(screen).toMatch(/opens ([2-9]) of \1 shares/);
     }
   });

@@ -30,6 +30,7 @@ import { remoteSignParameters } from '../deployment/remote-signing.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
+import { drillCommand } from './deploy/drill.ts';
 import { generateFiles } from './deploy/generate.ts';
 import { readmitCommand } from './deploy/readmit.ts';
 import { type ReplaceOptions, replaceToken } from './deploy/replace.ts';
@@ -208,6 +209,7 @@ export function deployCommands(): Command {
     upCommand(),
     upgradeCommand(),
     snapshotCommand(),
+    drillCommand(),
     readmitCommand(),
   ])
     group.addCommand(subcommand);
@@ -227,6 +229,7 @@ Examples:
   holdfast deploy ceremony
   holdfast deploy generate --dry-run
   holdfast deploy up --key ada.key
+  holdfast deploy drill node-1 monday.snapshot
   holdfast deploy replace node-2 --dead
   holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3`,
   );

@@ -165,7 +165,7 @@ export function spareDuty(report: Report, site: string, state: 'current' | 'none
       level: 'ok',
       what: `spare of ${site}: current`,
       otherwise: 'a damaged spare goes unnoticed',
-      command: 'holdfast token drill',
+      command: `holdfast deploy drill ${site} SNAPSHOT`,
     });
   else
     report.duties.push({

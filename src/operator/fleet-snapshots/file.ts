@@ -40,3 +40,25 @@ async function scanLines(lines: AsyncIterable<string>, onPage?: OnPage): Promise
   for await (const page of pages) await onPage?.(page);
   return snapshot;
 }
+
+const BATCH_LENGTH = 1 << 20;
+
+/** For a drill in another process, which takes some lines at a time. */
+export async function* batchesOf(path: string): AsyncGenerator<readonly string[]> {
+  const file = await open(path);
+  const lines: string[] = [];
+  let length = 0;
+  try {
+    for await (const line of file.readLines()) {
+      if (length >= BATCH_LENGTH) {
+        yield lines.splice(0);
+        length = 0;
+      }
+      lines.push(line);
+      length += line.length;
+    }
+    yield lines;
+  } finally {
+    await file.close();
+  }
+}

@@ -1,15 +1,12 @@
 /** `holdfast appliance drill`: sends a fleet snapshot to the host of a spare, whose agent drills it. */
-import { open } from 'node:fs/promises';
 import { fetchStatus } from '#appliance/operator-client';
 import type { SnapshotDrill } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
 import { askHost, reachHost } from '../../appliance/custody-calls.ts';
-import { scanSnapshot } from '../../fleet-snapshots/file.ts';
+import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
 import type { Signer } from '../../signer.ts';
 import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
-
-const BATCH_LENGTH = 1 << 20;
 
 export async function drillHost(
   ceremonies: CeremonyHistory,
@@ -19,7 +16,7 @@ export async function drillHost(
 ): Promise<SnapshotDrill> {
   const host =
     ceremonies.tpmCustodyOf(spare)?.published.host ??
-    fail('not-allowed', `${spare} is no token in TPM custody. For others, use "holdfast token drill"`);
+    fail('not-allowed', `${spare} is no token in TPM custody. For others, use "holdfast deploy drill"`);
   // A damaged file must not look like a damaged spare.
   await scanSnapshot(path);
   const { access, image } = await reachHost(host, signer);
@@ -48,23 +45,4 @@ export async function requireUpgraded(
       'not-allowed',
       `${spare} has missed an upgrade, and gets no receipt: run "holdfast appliance upgrade ${spare}"`,
     );
-}
-
-async function* batchesOf(path: string): AsyncGenerator<readonly string[]> {
-  const file = await open(path);
-  const lines: string[] = [];
-  let length = 0;
-  try {
-    for await (const line of file.readLines()) {
-      if (length >= BATCH_LENGTH) {
-        yield lines.splice(0);
-        length = 0;
-      }
-      lines.push(line);
-      length += line.length;
-    }
-    yield lines;
-  } finally {
-    await file.close();
-  }
 }
