@@ -121,7 +121,10 @@ export class Generation {
 
   /** Call it last. A run that fails before has told nobody its steps, so the next must find the same. */
   finish(): void {
-    saveRecord(this.#own.deployment, this.#after);
+    const { deployment } = this.#own;
+    // A file that was left in place this time is removed by a later run.
+    const left = this.#before?.paths.filter((path) => existsSync(deployment.at(path))) ?? [];
+    saveRecord(deployment, { ...this.#after, paths: [...new Set([...this.#after.paths, ...left])] });
   }
 }
 
