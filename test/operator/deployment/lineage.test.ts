@@ -39,7 +39,7 @@ const at = (path: string) => join(folder, path);
 const prompter = new ScriptedPrompter();
 
 function contentOf(name: string) {
-  const content = example((person) => prompter.keyOf(person));
+  const content = { ...example((person) => prompter.keyOf(person)), snapshots: { secrets: 'shared' } };
   for (const [i, site] of content.sites.entries())
     Object.assign(site, { name: `${name}-${i}`, url: `https://${name}-${i}.example`, spare: undefined });
   return name === 'old' ? content : { ...content, succeeds: '../old/holdfast.yaml' };
