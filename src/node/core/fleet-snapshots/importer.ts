@@ -9,13 +9,14 @@ import type { Restored } from '#protocol/fleet';
 import {
   type LostSlot,
   nextPartDigest,
+  type PageItem,
   type SnapshotPart,
   type VerifiedPart,
   verifySnapshot,
 } from '#protocol/fleet-snapshots';
 import { importLostSlot, importProof, type Proof, type ProvenRegistration } from '#protocol/member';
 import { hash } from '#protocol/statements';
-import { registrationOf, type SnapshotVotes, withVotes } from '#protocol/votes';
+import { registrationOf, type SnapshotVotes, weakQuorum, withVotes } from '#protocol/votes';
 import { reservedSlots } from '../counters/token-limits.ts';
 import type { MemberDependencies } from '../member/dependencies.ts';
 import type { Driver } from '../member/driver.ts';
@@ -31,6 +32,9 @@ const INVALID_PROOF: readonly Code[] = [
   'wrong-fleet',
 ];
 
+/** What a key or a page of a faulty node causes. */
+const UNREADABLE: readonly Code[] = ['malformed', 'share-refused'];
+
 interface ImporterDependencies extends MemberDependencies {
   readonly syncToken?: () => void;
 }
@@ -38,7 +42,8 @@ interface ImporterDependencies extends MemberDependencies {
 /** A part that is being read. */
 interface Cursor {
   readonly part: VerifiedPart;
-  readonly cipher: SnapshotCipher;
+  /** Undefined once the part has proved unreadable. */
+  cipher: SnapshotCipher | undefined;
   index: number;
   digest: Id;
   readonly lost: LostSlot[];
@@ -67,13 +72,20 @@ export class SnapshotImporter {
       const { fleet, self, token, verify } = this.#dependencies;
       const { digest, parts, takenMs } = verifySnapshot(fleet, given, verify);
       await this.#requireApproved(digest);
-      const open = async (part: VerifiedPart): Promise<Cursor> => {
-        const cipher = await SnapshotCipher.open(part.key, self, ({ sealed, context, copy }, element) =>
-          token.evaluate(sealed, context, element, copy),
-        );
+      const opened = await Promise.allSettled(
+        parts.map(({ key }) =>
+          SnapshotCipher.open(key, self, ({ sealed, context, copy }, element) =>
+            token.evaluate(sealed, context, element, copy),
+          ),
+        ),
+      );
+      const cursors = parts.map((part, i): Cursor => {
+        const cipher = opened[i]?.status === 'fulfilled' ? opened[i].value : undefined;
         return { part, cipher, index: 0, digest: part.first, lost: [] };
-      };
-      this.#job = { snapshot: digest, takenMs, cursors: await Promise.all(parts.map(open)), votes: [] };
+      });
+      for (const [i, cursor] of cursors.entries())
+        if (opened[i]?.status === 'rejected') this.#leaveOut(cursor, cursors, opened[i].reason);
+      this.#job = { snapshot: digest, takenMs, cursors, votes: [] };
     });
   }
 
@@ -86,7 +98,7 @@ export class SnapshotImporter {
           'superseded',
           'another import has begun at this node, or it has restarted: run the command again',
         );
-      const proofs = cursor.cipher.decrypt(index, page);
+      const proofs = this.#decrypt(cursor, job.cursors, page);
       const verified = await Promise.all(proofs.map((proof) => this.#learn(proof, cursor.part.signer)));
       for (const certificate of verified)
         if (certificate) job.votes = withVotes(this.#dependencies.fleet, job.votes, certificate);
@@ -115,6 +127,29 @@ export class SnapshotImporter {
       this.#job = undefined;
       this.#dependencies.logEvent('restored', { snapshot: job.snapshot, entry: restored.entry });
     });
+  }
+
+  #decrypt(cursor: Cursor, cursors: readonly Cursor[], page: string): readonly PageItem[] {
+    try {
+      return cursor.cipher?.decrypt(cursor.index, page) ?? [];
+    } catch (error) {
+      this.#leaveOut(cursor, cursors, error);
+      return [];
+    }
+  }
+
+  /**
+   * Only a spare can tell that a part is unreadable. (Attack: one node signs such a part each day, and no snapshot can be
+   * restored.) The part must still end in its signed digest, so a server cannot drop one by damaging a page.
+   * @throws the error, unless the other parts have every acknowledged record
+   */
+  #leaveOut(cursor: Cursor, cursors: readonly Cursor[], error: unknown): void {
+    const { fleet, logEvent } = this.#dependencies;
+    if (!(error instanceof HoldfastError && UNREADABLE.includes(error.code))) throw error;
+    const whole = cursors.filter((other) => other !== cursor && other.cipher && other.part.lost === 0);
+    if (new Set(whole.map(({ part }) => part.signer)).size < weakQuorum(fleet)) throw error;
+    cursor.cipher = undefined;
+    logEvent('proof-refused', { peer: cursor.part.signer, code: error.code, why: error.message });
   }
 
   /** These have no proof, so they count only once the parts have ended in their signed digests. */

@@ -1,0 +1,81 @@
+/** One node cannot make a snapshot useless by signing a part that no spare can read. The tests build on each other. */
+import '../../client/fast-signatures.ts';
+import { copyFileSync } from 'node:fs';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { SnapshotCipher } from '../../../src/hsm/pkcs11/shares/snapshot-cipher.ts';
+import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
+import { Person } from '../person.ts';
+import { Disaster } from './disaster.ts';
+
+const { create } = SnapshotCipher;
+/** What a faulty core does in place of making the key of its part. */
+const FAULTS = {
+  key: (spares) => {
+    const { cipher, key } = create(spares);
+    return { cipher, key: { ...key, wrapped: key.wrapped.toReversed() } };
+  },
+  pages: (spares) => ({ ...create(spares), cipher: create(spares).cipher }),
+};
+const SNAPSHOTS = {
+  'one key of two': { sites: [0, 1], faults: ['key'] },
+  'one part of two': { sites: [0, 1], faults: ['pages'] },
+  'a key and a part of three': { sites: [0, 1, 2], faults: ['key', 'pages'] },
+  'two parts of three': { sites: [0, 1, 2], faults: ['pages', 'pages'] },
+  'one key of three': { sites: [0, 1, 2], faults: ['key'] },
+  'one part of three': { sites: [0, 1, 2], faults: ['pages'] },
+};
+
+let disaster: Disaster;
+const nodes = () => disaster.fleet.first;
+const fileOf = (name: string): string => `${disaster.fleet.file} ${name}`;
+
+beforeAll(async () => {
+  disaster = await Disaster.prepare(['spare', 'spare', 'spare']);
+  await (await Person.of(nodes(), 'ada')).deposit('271828', new Uint8Array(32).fill(7));
+  for (const [name, { sites, faults }] of Object.entries(SNAPSHOTS)) {
+    const spy = vi.spyOn(SnapshotCipher, 'create');
+    for (const fault of faults) spy.mockImplementationOnce(FAULTS[fault]);
+    await disaster.fleet.take(sites);
+    copyFileSync(disaster.fleet.file, fileOf(name));
+  }
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  disaster.fates = ['survivor', 'survivor', 'survivor'];
+});
+afterAll(() => disaster?.fleet.first.close());
+
+function restore(name: keyof typeof SNAPSHOTS): Promise<void> {
+  copyFileSync(fileOf(name), disaster.fleet.file);
+  return disaster.restoreAtOnce();
+}
+
+test.for([
+  ['one key of two', 'share-refused'],
+  ['one part of two', 'malformed'],
+  ['a key and a part of three', 'malformed'],
+  ['two parts of three', 'malformed'],
+] as const)('if %s cannot be read, the rest may lack a record', async ([name, code]) => {
+  await expect(restore(name)).rejects.toMatchObject({ code });
+});
+
+test('a part that a server has damaged is not left out', async () => {
+  copyFileSync(fileOf('one key of three'), disaster.fleet.file);
+  const steps = disaster.restore();
+  while ((await steps.next()).value !== 'the restore is approved');
+  const { importer } = nodes().core(0);
+  const add = importer.add.bind(importer);
+  const { parts } = await scanSnapshot(disaster.fleet.file);
+  vi.spyOn(importer, 'add').mockImplementation((request) =>
+    add(request.first === parts[0]!.first ? { ...request, page: 'AAAA' } : request),
+  );
+  await expect(Array.fromAsync(steps)).rejects.toThrow('has not imported the whole snapshot');
+});
+
+test.for(['one key of three', 'one part of three'] as const)(
+  'if %s cannot be read, the others bring the key back',
+  async (name) => {
+    await restore(name);
+    expect(await (await Person.of(nodes(), 'ada')).recover('271828')).toMatchObject({ kind: 'opened' });
+  },
+);
