@@ -42,6 +42,8 @@ import { example, save } from './example.ts';
 
 const NODES = ['node-1', 'node-2', 'node-3'];
 const SPARES = NODES.map((name) => `${name}-spare-1`);
+/** The last question of a ceremony, after the tokens have changed. */
+const CLOSING = /every difference from the script/;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-takeovers-'));
 const vault = join(folder, 'vault');
 const file = join(vault, 'holdfast.yaml');
@@ -113,7 +115,7 @@ beforeAll(async () => {
   save(vault, content);
   const root = layOut(folder);
   await pipeline(
-    packRelease(root, collect(root, { ...FACTS, version: '0.6.0' })),
+    packRelease(root, collect(root, { ...FACTS, version: '0.7.0' })),
     createWriteStream(join(vault, 'release.tar')),
   );
   const context = await load({ file });
@@ -144,7 +146,7 @@ test('a restore that is needless or impossible, or only checked, changes nothing
 });
 
 test('a site that acts first has its final folder, and sites with the same cards share a ceremony', async () => {
-  prompter.refuse = /I have my cards/;
+  prompter.refuse = CLOSING;
   await expect(restore({ site: 'node-3' })).rejects.toThrow();
   expect(await adviceOn('quorum')).toContain('the command that began the ceremony');
   await restore({ site: 'node-3' });
@@ -235,7 +237,7 @@ test('after any commands, the restore still has every spare of the snapshot', {
   const law = fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 7 }), async (steps) => {
     startOver();
     for (const { command, node, isCut } of steps) {
-      prompter.refuse = isCut ? /I have my cards/ : undefined;
+      prompter.refuse = isCut ? CLOSING : undefined;
       for (const _ of ['first', 'again']) await COMMANDS[command](node).catch(allowRefusal);
       const context = await load({ file });
       for (const name of NODES) {
@@ -264,7 +266,7 @@ async function listenerOf(name: string, entry: number, isNewSuccessor = false): 
   );
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  return `${name}=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
 test('a readmission, and then a restore, get numbers above those that nodes know', async () => {
