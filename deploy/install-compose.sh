@@ -30,11 +30,14 @@ up() {
 }
 
 # An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
-if has_newer_shares .installed/etc; then
-  cp -R .installed/. .
+refuse_older() {
+  cp -R .installed/etc .installed/compose.yaml .
   chmod -R a+rX etc
-  refuse "$newer_shares. The installed files are back in this folder"
-fi
+  refuse "$1. The installed files are back in this folder"
+}
+[ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
+  refuse_older 'this folder is older than the last replacement of the token'
+! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
 if ! has_acme; then
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
@@ -43,6 +46,7 @@ fi
 chmod -R a+rX etc
 mkdir -p .installed
 cp -R etc compose.yaml .installed
+echo "$replaced" >.installed/replaced
 ! is_ready >/dev/null 2>&1 || touch .was-ready
 # The image does not know the groups of this host by their names.
 sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml | while read -r variable group; do

@@ -107,8 +107,9 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   rm -f $units/holdfast-certificate.timer $units/holdfast-certificate*.service $etc/certificate-is-due.sh $etc/acme.env
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
-# A certificate that was renewed on this host is newer than the one in the folder.
-if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
+# A certificate that was renewed on this host is newer than the one in the folder. With ACME, the folder has one only
+# because it was copied over an earlier folder, and that one may be for a replaced token.
+if [ ! -f etc/acme.env ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
 
 install -d -m 0700 -o holdfast $state
 install -d -m 0700 -o holdfast-server $state-server

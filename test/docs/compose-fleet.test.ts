@@ -112,6 +112,21 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     await until('node-1');
   });
 
+  test.for([
+    ['a replacement', 'echo 1 >.installed/replaced', 'older than the last replacement'],
+    ['a change of custody', 'echo >>.installed/etc/node-3.shares.json', '--overwrite-shares'],
+  ] as const)(
+    'a folder from before %s is refused, and the installed files are put back',
+    async ([, later, cause]) => {
+      await fleet.type(at('node-3', `cp -a .installed ~/before && ${later}`));
+      expect(await install('node-3', 1)).toContain(cause);
+      await fleet.type(
+        at('node-3', 'diff -r etc .installed/etc && rm -r .installed && mv ~/before .installed'),
+      );
+      await fleet.type(at('node-3', 'cp -R .installed/etc .'));
+    },
+  );
+
   test('switching storePin off revokes the PIN, and says that copies stay valid', async () => {
     fleet.file.sites[0].storePin = 'never';
     await fleet.deploy('generate');

@@ -127,6 +127,10 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     expect(issuers).toEqual(['CN=ca', expect.stringContaining('Pebble'), expect.stringContaining('Pebble')]);
     expect(issuers[2]).not.toBe(issuers[1]);
 
+    // scp leaves the certificate of an earlier folder, and a replaced token has none of its own yet.
+    await host.type(`cp pebble.pem node-1/tls.pem && rm /etc/holdfast/tls.pem && ${INSTALL}`);
+    expect(issuer()).toBe(issuers[2]);
+
     // Release 0.6 renewed each week, and had no service that checks.
     const units = join(host.root, 'etc/systemd/system');
     writeFileSync(join(units, TIMER), '[Timer]\nOnCalendar=weekly\nRandomizedDelaySec=1d\nPersistent=true\n');

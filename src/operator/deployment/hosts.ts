@@ -119,7 +119,7 @@ export function hostFiles(
       ...common,
       ...legoFiles(deployment, request),
       ...composeFiles(deployment, node),
-      ...installerFiles('install-compose.sh', ceremonies, inForce),
+      ...installerFiles('install-compose.sh', ceremonies, inForce, { replaced }),
     };
   if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
   const settings = {

@@ -17,9 +17,14 @@ export async function keysLeftBehind(
   const incomplete = Math.max(...parts.map((part) => part.incomplete));
   if (incomplete === 0) return undefined;
   try {
-    const { slots, threshold } = await fetchCounts(metrics.map((text) => parseListener(text).url));
+    const { slots, threshold, unreachable } = await fetchCounts(
+      metrics.map((text) => parseListener(text).url),
+    );
     const count = slots.slice(0, threshold).reduce((sum, keys) => sum + keys, 0);
-    return count === 0 ? undefined : `Keys that too few of the restored nodes can open: ${count}.`;
+    if (count === 0) return undefined;
+    const without =
+      unreachable.length > 0 ? ` Nodes that did not answer the count: ${unreachable.length}.` : '';
+    return `Keys that too few of the restored nodes can open: ${count}.${without}`;
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
     return `Keys that some spare cannot open, and that may be lost: ${incomplete}. No node has counted them: run "holdfast operator shares".`;

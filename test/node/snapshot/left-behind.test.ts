@@ -48,7 +48,10 @@ const recover = async () =>
 
 test('two spares could open the key, and one of them is absent', async () => {
   await disaster.restoreAtOnce();
-  expect(await end()).toEqual({ code: 9, screen: expect.stringContaining('restored nodes can open: 1.') });
+  expect(await end()).toEqual({
+    code: 9,
+    screen: expect.stringContaining('restored nodes can open: 1. Nodes that did not answer the count: 1.'),
+  });
   expect(await recover()).not.toBe('opened');
 });
 
