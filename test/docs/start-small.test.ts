@@ -1,0 +1,201 @@
+/**
+ * Types docs/operate/start-small.md: three people set up five hosts, and later move to three hosts with the double of a
+ * Luna. Only addresses and people's keys differ from the page, and the ACME server with its authority.
+ * @needs build
+ */
+import { createPrivateKey } from 'node:crypto';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import { parse, stringify } from 'yaml';
+import { freePorts } from '../../src/operator/local/ports.ts';
+import { builtRelease } from '../built-release.ts';
+import { startProvider, WITH_DPOP } from '../e2e/web/provider.ts';
+import { startAcmeServer } from './acme-server.ts';
+import { Host } from './host.ts';
+import { type Person, Room, user } from './machines.ts';
+import { codeBlocks, commandsUnder } from './pages.ts';
+import { PATIENT, runInOrder } from './production-fleet.ts';
+import { whyNoSandbox } from './sandbox.ts';
+import { moveToLoopback, untilAllVote } from './trial-deployment.ts';
+import { ASSIGN_PARTITIONS, installClients, PAGES, PARTITIONS, tokenCommand } from './vendor-clients.ts';
+
+const PAGE = 'docs/operate/start-small.md';
+const SMALL = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
+const LATER = ['hsm-1', 'hsm-2', 'hsm-3'];
+const NEW_PASSCODE = '60417395';
+const [SETTINGS, SUCCEEDS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text));
+const commandsOf = (heading: string): string[] => commandsUnder(PAGE, heading);
+const obstacle = await whyNoSandbox();
+
+describe('a company of three', { timeout: 1_500_000 }, () => {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-small-'));
+  const at = (...parts: string[]) => join(folder, 'shared', ...parts);
+  const read = (path: string) => readFileSync(at(path), 'utf8');
+  const rooms = { vault: new Room(), 'vault-2': new Room() };
+  const hosts = new Map<string, Host>();
+  const hostsOf = (names: readonly string[]) => names.map((name) => hosts.get(name)!);
+  /** It is also the user's machine, and takes the snapshots. */
+  let operator: Host;
+  let provider: Awaited<ReturnType<typeof startProvider>>;
+  let acme: Awaited<ReturnType<typeof startAcmeServer>> | undefined;
+  let smallPorts: number[];
+  let devices = 0;
+
+  const type = (vault: keyof typeof rooms, line: string, person: Person = rooms[vault].person) =>
+    operator.type(`cd ${at(vault)} && ${line}`, person);
+  const allowsSimulated = (vault: string) => JSON.parse(read(`${vault}/clients/profile.json`)).allowSimulated;
+
+  function describeFleet(
+    vault: string,
+    keys: object,
+    names: readonly string[],
+    ports: readonly number[],
+  ): void {
+    const file = { ...parse(read(`${vault}/holdfast.yaml`)), ...keys };
+    for (const [i, site] of file.sites.entries()) {
+      const text = JSON.stringify(site).replaceAll(site.name, names[i]!);
+      file.sites[i] = { ...JSON.parse(text), region: `provider ${i % 3}` };
+    }
+    moveToLoopback(file.sites, ports);
+    writeFileSync(at(vault, 'holdfast.yaml'), stringify(file));
+  }
+
+  async function install(vault: keyof typeof rooms, names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      const host = hosts.get(name)!;
+      host.receive(at(vault, 'hosts', name));
+      const line = commandsOf('3.')[1]!.replace('node-1', name);
+      await host.type(line, rooms[vault].inTurn(['Ada', 'Bea'], 'nodes'));
+    }
+  }
+
+  async function expectBackupOpens(vault: keyof typeof rooms, passcode?: string): Promise<void> {
+    devices += 1;
+    const home = `--home ~/device-${devices}`;
+    await type(vault, `${commandsOf('4.')[0]} ${home}`, user());
+    const restore = `holdfast restore ~/backups --to ~/restored ${home}`;
+    expect(await type(vault, restore, user(passcode))).toContain('Passcode:');
+    await operator.type('diff -r ~/Documents ~/restored && rm -r ~/restored');
+  }
+
+  runInOrder(obstacle);
+  beforeAll(async () => {
+    if (obstacle !== undefined) return;
+    provider = await startProvider({ ...WITH_DPOP, deviceFlow: { enabled: true } });
+    const release = builtRelease(folder);
+    for (const vault of Object.keys(rooms)) cpSync(release, at(vault, basename(release)));
+    mkdirSync(join(folder, 'luna'));
+    const luna = `--bind=${join(folder, 'luna')}:${PARTITIONS}`;
+    for (const name of SMALL) hosts.set(name, new Host(join(folder, name)));
+    for (const name of LATER) hosts.set(name, new Host(join(folder, name), [luna]));
+    const disks = hostsOf(SMALL).map(({ root }) => `--bind=${root}/var/lib`);
+    operator = new Host(join(folder, 'operator'), [luna, `--bind=${at()}`, ...disks]);
+    await Promise.all([operator, ...hostsOf(SMALL)].map((host) => host.boot()));
+    await type('vault', 'mkdir ~/release && tar -xf *.tar -C ~/release && export PATH=~/release/bin:$PATH');
+  }, 900_000);
+  afterAll(async () => {
+    await Promise.all([operator, ...hosts.values()].map((host) => host?.powerOff()));
+    provider?.close();
+    acme?.close();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  test('steps 1 and 2 need three people, and the transcript says who holds cards', async () => {
+    const [makeKey = '', init = ''] = commandsOf('1.');
+    const observerKey = (await type('vault', makeKey)).trim();
+    await type('vault', init);
+    await type(
+      'vault',
+      'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 900 -subj /CN=ACME -keyout ../acme.key -out ca.pem',
+    );
+    acme = await startAcmeServer({
+      certificate: read('vault/ca.pem'),
+      key: createPrivateKey(read('acme.key')),
+    });
+    const written = parse(read('vault/holdfast.yaml'));
+    const settings = structuredClone(SETTINGS);
+    settings.people.operator.key = written.people.operator.key;
+    settings.people.observers[0].key = observerKey;
+    settings.tls = { caFile: 'ca.pem', acme: { ...settings.tls.acme, server: acme.directory } };
+    const login = { issuer: provider.issuer, clientId: 'vault', audience: 'https://holdfast.example.org' };
+    smallPorts = await freePorts(3 * SMALL.length);
+    const filledIn = { name: 'vault.example.org', login: { ...written.login, ...login } };
+    describeFleet('vault', { ...settings, ...filledIn }, SMALL, smallPorts);
+
+    await type('vault', commandsOf('2.')[0]!);
+    const cards = ['Ada', 'Bea', 'Carl'].flatMap((name) => [`${name}: release`, `${name}: nodes`]);
+    expect([...rooms.vault.cards.keys()]).toEqual(cards);
+    expect(read('vault/ceremonies/1-deployment/transcript.jsonl')).toContain('"signersHoldCards":true');
+    expect(allowsSimulated('vault')).toBe(true);
+  });
+
+  test('steps 3 and 4 start five nodes, and take a backup', async () => {
+    await install('vault', SMALL);
+    await untilAllVote(hostsOf(SMALL), smallPorts);
+    await operator.type('mkdir ~/Documents && echo "Dear Bob" >~/Documents/letter.txt');
+    for (const line of commandsOf('4.')) await type('vault', line, user());
+  });
+
+  test('step 5 takes snapshots, and drills a spare', async () => {
+    const [, job = '', snapshot = '', drill = ''] = commandsOf('5.');
+    // The nodes copy shares for the spares in the background, and the installer wants a whole snapshot.
+    await vi.waitFor(() => type('vault', job), PATIENT);
+    await type('vault', snapshot);
+    const screen = await type('vault', drill, rooms.vault.inTurn(['Bea', 'Carl'], 'nodes'));
+    expect(screen).toContain('The drill is recorded.');
+  });
+
+  test('step 6 moves the user to HSMs, where a rotation gives her a new key', async () => {
+    await Promise.all(hostsOf(LATER).map((host) => host.boot()));
+    await installClients([operator, ...hostsOf(LATER)], folder);
+    for (const name of ['ada.key', 'bea.key', 'ca.pem']) cpSync(at('vault', name), at('vault-2', name));
+    const [, init = ''] = commandsUnder(PAGES.luna, '1.');
+    await type('vault-2', `${init.replace(' --authority', '')} --sites 3`);
+    const { name, people, login, tls } = parse(read('vault/holdfast.yaml'));
+    const ports = await freePorts(3 * LATER.length);
+    describeFleet('vault-2', { name, people, login, tls, ...SUCCEEDS }, LATER, ports);
+    for (const label of ['code-1', ...LATER.flatMap((site) => [site, `${site}-spare-1`])])
+      await type('vault-2', tokenCommand('luna', label));
+    rooms['vault-2'].excuses = /nobody had a PIN of it/;
+    await type('vault-2', commandsUnder(PAGES.luna, '4.')[0]!);
+    await operator.type(ASSIGN_PARTITIONS);
+    await install('vault-2', LATER);
+    await untilAllVote(hostsOf(LATER), ports);
+
+    const [succeed = '', setup = '', move = '', rotate = ''] = commandsOf('6.');
+    expect(await operator.try(succeed)).toMatchObject({ code: 6 });
+    for (const site of SMALL) {
+      hosts.get(site)!.receive(at('vault/hosts', site));
+      await hosts.get(site)!.type(`sh ${site}/install.sh`);
+    }
+    await type('vault-2', succeed);
+    expect(allowsSimulated('vault-2')).toBe(true);
+    for (const line of [setup, move]) await type('vault-2', line, user());
+    const [before, after] = [user(), user(NEW_PASSCODE)];
+    await type('vault-2', rotate, (shown) => (/(New passcode|Again): $/.test(shown) ? after : before)(shown));
+    await expectBackupOpens('vault-2', NEW_PASSCODE);
+  });
+
+  test('after the retirement, clients no longer allow simulated tokens', async () => {
+    const snapshot = () =>
+      vi.waitFor(
+        () => type('vault-2', 'rm -f last.snapshot; holdfast deploy snapshot last.snapshot'),
+        PATIENT,
+      );
+    const tokens = SMALL.map((site) => `--softhsm ${site}=${hosts.get(site)!.root}/var/lib/holdfast`);
+    const retire = `holdfast deploy retire ${tokens.join(' ')}`;
+    await snapshot();
+    const counting = operator.try(`cd ${at('vault')} && ${retire}`);
+    await expect.poll(() => operator.screen, PATIENT).toContain('Now stop');
+    await Promise.all(
+      hostsOf(SMALL).map((host) => host.type('systemctl disable --now holdfast-server holdfast-core')),
+    );
+    await counting;
+    await snapshot();
+    await type('vault', retire);
+    expect(allowsSimulated('vault-2')).toBe(false);
+    await expectBackupOpens('vault-2', NEW_PASSCODE);
+  });
+});
