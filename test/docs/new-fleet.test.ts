@@ -1,4 +1,4 @@
-/** Types docs/operate/new-fleet.md and address.md, for fleets whose nodes are processes. --long adds a third fleet, and a log. */
+/** Types docs/operate/new-fleet.md and the new address of nodes.md, for fleets whose nodes are processes. --long adds a third fleet, and a log. */
 import { X509Certificate } from 'node:crypto';
 import { cpSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

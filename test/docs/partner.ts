@@ -24,7 +24,7 @@ export class Partner extends Machine {
   async offer(name: string, port: number, operatorPort?: number, witness?: Partner): Promise<void> {
     const [ca, key] = ['ca.pem', 'ca-key.pem'].map((file) => join(this.#vault, file));
     if (witness) cpSync(join(witness.home, 'offer.json'), join(this.home, 'witness-offer.json'));
-    const init = (witness ? commandsUnder('docs/operate/standby.md', 'Name a standby')[0]! : typed('init'))
+    const init = (witness ? commandsUnder('docs/operate/witness.md', 'Name a standby')[0]! : typed('init'))
       .replace(/\w+\.example\.org:8443/, `localhost:${port}`)
       .replace(
         / --log| --standby \S+/,

@@ -70,7 +70,7 @@ test('the reference lists every exit code and error code', () => {
 test.each([
   ['docs/reference/manual-operation.md', 'self', node.readConfig],
   ['docs/reference/witness-configuration.md', 'witnessed', witness.readConfig],
-  ['docs/integrate/login.md', 'origins', exchange.readConfig],
+  ['docs/integrate/exchange.md', 'origins', exchange.readConfig],
 ])('the example in %s with the key %s is a valid configuration', (page, key, read) => {
   const example = codeBlocks(page, 'json').find((code) => code.includes(`"${key}":`)) ?? '';
   const file = join(folder, `${key}.json`);

@@ -92,11 +92,13 @@ describe('the snapshot job', { timeout: 1_500_000 }, () => {
       await typeShown(host, PAGE, command);
     await fetchSnapshot();
     const drill = indentedCommand(PAGE, 'holdfast deploy drill');
-    expectShown(PAGE, 'This token', await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes')));
+    expect(commandsOf('Drill the spares')).toEqual(['holdfast snapshots get monday.snapshot', drill]);
+    const screen = await operator.type(drill, fleet.room.inTurn(['Eve', 'Carl'], 'nodes'));
+    for (const page of [PAGE, GUIDE]) expectShown(page, 'This token', screen);
   });
 
   test('the pages show what the commands print', async () => {
-    await typeShown(operator, 'docs/operate/doctor.md', 'holdfast doctor');
+    await typeShown(operator, MONITORING, 'holdfast doctor');
     for (const command of ['curl', 'holdfast operator shares'])
       await typeShown(fleet.host(0), MONITORING, command, (line) =>
         line.replace('9464', `${fleet.ports[6]}`),

@@ -1,5 +1,5 @@
 /**
- * Types docs/operate/unattended-restart.md for a running fleet of the production guide. The first host has a software TPM.
+ * Types "Let nodes restart by themselves" of docs/operate/nodes.md for a running fleet of the production guide. The first host has a software TPM.
  * @needs build
  * @needs appliance
  */
@@ -14,7 +14,7 @@ import { codeBlocks, commandsUnder } from './pages.ts';
 import { commandsOf, inline, PATIENT, ProductionFleet, runInOrder } from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
-const PAGE = 'docs/operate/unattended-restart.md';
+const PAGE = 'docs/operate/nodes.md';
 const [GENERATE = ''] = commandsUnder(PAGE, 'Switch it on');
 const [NOTICE = '', STORED = ''] = codeBlocks(PAGE, 'text').map((text) => text.trim());
 const obstacle = await whyNoSandbox();

@@ -154,11 +154,12 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     file.release = 'image-2';
     Object.assign(file.logged, { measurements: [first], imagesUrl: `https://localhost:${imagesPort}` });
     save();
-    await operator.type(typed('Upgrade', 'holdfast deploy sign'), room.person);
+    await operator.type(typed('Upgrade step by step', 'holdfast deploy sign'), room.person);
     return second!;
   }
 
-  const upgrade = (node: string) => typed('Upgrade', 'holdfast appliance upgrade').replace('node-1', node);
+  const upgrade = (node: string) =>
+    typed('Upgrade step by step', 'holdfast appliance upgrade').replace('node-1', node);
 
   async function verifiedAt(site: number): Promise<string> {
     const trust = '--root clients/root.json --ca ca.pem --allow-simulated';
@@ -223,7 +224,7 @@ export async function tpmFleet(kind: Hosts, timeout: number, machines = 5) {
     const {
       sites: [example],
       ...changes
-    } = parse(codeBlocks(PAGE, 'yaml')[0]!);
+    } = parse(codeBlocks(PAGE, 'yaml').find((text) => text.startsWith('level: logged'))!);
     Object.assign(file, changes, { logged: { witness: 'witness.json', thirdParties: ['third.json'] } });
     Object.assign(file.appliance, { timeServers: [], waitSeconds: timeout / 6000 });
     [file.people.operator.key, file.people.observers[0].key] = [key, observerKey];

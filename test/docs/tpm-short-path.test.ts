@@ -1,5 +1,5 @@
 /**
- * Types docs/operate/tpm-fleet.md, and counts every command and every prompt of every party. The images are real, and
+ * Types the setup of docs/operate/tpm-custody.md, and counts every command and every prompt of every party. The images are real, and
  * the hosts are processes on software TPMs. Only addresses and times differ from the page.
  */
 import { once } from 'node:events';
@@ -30,7 +30,7 @@ import { Machine, type Person, pathWithCommand, Room, user } from './machines.ts
 import { codeBlocks, commandsUnder, readPage } from './pages.ts';
 import { type Host, PROCESSES, useImage } from './tpm-hosts.ts';
 
-const PAGE = 'docs/operate/tpm-fleet.md';
+const PAGE = 'docs/operate/tpm-custody.md';
 const LONG = { timeout: 1_800_000 };
 const typed = (heading: string, line = 0): string => commandsUnder(PAGE, heading)[line]!;
 

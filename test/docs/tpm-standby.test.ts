@@ -1,5 +1,5 @@
 /**
- * Types docs/operate/standby.md in TPM custody. A new fleet loses its witness while a policy waits. A further
+ * Types the standby of docs/operate/witness.md in TPM custody. A new fleet loses its witness while a policy waits. A further
  * policy gives the running fleet its next standby.
  */
 import { rmSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { onRelease } from './released-device.ts';
 import { tpmFleet } from './tpm-fleet.ts';
 import { PROCESSES } from './tpm-hosts.ts';
 
-const PAGE = 'docs/operate/standby.md';
+const PAGE = 'docs/operate/witness.md';
 const [, nameInRoot = '', ...deliverRoot] = commandsUnder(PAGE, 'Name a standby');
 const [signTakeover = '', generate = '', policy = ''] = commandsAfterLosing('The witness', 'appliance');
 

@@ -28,7 +28,9 @@ const newFolder = (): string => mkdtempSync(join(top, 'folder-'));
 afterAll(() => rmSync(top, { recursive: true }));
 
 describe.runIf(storeInstalled)('with the URLs that the sample of the manual signs', () => {
-  const signFor = new Function(`return ${codeBlocks('docs/integrate/history.md', 'js')[0]?.trim()}`)();
+  const signFor = new Function(
+    `return ${codeBlocks('docs/reference/history-options.md', 'js')[0]?.trim()}`,
+  )();
   let store: ObjectStore;
   beforeAll(async () => {
     store = await startStore();

@@ -199,7 +199,7 @@ describe('a program that uses the client package', () => {
   });
 
   it("runs the manual's first sample in a Vite page, with the manual's settings", async () => {
-    const blocks = codeBlocks('docs/integrate/sdk.md', 'js');
+    const blocks = codeBlocks('docs/integrate/platforms.md', 'js');
     const [config = '', relayed] = blocks.filter((code) => code.includes('relay'));
     const sample = firstSample()
       .replace(/^import .*node:fs.*$/m, '')

@@ -50,9 +50,10 @@ told.push(await invite(newPhone, key, 'Dave', (link) => links.push(link)), await
 console.log(JSON.stringify(told));
 `;
 
-/** The samples of lost-device.md, with the fleet in memory. */
+/** The samples of lost-device.md and sdk-rotation.md, with the fleet in memory. */
 export const lostDeviceDocument =
   (): string => `${codeBlocks('docs/integrate/lost-device.md', 'ts').join('\n')}
+${codeBlocks('docs/reference/sdk-rotation.md', 'ts').join('\n')}
 import { generateKey } from '@holdfast/client';
 import { MemoryFleet } from '@holdfast/client/testing';
 
@@ -68,6 +69,7 @@ console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await
 
 /** The samples of history.md and the messenger's backups, with the fleet in memory. */
 export const historyDocument = (): string => `${codeBlocks('docs/integrate/history.md', 'ts').join('\n')}
+${codeBlocks('docs/integrate/history-erase.md', 'ts').join('\n')}
 ${codeBlocks('docs/integrate/history-server.md', 'ts').join('\n')}
 ${codeBlocks('docs/integrate/delete-account.md', 'ts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';

@@ -21,7 +21,7 @@ const shared = {
   subjectClaim: v.exactOptional(v.string()),
   /** Origins that may use each new passkey besides this page, such as that of an Android app. */
   passkeyOrigins: v.exactOptional(v.array(v.string())),
-  /** Where access tokens come from if the provider cannot make them: an exchange (docs/integrate/login.md). */
+  /** Where access tokens come from if the provider cannot make them: an exchange (docs/integrate/exchange.md). */
   exchange: v.exactOptional(v.url()),
   /** Accept tokens that protect nothing: for development. */
   allowSimulated: v.optional(v.boolean(), false),

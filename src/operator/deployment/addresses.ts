@@ -1,4 +1,4 @@
-/** The addresses of sites, which may differ from those that the ceremony gave them (docs/operate/address.md). */
+/** The addresses of sites, which may differ from those that the ceremony gave them (docs/operate/nodes.md). */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';

@@ -1,4 +1,4 @@
-/** What follows from `storePin` in a deployment file (docs/operate/unattended-restart.md). */
+/** What follows from `storePin` in a deployment file (docs/operate/nodes.md). */
 import { join } from 'node:path';
 import { type PinProtection, pinProtection } from '#hsm/config';
 import { readText } from '#platform/system';

@@ -73,7 +73,7 @@ export async function checkWitness(
       );
   } catch (error) {
     const next =
-      'Call the witness. Without it nothing can be published, and registrations end with the cosignatures. If it is lost and has a standby, let that take over (docs/operate/standby.md).';
+      'Call the witness. Without it nothing can be published, and registrations end with the cosignatures. If it is lost and has a standby, let that take over (docs/operate/witness.md).';
     report.add(level, 'witness', describe(error), next);
   }
 }

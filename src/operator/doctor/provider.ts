@@ -75,7 +75,7 @@ export async function checkProvider(
 function checkFeatures(report: Report, metadata: Readonly<Record<string, unknown>>): void {
   const lacks = (member: string, what: string) =>
     member in metadata ||
-    report.add('warning', SUBJECT, `it does not announce ${what} (docs/integrate/login.md)`);
+    report.add('warning', SUBJECT, `it does not announce ${what} (docs/integrate/exchange.md)`);
   lacks('dpop_signing_alg_values_supported', 'DPoP. Without it, devices need an exchange');
   lacks('device_authorization_endpoint', 'the device flow, by which `holdfast setup` signs in');
 }

@@ -5,7 +5,7 @@ import { fail, parseJsonFile, withoutInvisible } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { readText } from './input.ts';
 
-/** An OpenID provider (docs/integrate/login.md). */
+/** An OpenID provider (docs/integrate/exchange.md). */
 const openId = v.strictObject({
   issuer: v.url(),
   clientId: v.pipe(v.string(), v.minLength(1)),

@@ -1,6 +1,6 @@
 /**
  * The web client signs in at an OpenID Connect provider that others wrote and had certified (oidc-provider),
- * and nodes take the access token as an access token. docs/integrate/login.md says what such a provider must
+ * and nodes take the access token as an access token. docs/integrate/exchange.md says what such a provider must
  * be told.
  */
 import { afterAll, expect, test } from 'vitest';

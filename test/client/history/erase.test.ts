@@ -1,4 +1,4 @@
-/** The sample of docs/integrate/history.md that erases deleted data. */
+/** The sample of docs/integrate/history-erase.md that erases deleted data. */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { sequenceOf } from '../../../src/client/history/format/epoch.ts';
@@ -8,7 +8,10 @@ import { absent, contentOf, KEY, noise, Site } from './site.ts';
 import { deviceWithCuts } from './stories.ts';
 
 async function afterDeletion() {
-  const app = { ...(await importPage('history')), ...(await importPage('history-databases')) };
+  const app = {
+    ...(await importPage('history', 'history-erase')),
+    ...(await importPage('history-databases')),
+  };
   const site = new Site();
   const home = newFolder();
   const media = `${home}/data/media`;

@@ -11,7 +11,10 @@ import { cutAfter } from './stories.ts';
 afterEach(() => void vi.useRealTimers());
 
 async function phoneOf(site: Site, ...photos: string[]) {
-  const app = { ...(await importPage('history')), ...(await importPage('history-databases')) };
+  const app = {
+    ...(await importPage('history', 'history-erase')),
+    ...(await importPage('history-databases')),
+  };
   const home = newFolder();
   const media = `${home}/data/media`;
   mkdirSync(media, { recursive: true });

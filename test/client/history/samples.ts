@@ -25,5 +25,6 @@ export function importSample(code: string) {
   return import(join(folder, 'sample.ts'));
 }
 
-export const importPage = (name: string) =>
-  importSample(codeBlocks(`docs/integrate/${name}.md`, 'ts').join('\n'));
+/** Several pages become one module, so that a later one can use what an earlier one declares. */
+export const importPage = (...names: string[]) =>
+  importSample(names.flatMap((name) => codeBlocks(`docs/integrate/${name}.md`, 'ts')).join('\n'));

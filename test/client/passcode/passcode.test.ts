@@ -124,5 +124,5 @@ test.for([
   ['x'.repeat(1025), 'too-large', 'too-long'],
 ] as const)('a refusal has a reason that the manual lists (%#)', async ([typed, code, reason]) => {
   await expect(choosePasscode(typed, ['dana'], 4)).rejects.toMatchObject({ code, evidence: { reason } });
-  expect(readFileSync('docs/integrate/sdk.md', 'utf8')).toMatch(new RegExp(`^\\|.*\`${reason}\`.*\\|$`, 'm'));
+  expect(readFileSync('docs/reference/sdk.md', 'utf8')).toMatch(new RegExp(`^\\|.*\`${reason}\`.*\\|$`, 'm'));
 });

@@ -1,4 +1,4 @@
-/** docs/reference/manual-ceremonies.md names the plans that exist, and its commands work. */
+/** "Hold a ceremony" in docs/reference/manual-operation.md names the plans that exist, and its commands work. */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,10 +6,12 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { CEREMONY_KINDS } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { MAIN } from '../../cli/holdfast.ts';
+import { readPage } from '../../docs/pages.ts';
 import { exampleParameters } from './prompter.ts';
 
 const LONG_MS = 400_000;
-const text = readFileSync(join(import.meta.dirname, '../../../docs/reference/manual-ceremonies.md'), 'utf8');
+const sections = readPage('docs/reference/manual-operation.md').split(/^## /m);
+const text = sections.find((section) => section.startsWith('Hold a ceremony')) ?? '';
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-ceremony-document-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -29,7 +31,7 @@ function typed(command: string): Promise<{ failed: boolean; out: string }> {
 }
 
 test('the document names every existing plan, and no other', () => {
-  const [plans = ''] = text.split('\n## Roles');
+  const [plans = ''] = text.split('\n### Roles');
   const named = [...plans.matchAll(/^- `([a-z-]+)`: /gm)].map(([, name]) => name);
   expect(named.toSorted()).toEqual(CEREMONY_KINDS.map(({ name }) => name).toSorted());
 });

@@ -1,5 +1,5 @@
 /**
- * The commands of docs/operate/tpm-fleet.md when they are cut short, run twice at once, or only check. The sites are on
+ * The commands of docs/operate/tpm-custody.md when they are cut short, run twice at once, or only check. The sites are on
  * SoftHSM, so no host is needed. first-root.test.ts has the hosts.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
  * An outsider checks a running fleet. Nodes, witness and cosigner are processes with a token each. The
- * test runs the commands of docs/understand/verify-by-hand.md and of a published VERIFY.txt as they are
+ * test runs the commands of docs/understand/verify.md and of a published VERIFY.txt as they are
  * written, and shows `verify --live` nodes that lie.
  */
 import { execFile, execFileSync, spawn } from 'node:child_process';
@@ -179,8 +179,8 @@ describe('the published evidence of a development fleet', () => {
 });
 
 describe('the audit by hand in the manual', () => {
-  const document = readFileSync(join(PROJECT, 'docs/understand/verify-by-hand.md'), 'utf8');
-  const audit = document.slice(document.indexOf('\n## Audit'));
+  const document = readFileSync(join(PROJECT, 'docs/understand/verify.md'), 'utf8');
+  const audit = document.slice(document.indexOf('\n## Verify by hand'));
   const script = [...audit.matchAll(/^ *```sh\n([^`]*)```$/gm)]
     .map(([, block = '']) => block.replace(/^ {3}/gm, ''))
     .join('');

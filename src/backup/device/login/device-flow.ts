@@ -155,7 +155,10 @@ async function poll<T>(ask: () => Promise<T>, everyMs: number): Promise<T> {
 /** Names a provider's wrong setting now. Otherwise the first backup would fail, and not say why. */
 function requireAccessToken({ issuer }: Provider, token: string): void {
   const refuse = (what: string) =>
-    fail('pass-refused', `the access token of ${issuer} ${what}, or an exchange (docs/integrate/login.md)`);
+    fail(
+      'pass-refused',
+      `the access token of ${issuer} ${what}, or an exchange (docs/integrate/exchange.md)`,
+    );
   let cnf: unknown;
   try {
     ({ cnf } = decodeJwt(token));

@@ -1,4 +1,4 @@
-/** The block `pinStore` of a node's configuration (docs/operate/unattended-restart.md). */
+/** The block `pinStore` of a node's configuration (docs/operate/nodes.md). */
 import { pinProtection } from '#hsm/config';
 import { documented, word } from '#platform/system';
 import * as v from '#protocol/schema';

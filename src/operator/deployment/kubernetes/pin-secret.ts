@@ -1,4 +1,4 @@
-/** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/unattended-restart.md). */
+/** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/nodes.md). */
 import { type ContainerNode, yamlText } from '../containers.ts';
 import { pinSecretOf } from '../pin-store.ts';
 import { type Addition, corePatch } from './kustomize.ts';

@@ -1,5 +1,5 @@
 /**
- * The operator's part when a standby takes the witness's place (docs/operate/standby.md).
+ * The operator's part when a standby takes the witness's place (docs/operate/witness.md).
  *
  *   roots/<version>.takeover.json   for the root that is a takeover: the cosigners' statements, and the log
  */

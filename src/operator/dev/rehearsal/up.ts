@@ -1,5 +1,5 @@
 /**
- * `holdfast dev up --custody tpm`: follows docs/operate/tpm-fleet.md on one machine. The folder is an ordinary
+ * `holdfast dev up --custody tpm`: follows docs/operate/tpm-custody.md on one machine. The folder is an ordinary
  * deployment, made by the steps of `holdfast deploy` and `holdfast witness`. Only people and hosts are simulated.
  * Each step is skipped if its result is there.
  */

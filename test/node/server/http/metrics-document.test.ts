@@ -16,6 +16,7 @@ import { createMetrics } from '../../../../src/node/server/monitoring/request-me
 import { Admission } from '../../../../src/node/server/overload/admission.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import { EXPIRIES, REMEDIES, TROUBLES } from '../../../../src/protocol/base/remedies.ts';
+import { sectionOf } from '../../../docs/pages.ts';
 import { calm } from './calm.ts';
 import { newFleet } from './fleet.ts';
 
@@ -197,8 +198,7 @@ it('each duty in the manual has an alarm at least a month ahead, on the day that
     series: `holdfast_${name}_timestamp_seconds`,
     values: `${day * 86_400 - 1}x${DUE_DAY}`,
   }));
-  const [, ...rows] =
-    readFileSync(join(project, 'docs/operate/monitoring.md'), 'utf8').match(/^\| .*/gm) ?? [];
+  const [, ...rows] = sectionOf('docs/operate/monitoring.md', 'Regular duties').match(/^\| .*/gm) ?? [];
   expect(rows).toHaveLength(input_series.length);
   const promql_expr_test = rows.flatMap((row) => {
     const [, alert = '', days] = /`(\w+)` \| (\d+) \|$/.exec(row) ?? [];
