@@ -48,7 +48,9 @@ export class Machine {
     const save = `code=$?; unset FAKETIME_SHARED; { declare -px; printf 'cd %q\\n' "$PWD"; } >~/.state; exit $code`;
     // A shell that still runs reads on in the old file.
     rmSync(join(this.home, '.line'), { force: true });
-    writeFileSync(join(this.home, '.line'), `. ~/.state\n${line}\n${save}\n`);
+    // `doctor` wraps its report to the terminal's width, and tests look for whole sentences in it.
+    const widen = /\bdoctor\b/.test(line) ? 'stty cols 10000; ' : '';
+    writeFileSync(join(this.home, '.line'), `${widen}. ~/.state\n${line}\n${save}\n`);
     const terminal = ['script', '--quiet', '--return', '--command', 'bash ~/.line', '/dev/null'];
     const [program = '', ...args] = [...this.prefix, ...terminal];
     // npm keeps its settings and its cache in the real home.

@@ -3,7 +3,7 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
-import { type Cell, EXIT, print, printJson, printTable, say } from '#platform/output';
+import { EXIT, printJson, say } from '#platform/output';
 import { readJson } from '#platform/system';
 import { propertiesOf } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
@@ -12,7 +12,8 @@ import { checkCustodians, checkPlanned, checkVendors } from '../doctor/deploymen
 import { examine, kindOf } from '../doctor/doctor.ts';
 import { PARTS, type Part } from '../doctor/host.ts';
 import { groupsOption, readModuleUnit } from '../doctor/module-unit.ts';
-import { type Finding, type Level, Report } from '../report.ts';
+import { type Finding, Report } from '../report.ts';
+import { printReport } from './doctor-output.ts';
 import { parseNodeUrl } from './operator/page.ts';
 
 interface Options {
@@ -132,36 +133,6 @@ export function showParts(outputs: readonly string[]): void {
 export function conclude(report: Report, asJson = false): void {
   const { findings, duties, errors } = report;
   if (asJson) printJson({ findings, duties });
-  else show(report);
+  else printReport(report);
   if (errors > 0) process.exitCode = EXIT.failure;
-}
-
-const COLOURS = { ok: 'green', warning: 'yellow', error: 'red' } as const;
-const cellOf = (level: Level): Cell => ({ text: level, colour: COLOURS[level] });
-
-function show({ findings, duties, errors }: Report): void {
-  const rows = findings.flatMap(({ level, subject, message, next }) => [
-    // The reader of the deployment file gives each problem a line.
-    ...(subject === 'file' ? message.split('\n') : [message]).map((text) => [
-      cellOf(level),
-      { text: subject },
-      { text },
-    ]),
-    ...(next === undefined ? [] : [[{ text: '' }, { text: '' }, { text: `next: ${next}` }]]),
-  ]);
-  printTable(['', 'CHECK', 'RESULT'], rows);
-  if (duties.length > 0) {
-    print('');
-    printTable(
-      ['', 'DUTY', 'DUE', 'OTHERWISE', 'HOW'],
-      duties.map(({ level, what, due, otherwise, command }) => [
-        cellOf(level),
-        ...[what, due?.slice(0, 10) ?? (level === 'ok' ? '-' : 'now'), otherwise, command].map((text) => ({
-          text,
-        })),
-      ]),
-    );
-  }
-  const warnings = [...findings, ...duties].filter(({ level }) => level === 'warning').length;
-  print(`\nErrors: ${errors}. Warnings: ${warnings}.`);
 }

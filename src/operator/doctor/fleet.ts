@@ -216,9 +216,10 @@ export async function checkRunningNode(
   await client.close();
   if (state === undefined) return false;
   const { ready, troubles = [] } = state;
+  const [first = ''] = troubles;
   // That is the moment to run this command, and no mistake.
-  if (troubles[0]?.startsWith('waits-for-custodians'))
-    report.add('warning', name, troubles[0], REMEDIES['waits-for-custodians']);
+  if (troubleName(first) === 'waits-for-custodians')
+    report.add('warning', name, first, REMEDIES['waits-for-custodians']);
   else reportNode(report, name, state);
   if (fleet !== undefined) adviseHost(report, fleet, { name, ...state });
   if (ready) await checkSpares(report, [url], fleet?.since);

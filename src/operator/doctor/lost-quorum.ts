@@ -1,6 +1,6 @@
 /** Advice for nodes that wait in vain, because too few others vote. It needs no deployment file. */
 import type { NodeState } from '#protocol/api';
-import { troubleName } from '#protocol/base';
+import { REMEDIES, troubleName } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
 import { weakQuorum } from '#protocol/votes';
 import type { Report } from '../report.ts';
@@ -61,15 +61,17 @@ export function adviseHost(
   node: NamedState,
 ): void {
   if (isDown(node) || !isQuarantined(node)) return;
-  const obstacles = node.troubles?.find((trouble) => troubleName(trouble) === 'resync-waits') ?? '';
-  const notVoting = obstacles.match(/is no full voter/g)?.length ?? 0;
-  if ((node.inReach ?? 1) - 1 - notVoting >= weakQuorum(fleet)) return;
   const isApproved = restored !== undefined && restored.entry === readmitted?.entry;
   const restore = isApproved
     ? 'This host has the approval of a restore. If that is unfinished, the operator runs "holdfast deploy restore" again once all hosts run. If this node has voted since, start the others, or have the nodes readmitted.'
     : 'If this is a spare and most tokens are lost, do not readmit it: the operator goes on with "holdfast deploy restore".';
+  // /ready has no code for a peer that answers but does not vote, so only unreachable peers settle the question.
+  const diagnosis =
+    (node.inReach ?? 1) - 1 < weakQuorum(fleet)
+      ? 'Too few nodes vote to resynchronise this one.'
+      : `${REMEDIES['resync-waits']} Waiting does not help if too few of them vote.`;
   report.advise(
     node.name,
-    `Too few nodes vote to resynchronise this one. ${restore} Beside the deployment file, "holdfast doctor" names the next step for the whole fleet.`,
+    `${diagnosis} ${restore} Beside the deployment file, "holdfast doctor" names the next step for the whole fleet.`,
   );
 }
