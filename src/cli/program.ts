@@ -11,6 +11,7 @@ import { loadOldFleetCommand } from '#operator/commands';
 import { EXIT, EXIT_CODES, exitCodeOf, plain, printError, say, watchOutput } from '#platform/output';
 import { endWaiting, Stopped } from '#platform/prompts';
 import { commands } from './commands.ts';
+import { SHORT_HELP, withHelpAll } from './short-help.ts';
 
 const SIMILAR_COMMANDS = `Commands that sound alike:
   "setup" prepares your device. "init" is an operator's first step to a fleet.
@@ -29,6 +30,7 @@ const newProgram = (): Command =>
     )
     // These errors quote arguments, which may be the names of files.
     .configureOutput({ outputError: (text, write) => write(plain(text)) })
+    .configureHelp(SHORT_HELP)
     .showHelpAfterError('(--help says more)')
     // `restore` has a --version of its own.
     .enablePositionalOptions()
@@ -42,7 +44,7 @@ async function addCommands(program: Command, args: readonly string[]): Promise<v
   for (const [heading, listed] of Object.entries(commands))
     for (const [name, { about, load }] of Object.entries(listed)) {
       // Load only the requested command. For the others, the help needs only their one-line descriptions.
-      const command = name === requested ? inheriting(await load(), program) : new Command(name);
+      const command = name === requested ? inheriting(withHelpAll(await load()), program) : new Command(name);
       program.addCommand(command.summary(about).helpGroup(`${heading}:`));
     }
   const fleet =
@@ -67,7 +69,7 @@ export async function runProgram(): Promise<void> {
     const program = newProgram();
     const args = await readArguments();
     await addCommands(program, args);
-    await program.parseAsync(args, { from: 'user' });
+    await withHelpAll(program).parseAsync(args, { from: 'user' });
   } catch (error) {
     endWaiting();
     if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;

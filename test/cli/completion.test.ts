@@ -38,6 +38,14 @@ test('every command, option and choice is offered, and no hidden one', async () 
   }
 });
 
+test('--help-all is offered, and so are the commands that only it lists', async () => {
+  const offered = async (...words: string[]) =>
+    (await holdfast('completion', 'candidates', '--', ...words)).out.match(/^\S+/gm);
+  expect(await offered('--help-')).toEqual(['--help-all']);
+  expect(await offered('deploy', '--help-')).toEqual(['--help-all']);
+  expect(await offered('deploy', 'hand')).toEqual(['handover']);
+});
+
 const SHELLS = [
   ['bash', 'bash --norc', ''],
   ['zsh', 'zsh -f', 'autoload compinit; compinit -u -D'],

@@ -54,7 +54,8 @@ export function canReuseProcess(all: readonly Argument[]): boolean {
   if (process.env['HOLDFAST_LONG'] === '1' || args.some((arg) => /-fd\b|^\/dev\/(fd|std)/.test(arg)))
     return false;
   return (
-    args.includes('--help') || REUSABLE.some((command) => `${args.join(' ')} `.startsWith(`${command} `))
+    args.some((arg) => arg.startsWith('--help')) ||
+    REUSABLE.some((command) => `${args.join(' ')} `.startsWith(`${command} `))
   );
 }
 

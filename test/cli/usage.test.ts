@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
+import { ADVANCED_COMMANDS } from '../../src/cli/short-help.ts';
 import { EXIT } from '../../src/platform/terminal/report.ts';
 import { holdfast, MAIN } from './holdfast.ts';
 
@@ -74,12 +75,33 @@ it('--version prints the version of the package', async () => {
   expect(await holdfast('--version')).toMatchObject({ code: 0, out: `${version}\n` });
 });
 
-it('the help fits into 80 columns, and lists each command under its real name', async () => {
-  const { out } = await holdfast('--help');
+it('the full help fits into 80 columns, and lists each command under its real name', async () => {
+  const { out } = await holdfast('--help-all');
   for (const [name, { about, load }] of Object.values(commands).flatMap((listed) => Object.entries(listed))) {
     expect(out).toMatch(new RegExp(`^  ${name} +${about}$`, 'm'));
     expect((await load()).name()).toBe(name);
   }
+});
+
+/** The names of the commands in a help text. */
+const listedIn = (help: string): string[] => help.match(/(?<=^ {2})[a-z][\w-]*(?=( [[<]\S+)* {2})/gm) ?? [];
+
+it.each(Object.entries(ADVANCED_COMMANDS))('only %s --help-all lists %j', async (path, advanced) => {
+  const words = path.split(' ').slice(1);
+  const short = await holdfast(...words, '--help');
+  const full = await holdfast(...words, '--help-all');
+  expect([short.code, full.code]).toEqual([0, 0]);
+  expect(short.out).toContain('--help-all');
+  const added = listedIn(full.out).filter((name) => !listedIn(short.out).includes(name));
+  expect(added.sort()).toEqual(advanced.toSorted());
+  for (const name of advanced) expect(short.out).not.toContain(`${path} ${name} `);
+});
+
+it('a command that only --help-all lists has its whole help, and is suggested after a typing error', async () => {
+  const { out } = await holdfast('witness', '--help');
+  expect(listedIn(out)).toContain('approve');
+  expect((await holdfast('witness', '--help-all')).out).toBe(out);
+  expect((await holdfast('witnes')).err).toContain('Did you mean witness?');
 });
 
 it('the help names every exit code', async () => {

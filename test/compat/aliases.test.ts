@@ -49,7 +49,7 @@ test('`holdfast fleet` runs the commands of `dev` and of `operator`, and the hel
     err: expect.stringContaining('none.json'),
   });
   expect((await holdfast('fleet', 'refresh')).code).toBe(2);
-  expect((await holdfast('--help')).out).not.toMatch(/^ +fleet\b/m);
+  expect((await holdfast('--help-all')).out).not.toMatch(/^ +fleet\b/m);
 });
 
 test('/ready and the metrics say `standing` too', async () => {

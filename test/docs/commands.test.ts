@@ -4,16 +4,18 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 import { expect, test } from 'vitest';
 import { commands } from '../../src/cli/commands.ts';
+import { withHelpAll } from '../../src/cli/short-help.ts';
 import { PAGES, ROOT, readPage } from './pages.ts';
 
 const listed = Object.values(commands).flatMap((group) => Object.values(group));
-const all = await Promise.all(listed.map(({ load }) => load()));
+const all = await Promise.all(listed.map(({ load }) => load().then(withHelpAll)));
 
 /** A command in a code block or between backticks, up to a comment, a pipe or another program. */
 const SHOWN = /(?:^ *(?:\$ )?|`|\| )holdfast ((?:(?! -- )[^`|#\n])+)/gm;
 
 function exists(line: string): boolean {
   const words = line.trim().split(/ +/);
+  if (words.length === 1 && ['--help', '--help-all'].includes(words[0]!)) return true;
   let found: Command | undefined = all.find((one) => one.name() === words[0]);
   for (const word of words.slice(1)) {
     if (!found?.commands.length || !/^[a-z]/.test(word)) break;

@@ -1,6 +1,7 @@
 /** `holdfast completion`: prints a shell's script, and answers that script at each Tab. */
 import { Command } from 'commander';
 import { type Commands, print } from '#platform/output';
+import { withHelpAll } from '../short-help.ts';
 import { type Candidate, candidatesFor } from './candidates.ts';
 import { SCRIPTS } from './scripts.ts';
 
@@ -33,5 +34,5 @@ async function complete(
   const [first, ...rest] = words;
   const listed = groups.flatMap((group) => Object.entries(group)).find(([name]) => name === first)?.[1];
   if (listed === undefined || rest.length === 0) return candidatesFor(program, words);
-  return candidatesFor(await listed.load(), rest);
+  return candidatesFor(withHelpAll(await listed.load()), rest);
 }

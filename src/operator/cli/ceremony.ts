@@ -44,6 +44,7 @@ export function ceremonyCommands(): Command {
   const planCommand = (command: string, description: string, plans: readonly string[]): Command =>
     group
       .command(command)
+      .addHelpText('after', PLAN_HELP)
       .description(description)
       .addArgument(new Argument('<plan>', 'the kind of ceremony').choices([...plans]));
   const parametersOption = (): Option =>
@@ -152,6 +153,13 @@ export function ceremonyCommands(): Command {
 }
 
 const HELP = `
+"holdfast deploy" holds the ceremonies of a deployment file.
+
+Examples:
+  holdfast ceremony key --out bea.key
+  holdfast ceremony verify --dir /tmp/fleet`;
+
+const PLAN_HELP = `
 Ceremonies:
 ${CEREMONY_KINDS.map(({ name, description: planCommand }) => `  ${name.padEnd(20)}${planCommand}`).join('\n')}
 

@@ -228,7 +228,7 @@ Examples:
   holdfast deploy ceremony --script > script.html
   holdfast deploy ceremony
   holdfast deploy generate --dry-run
-  holdfast deploy up --key ada.key
+  holdfast deploy snapshot monday.snapshot
   holdfast deploy drill node-1 monday.snapshot
   holdfast deploy replace node-2 --dead
   holdfast deploy restore monday.snapshot --dead node-1 node-2 node-3`,

@@ -24,9 +24,6 @@ export function operatorCommands(): Command {
     'after',
     `
 Examples:
-  holdfast operator publish --config operator.json
-  holdfast operator refresh --config operator.json
-  holdfast operator evidence --publish /srv/www/evidence --config operator.json
   holdfast operator page
   holdfast operator shares --metrics http://127.0.0.1:9464
   holdfast operator account --key ada.key --tenant acme --issuer https://login.acme.org --user carol --reason 'ticket 4711'

@@ -10,7 +10,7 @@ export const operatorCommands: Commands = {
     load: async () => (await import('../cli/init.ts')).initCommand(),
   },
   deploy: {
-    about: 'make keys and configurations from the deployment file',
+    about: 'make, change, restore or retire the fleet of that file',
     load: async () => (await import('../cli/deploy.ts')).deployCommands(),
   },
   appliance: {
@@ -22,7 +22,7 @@ export const operatorCommands: Commands = {
     load: async () => (await import('../cli/custodian.ts')).custodianCommands(),
   },
   operator: {
-    about: 'publish fleets, and look after their nodes',
+    about: 'watch a fleet, look up an account, or restart nodes in turn',
     load: async () => (await import('../cli/operator.ts')).operatorCommands(),
   },
   doctor: {
@@ -30,7 +30,7 @@ export const operatorCommands: Commands = {
     load: async () => (await import('../cli/doctor.ts')).doctorCommand(),
   },
   ceremony: {
-    about: 'make keys in HSM tokens, with observers',
+    about: 'observe a key ceremony, and verify its transcript',
     load: async () => (await import('../cli/ceremony.ts')).ceremonyCommands(),
   },
   token: {
@@ -46,7 +46,7 @@ export const operatorCommands: Commands = {
 /** @param openStorage the backup command's access to folders and S3 */
 export const snapshotCommands = (openStorage: OpenStorage): Commands => ({
   snapshots: {
-    about: "take a fleet's daily snapshot, and get the stored ones",
+    about: 'list and get the snapshots that the daily job has stored',
     load: async () => (await import('../cli/snapshots.ts')).snapshotsCommands(openStorage),
   },
 });

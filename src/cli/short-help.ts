@@ -1,0 +1,53 @@
+/**
+ * `--help` shows one way for each job: that of ordinary hosts, the deployment file and the backup command.
+ * `--help-all` adds the rest. Only the printed help differs, so completion and suggestions know all commands.
+ */
+import { type Command, Help } from 'commander';
+
+/** The commands that only `--help-all` lists, by the command that has them. */
+export const ADVANCED_COMMANDS: Readonly<Record<string, readonly string[]>> = {
+  holdfast: [
+    ...['move', 'key', 'key64', 'accounts'],
+    // The public log, and appliances.
+    ...['log', 'witness', 'appliance'],
+    // The files that `deploy` generates run these.
+    ...['node', 'release'],
+  ],
+  'holdfast deploy': ['root', 'enrol', 'handover', 'build', 'observe', 'up', 'upgrade'],
+  'holdfast operator': [
+    // The public log.
+    ...['publish', 'refresh', 'recover-state', 'retire', 'evidence'],
+    // The steps of `deploy snapshot`, `deploy drill` and `deploy restore`.
+    ...['snapshot', 'report-drill', 'propose-restore', 'restore'],
+  ],
+  // `deploy` holds ceremonies without a file of parameters.
+  'holdfast ceremony': ['plan', 'dry-run', 'script', 'rehearse', 'run'],
+  'holdfast token': ['drill'],
+  // The daily job runs it. A person runs `deploy snapshot`.
+  'holdfast snapshots': ['run'],
+};
+
+const pathOf = (command: Command): string =>
+  command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`;
+
+function formatShortHelp(command: Command, helper: Help): string {
+  const advanced = ADVANCED_COMMANDS[pathOf(command)] ?? [];
+  const listed = helper.visibleCommands(command).filter((below) => !advanced.includes(below.name()));
+  const shortHelper: Help = Object.assign(Object.create(helper), { visibleCommands: () => listed });
+  return Help.prototype.formatHelp.call(shortHelper, command, shortHelper);
+}
+
+/** For the program. Its commands inherit this. */
+export const SHORT_HELP: Partial<Help> = { formatHelp: formatShortHelp };
+
+/** Adds `--help-all` to the program or to one of its commands, if that has subcommands. */
+export function withHelpAll(command: Command): Command {
+  if (command.commands.length === 0) return command;
+  const isShortened = [command.name(), `holdfast ${command.name()}`].some(
+    (path) => path in ADVANCED_COMMANDS,
+  );
+  const option = command.createOption('--help-all', 'also list the commands for special cases');
+  return command
+    .addOption(option.hideHelp(!isShortened))
+    .on('option:help-all', () => command.configureHelp({}).help());
+}
