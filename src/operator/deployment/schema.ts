@@ -154,7 +154,7 @@ const logged = v.strictObject({
   // Only for editors and the manual: read.ts has renamed this key before it applies the schema.
   thirdParties: described(
     v.optional(v.list(path, 1, 16)),
-    'The old name of `cosigners`. `holdfast init` writes it, because earlier releases know only this one. Give one of the two.',
+    'The old name of `cosigners`. Give one of the two.',
   ),
   standby: v.optional(
     v.strictObject({
@@ -247,10 +247,7 @@ export const deploymentSchema = v.strictObject({
           "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER. Appliances need it.",
         ),
         // In the schema itself, because editors check existing files against the JSON Schema.
-        makers: described(
-          v.optional(path),
-          'The old name of `vendors`. `holdfast init` writes it, because scripts for earlier releases fill it in.',
-        ),
+        makers: described(v.optional(path), 'The old name of `vendors`.'),
         firmwarePrograms: described(
           v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
           'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',

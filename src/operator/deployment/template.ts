@@ -38,14 +38,14 @@ kubernetes:
   disruptionBudget: true # A drain waits if the new pod would need custodians.
 ${STORE_PIN}`,
   appliance: `appliance
-appliance: { makers: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
+appliance: { vendors: ${FILL_IN} } # PEM: the authorities that certified the hosts' TPMs
 network: the network of the hosts # The ceremony enrols them.`,
 };
 
 const LOGGED = `logged
 logged:
   witness: witness-offer.json # from "holdfast witness init --log"
-  thirdParties: [third-offer.json] # from "holdfast witness init"
+  cosigners: [third-offer.json] # from "holdfast witness init"
   imagesUrl: ${FILL_IN} # where you will serve the folder "images", for upgrades`;
 
 const TPM_TOKENS = `custody: tpm

@@ -30,6 +30,13 @@ test('the template is short, and every value to fill in is named with its line',
   );
 });
 
+test("the template has today's names of keys", () => {
+  const text = template({ sites: 3, runtime: 'appliance', custody: 'tpm' });
+  expect(text).toContain('appliance: { vendors: ');
+  expect(text).toContain('  cosigners: [');
+  expect(text).not.toMatch(/makers|thirdParties/);
+});
+
 test('the JSON Schema refuses unknown keys, and explains the known ones', () => {
   expect(jsonSchema()).toMatchObject({
     additionalProperties: false,
