@@ -19,7 +19,7 @@ const slotRecord = v.strictObject({
 const handle = v.strictObject({
   account: id,
   requestId: v.nonEmptyText(REQUEST_ID_MAX),
-  /** Without the slots that were never used. */
+  /** In the order of their deletion, without the slots that were never used. */
   slots: v.list(slotRecord, 1, 4096),
 });
 

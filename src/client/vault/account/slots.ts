@@ -26,6 +26,8 @@ export interface Slot {
   readonly registration: Registration | undefined;
   /** The generation in force, also of a deletion. */
   readonly generation: number;
+  /** Of what is in force, also of a deletion. */
+  readonly digest?: Id | undefined;
   /** The nodes count a registration whose record they have lost. */
   readonly isLost: boolean;
   /** The nodes have settled a lock. */
@@ -51,7 +53,8 @@ export async function readSlot(
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
     const { reports, locked: isLocked } = status;
-    return { at, method, registration, generation, isLost: false, isLocked, isRemoved, reports };
+    const digest = status.registration?.digest;
+    return { at, method, registration, generation, digest, isLost: false, isLocked, isRemoved, reports };
   }
   if (status === undefined || status.lost)
     return { at, method, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };

@@ -1,0 +1,72 @@
+/**
+ * The tombstones of a deletion by handle. They follow from the id of the request. So a repeated call sends the
+ * same ones, and the owner's objection, which names a tombstone, holds for all of them.
+ */
+import { fail, HoldfastError, type Id, idToBytes, utf8 } from '#protocol/base';
+import { dealTombstone, failWithCause, type PendingDeposit, signActivation } from '#protocol/client';
+import { parseRegistration } from '#protocol/registration';
+import { hash } from '#protocol/statements';
+import { memoryPendingStore } from '../../device-state/pending-store.ts';
+import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import { readSlot, type Slot } from './slots.ts';
+
+/** How far an announced deletion is. All but `waiting` are final: store them, and call no more. */
+export type DeletionState =
+  /** The owner can still cancel it. Call again after this time. */
+  | { readonly kind: 'waiting'; readonly secondsLeft: number }
+  /** No fleet has a recovery method or secrets of the account. */
+  | { readonly kind: 'done' }
+  /** The owner has objected. */
+  | { readonly kind: 'cancelled' }
+  /** The account is no longer as it was at the announcement, or the nodes have forgotten that. */
+  | { readonly kind: 'changed' };
+
+export interface Tombstone {
+  /** As it was last read. */
+  readonly slot: Slot;
+  readonly generation: number;
+  readonly digest: Id;
+  readonly deposit: PendingDeposit;
+}
+
+export function tombstoneFor(slot: Slot, requestId: string, generation: number): Tombstone {
+  const { fleet, client } = slot.at;
+  // The unlock key of a tombstone has no say at any node, so it need not be secret.
+  const random = (): Uint8Array =>
+    idToBytes(hash(utf8(`tombstone ${client.slot(slot.method)} ${requestId}`)));
+  const dealt = dealTombstone(fleet, client.place(slot.method), generation, DEFAULT_POLICY, { random });
+  const registration = parseRegistration(dealt.registration, fleet);
+  const activation = signActivation(fleet, registration, dealt.sign);
+  const deposit = { registration: dealt.registration, activation };
+  return { slot, generation, digest: registration.digest, deposit };
+}
+
+/**
+ * Nodes announce a tombstone that they do not know, and put one in force whose wait is over. The sender cannot choose.
+ * @returns the state of this slot alone
+ */
+export const sendTombstone = (tombstone: Tombstone): Promise<DeletionState> =>
+  send(tombstone).catch(failAsBegun);
+
+/** For `catch`, once a tombstone was sent. */
+export function failAsBegun(error: unknown): never {
+  if (!(error instanceof HoldfastError)) throw error;
+  return fail(error.code, error.message, { ...error.evidence, mayBeInForce: true }, error);
+}
+
+async function send({ slot: { at, method }, digest, deposit }: Tombstone): Promise<DeletionState> {
+  // Given a saved tombstone, the client sends that one, and deals no other in its place.
+  const pendingStore = memoryPendingStore();
+  await pendingStore.save(at.client.slot(method), { deposit });
+  const outcome = await at.client.remove(method, { pendingStore }).catch((error: unknown) => {
+    if (error instanceof HoldfastError && error.code === 'stale-generation') return undefined;
+    throw error;
+  });
+  // Its generation is used up: by the owner, or by a second call with this handle.
+  if (outcome === undefined || outcome.kind === 'superseded')
+    return { kind: (await readSlot(at, method)).digest === digest ? 'done' : 'changed' };
+  if (outcome.kind === 'deposited') return { kind: 'done' };
+  if (outcome.kind === 'waiting') return { kind: 'waiting', secondsLeft: outcome.secondsLeft };
+  if (outcome.agreed?.code === 'cancelled') return { kind: 'cancelled' };
+  return failWithCause(outcome, 'the deletion is not done yet: call again');
+}

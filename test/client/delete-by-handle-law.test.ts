@@ -1,0 +1,171 @@
+/** The law of docs/integrate/delete-account.md, on generated sequences of calls, cuts and acts of the owner. */
+import './fast-signatures.ts';
+import '../seed.ts';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { connect, generateKey, type Vault } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { PASSCODE, RECOVERY_CODE, SECRETS } from '../../src/protocol/registration/slot.ts';
+import { runs } from '../sweep.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+
+/** Nodes refuse all requests of a clock that is off by much more. */
+const MINUTE_MS = 60_000;
+const key = generateKey();
+const METHODS = [PASSCODE, RECOVERY_CODE, SECRETS];
+const ALL: readonly string[] = METHODS.map(({ kind }) => kind);
+
+const ACTS = {
+  cancel: (phone: Vault) => phone.cancel(key),
+  passcode: (phone: Vault) => phone.store(NEW_PIN, key),
+  secret: (phone: Vault) => phone.setSecret(key, 'other', Uint8Array.of(2)),
+};
+
+type Act = keyof typeof ACTS;
+type Incident = Act | 'lost request' | 'lost reply' | 'second call';
+
+interface Step {
+  readonly days: number;
+  /** Without a handle, the backend announces in any case. */
+  readonly announces?: boolean;
+  readonly before?: Act | undefined;
+  /** It happens at that one of the call's writes, or just after it. */
+  readonly during?: readonly [Incident, number] | undefined;
+}
+
+class Story {
+  readonly #fleet = new MemoryFleet();
+  readonly #clockErrorMs: number;
+  #phone!: Vault;
+  #handle: string | undefined;
+  /** The slots at the time when the owner first stopped the deletion. */
+  #spared: readonly string[] | undefined;
+  #hasFinalAnswer = false;
+  #isCut = false;
+
+  constructor(clockErrorMs: number) {
+    this.#clockErrorMs = clockErrorMs;
+  }
+
+  async run(steps: readonly Step[]): Promise<void> {
+    this.#phone = await this.#fleet.connect('dana');
+    await this.#phone.store(PIN, key);
+    await this.#phone.addRecoveryCode(key);
+    await this.#phone.setSecret(key, 'seed', Uint8Array.of(1));
+    for (const step of steps) await this.#take(step);
+    await this.#take({ days: 0 });
+    const last = await this.#take({ days: 7 });
+    expect(last).toMatch(this.#spared ? /cancelled|changed/ : /done/);
+  }
+
+  async #take({ days, announces = false, before, during }: Step): Promise<string | undefined> {
+    this.#fleet.advance(Math.round(days * DAY_MS));
+    if (before !== undefined) await this.#act(before);
+    this.#isCut = false;
+    return this.#call(announces, during).catch((error) => {
+      if (!this.#isCut || error.code !== 'no-quorum') throw error;
+      return undefined;
+    });
+  }
+
+  /** Each call comes from a new process. */
+  async #call(announces: boolean, during?: Step['during']): Promise<string> {
+    const options = this.#fleet.optionsFor('dana');
+    const clock = () => this.#fleet.nowMs + this.#clockErrorMs;
+    const { account } = await connect({ ...options, clock, fetch: this.#fetchWith(during) });
+    const wasFinal = this.#hasFinalAnswer;
+    const state =
+      announces || this.#handle === undefined
+        ? await account.announceDeletion('request')
+        : await account.finishDeletion(this.#handle);
+    if ('handle' in state) this.#handle = String(state.handle);
+    this.#hasFinalAnswer ||= state.kind !== 'waiting';
+
+    const held = await this.#held();
+    if (wasFinal) expect(state.kind).not.toBe('waiting');
+    if (state.kind === 'done') expect([held, this.#spared]).toEqual([[], undefined]);
+    else if (state.kind === 'waiting') expect(held).toEqual(ALL);
+    else expect(held).toEqual(expect.arrayContaining([...this.#spared!, 'secrets']));
+    return state.kind;
+  }
+
+  #fetchWith(during: Step['during']): ReturnType<MemoryFleet['optionsFor']>['fetch'] {
+    const { fetch } = this.#fleet.optionsFor('dana');
+    let writes = 0;
+    return async (url, init) => {
+      const isWrite = /register$|activate$/.test(url);
+      const incident = isWrite && writes++ === during?.[1] ? during[0] : undefined;
+      this.#isCut ||= incident === 'lost request';
+      if (this.#isCut) throw new TypeError('offline');
+      const response = await fetch(url, init);
+      this.#isCut = incident === 'lost reply';
+      if (this.#isCut) throw new TypeError('offline');
+      if (incident === 'second call') await this.#call(false);
+      else if (incident !== undefined) await this.#act(incident as Act);
+      return response;
+    };
+  }
+
+  /** The law promises nothing for an act that comes before the announcement has ended, or too late. */
+  async #act(act: Act): Promise<void> {
+    const { client } = this.#phone;
+    const held = await this.#held();
+    const slots = await Promise.all(METHODS.map((method) => client.status(method)));
+    const hasVotes = slots.map(({ reports }) => reports.some(({ voted, generation }) => voted > generation));
+    if (this.#handle === undefined || !held.includes('secrets') || hasVotes.at(-1)) return;
+    if (act === 'secret' && !held.includes('passcode')) return;
+    // Nodes take no vote back, so a slot that has them is as good as gone.
+    this.#spared ??= held.filter((kind) => !hasVotes[ALL.indexOf(kind)]);
+    await ACTS[act](this.#phone).catch((error) => {
+      if (!hasVotes.includes(true)) throw error;
+    });
+  }
+
+  async #held(): Promise<string[]> {
+    const held = await Promise.all(METHODS.map((method) => this.#phone.client.registration(method)));
+    return ALL.filter((_, position) => held[position] !== undefined);
+  }
+}
+
+const act = fc.constantFrom<Act>('cancel', 'passcode', 'secret');
+const incident = fc.oneof(act, fc.constantFrom<Incident>('lost request', 'lost reply', 'second call'));
+const step = fc.record({
+  days: fc.constantFrom(0, 3, 4, 7 - MINUTE_MS / 2 / DAY_MS, 7),
+  announces: fc.boolean(),
+  before: fc.oneof({ arbitrary: fc.constant(undefined), weight: 4 }, { arbitrary: act, weight: 1 }),
+  during: fc.option(fc.tuple(incident, fc.nat(5)), { nil: undefined }),
+});
+
+const STORIES: Readonly<Record<string, readonly Step[]>> = {
+  'a cut announcement is repeated after the waiting time': [
+    { days: 0, during: ['lost reply', 0] },
+    { days: 7 },
+  ],
+  'a cut announcement is repeated days later': [
+    { days: 0, during: ['lost reply', 1] },
+    { days: 3 },
+    { days: 4 },
+  ],
+  'the owner cancels while the slots go': [{ days: 0 }, { days: 7, during: ['cancel', 1] }],
+  'the owner sets a passcode just after the old one went': [
+    { days: 0 },
+    { days: 7, during: ['passcode', 3] },
+  ],
+  'the announcement is repeated after a change': [
+    { days: 0 },
+    { days: 3, before: 'passcode' },
+    { days: 4, announces: true },
+  ],
+};
+
+test.each(Object.entries(STORIES))('%s', (_, steps) => new Story(0).run(steps));
+
+test('whatever is cut, repeated or overlaps, only `done` takes the secrets, and final answers stay final', () =>
+  fc.assert(
+    fc.asyncProperty(
+      fc.constantFrom(0, -MINUTE_MS, MINUTE_MS),
+      fc.array(step, { minLength: 2, maxLength: 4 }),
+      (clockErrorMs, steps) => new Story(clockErrorMs).run(steps),
+    ),
+    { numRuns: runs(6, 300) },
+  ));
