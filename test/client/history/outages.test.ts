@@ -87,6 +87,48 @@ it('replaces any silent request of a backup within 30 seconds, and puts no objec
     expect(await restore(bucket)).toEqual(contentOf(ITEMS));
   }));
 
+/** Uploads share a link of this rate, and show nothing until they have arrived. @returns the sizes of those that were cut */
+function limitUplink(bucket: MemoryBucket, kbitPerSecond: number): number[] {
+  const cut: number[] = [];
+  let underWay = 0;
+  async function upload(bytes: number, signal: RequestInit['signal']): Promise<undefined> {
+    underWay += 1;
+    for (let left = bytes; left > 0 && !signal?.aborted; left -= (kbitPerSecond * 125) / underWay)
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+    underWay -= 1;
+    if (!signal?.aborted) return undefined;
+    cut.push(bytes);
+    throw new TypeError('fetch failed');
+  }
+  bucket.fault = (_, { method, body, signal }) =>
+    method === 'PUT' ? upload((body as Uint8Array).length, signal) : undefined;
+  return cut;
+}
+
+const backUpWithClock = (bucket: MemoryBucket, items: typeof ITEMS) =>
+  timed(historyIn(bucket, { clock: Date.now }).backup(items));
+
+it('keeps its packs so small that none is cut at 80 kbit/s', async () => {
+  const bucket = new MemoryBucket();
+  const cut = limitUplink(bucket, 80);
+  await backUpWithClock(bucket, photos(40, 280_000));
+  expect(cut).toEqual([]);
+});
+
+it('backs up at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
+  const bucket = new MemoryBucket();
+  const cut = limitUplink(bucket, 32);
+  await backUpWithClock(bucket, photos(3, 1 << 20));
+  expect(cut).toHaveLength(1);
+});
+
+it('still fills its packs at 4 Mbit/s', async () => {
+  const bucket = new MemoryBucket();
+  limitUplink(bucket, 4000);
+  await backUpWithClock(bucket, photos(16, 1 << 20));
+  expect(bucket.puts.filter((name) => name.startsWith('packs/')).length).toBeLessThan(12);
+});
+
 /** Gives the first download of a pack in ten pieces. */
 function trickle(bucket: MemoryBucket, pauseMs: (piece: number) => number): () => number {
   let downloads = 0;

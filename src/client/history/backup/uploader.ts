@@ -7,6 +7,11 @@ import { type Session, unlessFailed } from '../session.ts';
 const UPLOADS_AT_ONCE = 3;
 /** It takes under ten seconds at 500 kbit/s, and is a padded size. */
 export const FIRST_PACK_BYTES = 576 << 10;
+/**
+ * The time in which the bytes under way should arrive, at the rate of the last upload. `fetch` shows no progress of
+ * an upload, so one that takes much longer looks like a dead connection, and each retry of it too.
+ */
+const WINDOW_MS = 15_000;
 
 export class Uploader {
   /** The packs that were stored under another id than their chunks have. */
@@ -17,6 +22,7 @@ export class Uploader {
   readonly #running: { readonly bytes: number; readonly ended: Promise<void> }[] = [];
   readonly #spareBuffers: Uint8Array[] = [];
   #storedBytes = 0;
+  #bytesPerMs = 0;
   #refusal: unknown;
 
   /** @param isWorthReadingOn while it holds, a storage that takes no pack at all fails only `finish` */
@@ -28,7 +34,7 @@ export class Uploader {
 
   /** How much may be under way. */
   get windowBytes(): number {
-    return Math.max(FIRST_PACK_BYTES, this.#storedBytes / 2);
+    return Math.max(FIRST_PACK_BYTES, Math.min(this.#storedBytes / 2, this.#bytesPerMs * WINDOW_MS));
   }
 
   get isRefused(): boolean {
@@ -81,11 +87,20 @@ export class Uploader {
     return this.#session.withRetries(async (isRetry) => {
       const pack = isRetry ? await first.copyTo(this.newPack()) : first;
       const sealed = isRetry ? await pack.finish() : firstSealed;
-      await this.#session.put('packs', pack.id, sealed);
-      this.#storedBytes += sealed.length;
+      await this.#put(pack.id, sealed);
       if (isRetry) this.renamed.set(first.id, pack.id);
       if (isCached) await this.#session.setup.cache.put('packs', pack.id, sealed);
       this.#spareBuffers.push(new Uint8Array(sealed.buffer));
     });
+  }
+
+  /** The rate includes what other uploads have stored meanwhile, because they share the link. */
+  async #put(id: string, sealed: Uint8Array): Promise<void> {
+    const { clock } = this.#session.setup;
+    const beganMs = clock();
+    const bytesBefore = this.#storedBytes;
+    await this.#session.put('packs', id, sealed);
+    this.#storedBytes += sealed.length;
+    this.#bytesPerMs = (this.#storedBytes - bytesBefore) / Math.max(1, clock() - beganMs);
   }
 }

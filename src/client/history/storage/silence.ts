@@ -9,6 +9,8 @@ export class Traffic {
   arrivals = 0;
   /** False once an answer has come without a stream: then nothing shows until a whole download has ended. */
   showsProgress = true;
+  /** The last upload to end was overdue. The link may be slower than assumed, so the next one is not cut for that. */
+  isUploadOverdue = false;
 }
 
 interface Request {
@@ -22,15 +24,24 @@ interface Request {
 export class SilenceWatch {
   readonly #request: Request;
   readonly #onSilence: () => void;
+  /** True while an upload has neither an answer nor used up its time. */
+  #isUploadInTime: boolean;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(request: Request, onSilence: () => void) {
     this.#request = request;
     this.#onSilence = onSilence;
-    this.#wait(request.idleMs + request.uploadBytes / UPLOAD_BYTES_PER_MS);
+    const { traffic, idleMs, uploadBytes } = request;
+    this.#isUploadInTime = uploadBytes > 0;
+    const isSpared = uploadBytes > 0 && traffic.isUploadOverdue;
+    this.#wait(idleMs + uploadBytes / UPLOAD_BYTES_PER_MS, () => {
+      this.#judgeUpload(true);
+      if (!isSpared) onSilence();
+    });
   }
 
   noteArrival(): void {
+    this.#judgeUpload(false);
     this.#request.traffic.arrivals += 1;
     this.#wait(this.#request.idleMs);
   }
@@ -39,13 +50,18 @@ export class SilenceWatch {
     clearTimeout(this.#timer);
   }
 
-  #wait(ms: number): void {
+  #judgeUpload(isOverdue: boolean): void {
+    if (this.#isUploadInTime) this.#request.traffic.isUploadOverdue = isOverdue;
+    this.#isUploadInTime = false;
+  }
+
+  #wait(ms: number, onSilence = this.#onSilence): void {
     const { traffic, isRetry, idleMs } = this.#request;
     const { arrivals, showsProgress } = traffic;
     this.stop();
     if (!showsProgress || !Number.isFinite(ms)) return;
     this.#timer = setTimeout(
-      () => (isRetry && traffic.arrivals > arrivals ? this.#wait(idleMs) : this.#onSilence()),
+      () => (isRetry && traffic.arrivals > arrivals ? this.#wait(idleMs, onSilence) : onSilence()),
       ms,
     );
   }
