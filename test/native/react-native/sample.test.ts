@@ -152,6 +152,32 @@ it('stores the key that the phone has, if the vault has none', async () => {
   expect(await app.unlock(options, '830947', SERVER, async () => 'dana', savedKey)).toMatchObject({ key });
 });
 
+it('tells the app why a night was skipped', async () => {
+  const bucket = new MemoryBucket();
+  const { login, profile, fetch, argon2id } = new MemoryFleet().optionsFor('dana');
+  const route = (url: string, init: RequestInit) =>
+    (url.includes('.holdfast.') ? fetch : bucket.fetch)(url, init);
+  const options = { ...newPhone(route), login, profile, argon2id: argon2id! };
+  const data = newFolder();
+  writeData({ data }, 0);
+  const copyDatabase = async () => ({ file: `${data}/messages.db`, marks: [crypto.randomUUID()] });
+  const host = { ...newHost(), copyDatabase, media: `${data}/media`, noteSkippedNight: vi.fn() };
+  const key = generateKey();
+  await (await connect(options)).store('830947', key);
+  const { runNight } = await importPage('react-native');
+  async function night(savedKey: () => Promise<unknown>, { signal } = new AbortController()) {
+    const isFinished = await runNight(options, HISTORY_URL, async () => 'dana', savedKey, host, signal);
+    return [isFinished, host.noteSkippedNight.mock.calls.splice(0)[0]?.[0]];
+  }
+  const locked = new Error('the phone is locked');
+  expect(await night(() => Promise.reject(locked))).toEqual([false, locked]);
+  expect(await night(async () => null)).toMatchObject([false, { message: expect.stringMatching('no key') }]);
+  const expiring = new AbortController();
+  bucket.fault = () => void expiring.abort();
+  expect(await night(async () => key, expiring)).toMatchObject([false, { code: 'aborted' }]);
+  expect(await night(async () => key)).toEqual([true, undefined]);
+});
+
 it('aborts the requests of an aborted connect, and names a missing library', async () => {
   const controller = new AbortController();
   const fetch = vi.fn((_url: string, _init: RequestInit) => new Promise(() => controller.abort()));

@@ -29,6 +29,7 @@ final class SampleApp: TrialMessenger, @unchecked Sendable {
   func save(_ key: BackupKey, named name: String) { keys[name] = key }
   func tell(_ text: String) { warnings.append(text) }
   func askAbout(_ rivals: [SnapshotInfo]) { warnings.append("\(rivals)") }
+  func noteSkippedNight(_ why: any Error) { warnings.append("\(why)") }
 
   func run() async throws -> Report {
     let vault = try await connect()

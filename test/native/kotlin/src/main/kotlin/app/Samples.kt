@@ -49,6 +49,10 @@ private class SampleApp(phone: Phone) : TrialApp(phone.setting("server"), phone.
     override suspend fun warn(result: Any) {
         warnings += "$result"
     }
+
+    override fun noteSkippedNight(why: Throwable) {
+        warnings += "$why"
+    }
 }
 
 /** Runs the manual's samples against a trial fleet: a restore on a phone without data, and otherwise a first backup. */
