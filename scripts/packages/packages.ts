@@ -100,6 +100,8 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
     files: [
       'softhsm',
       'deploy',
+      // Messages cite its pages, and these link to the others.
+      'docs',
       'scripts/build-provider',
       'src/platform/tls/provider.c',
       'src/platform/tls/ssl.cc',
@@ -111,14 +113,14 @@ docs/spec/transparency.md in the repository tells what each check proves, and wh
     engines: '^24.24.0 || >=26.15.0',
     versions: 'exact',
     sideEffects: true,
-    readme: `The command of Holdfast: \`holdfast --help\`.
+    readme: `The command of Holdfast: \`holdfast --help\`. The manual of this version is in \`docs\`.
 
 Backup and restore need no compiler. Nodes, witnesses and ceremonies need compiled addons: \`holdfast dev up\` compiles them, and so
 does \`scripts/build-provider\` in the folder of this package.
 
 \`holdfast/client\`, \`holdfast/client/node\` and \`holdfast/client/browser\` are the client SDK, as in \`@holdfast/client\`.
 
-A node in production runs a signed release by its launcher instead (docs/operate/releases.md in the repository): npm signs nothing of ours.`,
+A node in production runs a signed release by its launcher instead (docs/operate/releases.md): npm signs nothing of ours.`,
   },
 ];
 

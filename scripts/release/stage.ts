@@ -30,7 +30,7 @@ const PROJECT = join(import.meta.dirname, '../..');
 const COMMANDS = join(PROJECT, 'node_modules/.bin');
 
 /** Files and folders of the repository that a release contains, besides its packages. */
-const SOURCES = ['LICENSE', 'package.json', 'bin', 'src', 'softhsm', 'deploy'];
+const SOURCES = ['LICENSE', 'package.json', 'bin', 'src', 'softhsm', 'deploy', 'docs'];
 const ONLY_FOR_STAGING = ['package-lock.json', '.npmrc'];
 /** Only the npm package has these. What nodes run must have no account service that lets anybody log in. */
 const ONLY_FOR_DEVELOPMENT = ['src/operator/dev', 'src/operator/cli/accounts.js', 'src/operator/cli/dev.js'];

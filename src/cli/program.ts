@@ -4,6 +4,7 @@
  */
 
 import { readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
 import { Command, CommanderError } from 'commander';
 import { readArguments } from '#backup/commands';
@@ -17,6 +18,9 @@ const SIMILAR_COMMANDS = `Commands that sound alike:
   "setup" prepares your device. "init" is an operator's first step to a fleet.
   "check" tests a backup, "verify" audits a fleet's published keys, and
   "doctor" finds faults in a fleet's configuration, hosts and nodes.`;
+
+const MANUAL = `The manual, whose pages messages cite as docs/..., is in this folder:
+  ${fileURLToPath(new URL('../../docs', import.meta.url))}`;
 
 const newProgram = (): Command =>
   new Command('holdfast')
@@ -37,7 +41,7 @@ const newProgram = (): Command =>
     .commandsGroup('More:')
     .helpCommand('help [command]', 'say how to use a command')
     .exitOverride()
-    .addHelpText('after', `\n${SIMILAR_COMMANDS}\n\n${EXIT_CODES}`);
+    .addHelpText('after', `\n${SIMILAR_COMMANDS}\n\n${MANUAL}\n\n${EXIT_CODES}`);
 
 async function addCommands(program: Command, args: readonly string[]): Promise<void> {
   const requested = args.find((word) => word !== 'help' && !word.startsWith('-'));

@@ -37,7 +37,7 @@ export async function imageOf(release: string, checkout = ROOT): Promise<string>
     const shell = host.terminal(mkdtempSync(join(host.folder, 'context-')));
     const name = imageName(release);
     for (const line of [
-      `cp -r ${checkout}/{Dockerfile,.dockerignore,.npmrc,LICENSE,*.json,bin,deploy,scripts,softhsm,src} .`,
+      `cp -r ${checkout}/{Dockerfile,.dockerignore,.npmrc,LICENSE,*.json,bin,deploy,docs,scripts,softhsm,src} .`,
       `install -D ${release} dist/release.tar && node ${ROOT}/scripts/release/sign-trial.ts dist/release.tar >dist/release-keys`,
       `docker build --format docker --layers=false --build-arg={BASE=${BASE},RELEASE=dist/release.tar,KEYS=dist/release-keys} -t ${name} .`,
       `printf 'FROM ${BASE}\\nCMD ["sleep", "infinity"]' | docker build --format docker -t pause -`,

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
+import { missingPages } from '../cited-pages.ts';
 import { PAGES, ROOT, readPage } from './pages.ts';
 
 /** The anchor that GitHub and GitLab make of a heading. */
@@ -25,4 +26,8 @@ function resolves(page: string, link: string): boolean {
 test.each(PAGES)('every link in %s has an existing target', (page) => {
   const links = [...prose(page).matchAll(/\]\(([^)\s]+)\)/g)].map(([, link = '']) => link);
   expect(links.filter((link) => !/^https?:/.test(link) && !resolves(page, link))).toEqual([]);
+});
+
+test('every page that the code cites exists', () => {
+  expect(missingPages(ROOT)).toEqual([]);
 });

@@ -22,6 +22,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { coreFiles } from '../../scripts/release/core.ts';
 import type { FleetStatus } from '../../src/operator/dev/fleet/status.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
+import { missingPages } from '../cited-pages.ts';
 import { INSTALL_MS, install, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-command-'));
@@ -61,6 +62,11 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 it('the package runs as a command', () => {
   expect(run('key64', 'generate', '--home', 'own-key')).toMatch(/^([0-9a-f]{4}-){15}[0-9a-f]{4}\n$/);
   expect(run('backup', '--help')).toContain('--to');
+});
+
+it('the package has the pages that it cites, and the help says where', () => {
+  expect(missingPages(installed)).toEqual([]);
+  expect(run('--help')).toContain(`  ${join(installed, 'docs')}\n`);
 });
 
 it('a folder with the name of another command needs no addon', () => {

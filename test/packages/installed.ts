@@ -35,6 +35,7 @@ export const SOURCES = [
   'scripts',
   'softhsm',
   'deploy',
+  'docs',
 ];
 const BUILT = join(PROJECT, 'node_modules/.cache/packages');
 
