@@ -32,7 +32,7 @@ ARG KEYS=""
 ARG TRIAL=""
 WORKDIR /source
 # The pattern lets extra-ca.pem be missing. A checkout on Windows may have CRLF line ends, and no executable bits.
-COPY scripts/build-in-image package.json package-lock.json .npmrc extra-ca*.pem ./
+COPY scripts/container/build-in-image package.json package-lock.json .npmrc extra-ca*.pem ./
 RUN sed -i 's/\r$//' build-in-image && bash build-in-image tools
 COPY . .
 RUN bash build-in-image release

@@ -1,5 +1,5 @@
 # The development fleet that `docker compose up` starts (docs/use/containers.md). It builds its own image, and keeps its keys
-# in volumes. scripts/container-trial has the programs of "ceremony", "accounts" and "person".
+# in volumes. scripts/container/container-trial has the programs of "ceremony", "accounts" and "person".
 #
 # A node is two containers with different users. core-N has the token and the PIN. node-N is its server, and has the store.
 # They share one volume, with their configuration and the core's socket.

@@ -41,7 +41,7 @@
 # Packages come in without their install scripts (package.json denies them in "allowScripts"); pkcs11js, which has to be
 # compiled, is built by scripts/build-provider.
 set -euo pipefail
-. "$(dirname "${BASH_SOURCE[0]}")/help.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/lib/help.sh"
 
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
 cd "$root"
@@ -262,7 +262,7 @@ install_programs() {
 download_from_debian() (
   suite=$1 state=$work/$1
   cd "$2" && shift 2 && mkdir -p "$state/lists/partial" || exit
-  mirror=$("$root/scripts/debian-mirror")
+  mirror=$("$root/scripts/setup/debian-mirror")
   # In Debian's images, a hook of `update` would remove what the system's apt is installing meanwhile.
   echo '#clear APT::Update;' >"$state/apt.conf"
   apt=(apt-get -q -c "$state/apt.conf" -o "Dir::Etc::SourceList=$state/sources.list" -o Dir::Etc::SourceParts=/dev/null
@@ -366,12 +366,12 @@ try_conda_forge() {
 
 build_kryoptic() {
   local built_by=node_modules/.kryoptic/built-by
-  cmp -s scripts/build-kryoptic $built_by && return
+  cmp -s scripts/setup/build-kryoptic $built_by && return
   rm -rf node_modules/.kryoptic
   command -v micromamba >/dev/null || { without kryoptic 'micromamba is missing'; return; }
   say 'building kryoptic, which takes some minutes ...'
-  if scripts/build-kryoptic </dev/null >"$log" 2>&1; then
-    cp scripts/build-kryoptic $built_by
+  if scripts/setup/build-kryoptic </dev/null >"$log" 2>&1; then
+    cp scripts/setup/build-kryoptic $built_by
   else
     tail -n 20 "$log" >&2
     without kryoptic 'its crates or its compiler cannot be had, or it does not build'
@@ -394,7 +394,7 @@ make_debian() {
   local archive=.cache/debian.tar mirror
   [ -f $archive ] && return
   [ "$(id -u)" = 0 ] || { without 'a Debian for hosts and containers' 'that needs root'; return; }
-  mirror=$("$root/scripts/debian-mirror")
+  mirror=$("$root/scripts/setup/debian-mirror")
   mkdir -p .cache
   apt-config dump | grep -iE '^Acquire::(.*::Proxy|Check-)' >"$work/apt.conf" || true
   quietly 'making a Debian for hosts and containers' 'check the network, then run this again' \
@@ -427,13 +427,13 @@ from_debian_12() {
   # Here, because it needs Debian's libclang.
   [ $kryoptic = no ] || build_kryoptic
   # These need Debian's Python and Maven.
-  . scripts/install-servers.sh
+  . scripts/setup/install-servers.sh
   [ $matrix = no ] || install_synapse
   [ $keycloak = no ] || install_keycloak
 }
 
 from_debian_13() {
-  . scripts/install-swift.sh
+  . scripts/setup/install-swift.sh
   [ $swift = no ] || install_swift
 }
 
@@ -457,7 +457,7 @@ from_registries() {
 }
 
 install_debian_packages "${packages[@]}"
-. scripts/system-tools.sh
+. scripts/setup/system-tools.sh
 install_npm_packages
 [ -f $addon ] || say 'building pkcs11js and our addons ...'
 scripts/build-provider >"$log" 2>&1 || { cat "$log" >&2; die 'building the addons' 'see the compiler messages above'; }

@@ -3,6 +3,6 @@
  * each commit.
  */
 import fc from 'fast-check';
-import { commitSeed } from '../scripts/commit-seed.ts';
+import { commitSeed } from '../scripts/lib/commit-seed.ts';
 
 fc.configureGlobal({ seed: process.env['HOLDFAST_LONG'] === '1' ? commitSeed() : 1 });

@@ -11,7 +11,7 @@
 import { cpus } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { helpIfAsked } from '../help.ts';
+import { helpIfAsked } from '../lib/help.ts';
 import { argon2id } from './argon2id.ts';
 import { backup } from './backup.ts';
 import { built } from './built.ts';

@@ -8,7 +8,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { helpIfAsked } from '../help.ts';
+import { helpIfAsked } from '../lib/help.ts';
 import { temporaryFolder } from './cleanup.ts';
 import { logProgress } from './report.ts';
 

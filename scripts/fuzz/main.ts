@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { asBytes } from '../../test/fuzz/parser.ts';
-import { helpIfAsked } from '../help.ts';
+import { helpIfAsked } from '../lib/help.ts';
 import { bundleTargets } from './bundle.ts';
 import { dictionaryOf, keepSome } from './corpus.ts';
 import { targets } from './targets.ts';

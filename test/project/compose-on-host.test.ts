@@ -79,7 +79,9 @@ beforeAll(async () => {
   layout = requireLayout(folder);
   const { command, working_dir: cwd } = services['users'] as Service;
   if (isRoot)
-    execFileSync(process.execPath, [join(project, 'scripts/container-users.mjs'), ...command], { cwd });
+    execFileSync(process.execPath, [join(project, 'scripts/container/container-users.mjs'), ...command], {
+      cwd,
+    });
 });
 afterAll(() => rmSync(here, { recursive: true }));
 
@@ -176,8 +178,8 @@ describe.each(nodes)('%s', (name) => {
       /^HEALTHCHECK .* CMD (\[.*\])$/m.exec(text('Dockerfile'))?.[1] ?? '',
     ) as string[];
     expect(check).toEqual({ test: ['CMD', ...inImage.slice(0, -1), shared] });
-    // The Dockerfile puts scripts/container-* there.
-    expect(inImage[1]?.replace('/opt/holdfast', 'scripts')).toSatisfy((file: string) =>
+    // The Dockerfile puts scripts/container/container-* there.
+    expect(inImage[1]?.replace('/opt/holdfast', 'scripts/container')).toSatisfy((file: string) =>
       existsSync(join(project, file)),
     );
   });

@@ -15,7 +15,7 @@ interface Host {
 function runOn({ programs, scripts = {} }: Host, script: string, ...args: string[]) {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-setup-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  for (const file of [script, 'scripts/help.sh']) cpSync(join(ROOT, file), join(folder, file));
+  for (const file of [script, 'scripts/lib/help.sh']) cpSync(join(ROOT, file), join(folder, file));
   for (const name of programs) symlinkSync(`/usr/bin/${name}`, join(folder, name));
   for (const [name, text] of Object.entries(scripts))
     writeFileSync(join(folder, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });

@@ -31,7 +31,7 @@ async function makeNode(folder: string): Promise<{ node: Member; ca: string }> {
   writeFileSync(node.config, JSON.stringify(offline(JSON.parse(readFileSync(node.config, 'utf8')), keys)));
   execFileSync('chown', ['-R', `${CORE}:${CORE}`, node.folder]);
   execFileSync(process.execPath, [
-    join(import.meta.dirname, '../../scripts/container-users.mjs'),
+    join(import.meta.dirname, '../../scripts/container/container-users.mjs'),
     node.folder,
   ]);
   for (const path of [folder, node.folder]) chmodSync(path, 0o755);

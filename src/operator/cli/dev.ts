@@ -120,7 +120,7 @@ export function devCommands(): Command {
   group
     .command('host <file>', { hidden: true })
     .action(async (file: string) => (await import('../dev/simulation/host.ts')).runHost(file));
-  // For scripts/container-trial, where other containers run the fleet.
+  // For scripts/container/container-trial, where other containers run the fleet.
   group
     .command('create', { hidden: true })
     .addOption(folderOption())
