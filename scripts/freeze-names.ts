@@ -7,14 +7,15 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatNames, listFile, namesIn } from '../test/compat/names/list.ts';
+import { changesFile, freeze } from '../test/compat/names/frozen.ts';
+import { namesIn } from '../test/compat/names/list.ts';
 import { commitOf } from '../test/compat/releases.ts';
 
 const [version = ''] = process.argv.slice(2);
 const commit = commitOf(version);
-const file = listFile(version);
+const file = changesFile(version);
 if (existsSync(file)) {
   console.error(`${file} is frozen. If a test misses one of its names, bring the name back as an alias.`);
   process.exit(1);
@@ -32,5 +33,5 @@ const names = namesIn(root, (path, { id }) => {
   described.add(id);
   return isNew;
 });
-writeFileSync(file, formatNames(names), { flag: 'wx' });
+freeze(version, names);
 console.log(file);

@@ -11,7 +11,8 @@ import { readableOperatorConfig as operator } from '../../src/operator/config.ts
 import { withOldKeys } from '../../src/platform/files/old-keys.ts';
 import * as v from '../../src/protocol/base/schema.ts';
 import { configSchema as witness } from '../../src/transparency/witness/config.ts';
-import { frozenNames, type Names, namesIn, type Section } from './names/list.ts';
+import { digestOf, frozenList, frozenNames, pinnedDigest } from './names/frozen.ts';
+import { type Names, namesIn, type Section } from './names/list.ts';
 import { isSince, RELEASES } from './releases.ts';
 
 /** The lines of a list that today's code cannot meet. No later release may need an entry here. */
@@ -70,6 +71,10 @@ describe.each(RELEASES)('release $version', ({ version }) => {
   const excepted = EXCEPTIONS[version] ?? [];
   const then = (section: Section) =>
     frozenNames(version, section).filter((line) => !excepted.some((one) => one.test(`${section} ${line}`)));
+
+  test('the list is the one that was frozen', () => {
+    expect(digestOf(frozenList(version))).toBe(pinnedDigest(version));
+  });
 
   test.each(['exit', 'metric', 'route'] as const)('every %s is still there', (section) => {
     expect(then(section).length).toBeGreaterThan(10);

@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { frozenNames } from './names/list.ts';
+import { frozenNames } from './names/frozen.ts';
 import { breakingChanges } from './names/native-changes.ts';
 import { declarationsIn, nativeNames } from './names/native-declarations.ts';
 import { releasesSince } from './releases.ts';

@@ -1,6 +1,5 @@
-/** The names that programs can use in a checkout, and the frozen list of each release. */
+/** The names that programs can use in a checkout. */
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jsonShapes, routeNames, sdkNames, withProject } from './compiled.ts';
 import { type Language, nativeNames } from './native-declarations.ts';
@@ -36,17 +35,4 @@ export function namesIn(root: string, expand: Expand): Names {
     kotlin: nativeNames(root, 'kotlin'),
     swift: nativeNames(root, 'swift'),
   }));
-}
-
-export const listFile = (version: string): string => join(import.meta.dirname, `${version}.txt`);
-
-/** One name on each line, after the name of its section. */
-export function formatNames(names: Names): string {
-  const lines = Object.entries(names).flatMap(([section, all]) => all.map((name) => `${section} ${name}\n`));
-  return [...new Set(lines)].sort().join('');
-}
-
-export function frozenNames(version: string, section: Section): string[] {
-  const lines = readFileSync(listFile(version), 'utf8').split('\n');
-  return lines.filter((line) => line.startsWith(`${section} `)).map((line) => line.slice(section.length + 1));
 }
