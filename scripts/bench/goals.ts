@@ -14,8 +14,6 @@ const RAW = { nodes: 3, clients: 'raw', deviceMs: 0 };
 const RECOVERIES = { bench: 'fleet-recoveries', where: RAW };
 const SLOW_HSM_OVERLOAD = { bench: 'overload', where: { deviceMs: 20 } };
 const NATIVE = [
-  ['recover: CPU / script of 0.5', 'vault', 'recoverRatio', 0.4],
-  ['rotate: CPU / script of 0.5', 'vault', 'rotateRatio', 0.4],
   ['Argon2id: time / reference library', 'vault', 'argon2idRatio', 2],
   ['first backup: time / Node', 'history', 'backupRatio', 3],
   ['restore: time / Node', 'history', 'restoreRatio', 3],
@@ -80,13 +78,6 @@ const GOALS: readonly Goal[] = [
     figure: 'ratio',
     goal: '>= 0.9',
   },
-  ...['pinned', 'over-the-air'].map((mode) => ({
-    measure: `nights, keys ${mode}: now / client of 0.6`,
-    bench: 'fleet-nights',
-    figure: 'ratio',
-    where: { mode },
-    goal: '>= 2',
-  })),
   {
     measure: 'speed of healing: now / last release',
     bench: 'last-release-heal',
@@ -163,12 +154,6 @@ const GOALS: readonly Goal[] = [
     goal: '<= 10',
   },
   { measure: 'history: MiB above the idle process', bench: 'history', figure: 'memoryMiB', goal: '<= 100' },
-  {
-    measure: 'history of ten times the bytes: the same',
-    bench: 'history-tenfold',
-    figure: 'memoryMiB',
-    goal: '<= 100',
-  },
   ...['kotlin', 'swift'].flatMap((language) =>
     NATIVE.map(([measure, part, figure, most]) => ({
       measure: `${language}, ${measure}`,

@@ -24,8 +24,8 @@ import { fleetNights } from './fleet-nights.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healUnderLoad } from './heal.ts';
-import { history, historyTenfold } from './history/main.ts';
-import { historyNight, historyNightTenfold, historyNightTraffic } from './history/nights.ts';
+import { history } from './history/main.ts';
+import { historyNight, historyNightTenfold } from './history/nights.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { kotlinBench } from './native/kotlin.ts';
@@ -116,8 +116,6 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   history: () => history(quick),
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
-  'history-night-traffic': () => historyNightTraffic(quick),
-  'history-tenfold': () => historyTenfold(quick),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
@@ -134,8 +132,6 @@ const ON_REQUEST = [
   'history',
   'history-night',
   'history-night-tenfold',
-  'history-night-traffic',
-  'history-tenfold',
   'swift',
   'kotlin',
 ];

@@ -1,11 +1,11 @@
-/** Runs the phones of many accounts with the SDK of one checkout. Their histories are in memory, so only the fleet is asked. */
+/** Runs the phones of many accounts. Their histories are in memory, so only the fleet is asked. */
 import { hash, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 import { Agent, fetch as undiciFetch } from 'undici';
 import { memoryTexts } from '../../src/client/device-state/versioned-json.ts';
-import type * as Histories from '../../src/client/history/node/main.ts';
-import type * as Sdk from '../../src/client/index.ts';
+import * as histories from '../../src/client/history/node/main.ts';
+import * as sdk from '../../src/client/index.ts';
 import { nativeArgon2id } from '../../src/client/node/index.ts';
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
 import { serve } from './child.ts';
@@ -13,7 +13,6 @@ import type { Profile } from './development-fleet.ts';
 import { type LoadResult, load } from './load.ts';
 
 export interface PhoneSetup {
-  readonly checkout: string;
   readonly profile: Profile;
   readonly users: readonly string[];
 }
@@ -27,9 +26,7 @@ const verify = fastVerify();
 const phones: (() => Promise<void>)[] = [];
 const counts = { requests: 0, connections: 0 };
 
-async function addPhone({ checkout, profile }: PhoneSetup, user: string): Promise<void> {
-  const sdk: typeof Sdk = await import(`${checkout}/src/client/index.ts`);
-  const histories: typeof Histories = await import(`${checkout}/src/client/history/node/main.ts`);
+async function addPhone({ profile }: PhoneSetup, user: string): Promise<void> {
   const { tenant, rootFile, urls, entryFile, caFile, accounts } = profile;
   const keys = rootFile
     ? { root: readFileSync(rootFile, 'utf8'), urls }
@@ -38,12 +35,12 @@ async function addPhone({ checkout, profile }: PhoneSetup, user: string): Promis
   const [key, state, storage] = [sdk.generateKey(), memoryTexts(), histories.memoryStorage()];
 
   /** Each visit has a new login and new connections. */
-  async function visit(work: (vault: Sdk.Vault) => Promise<void>): Promise<void> {
+  async function visit(work: (vault: sdk.Vault) => Promise<void>): Promise<void> {
     const dispatcher = new Agent({ connect: { secureContext, maxCachedSessions: 0 } });
     dispatcher.on('connect', () => {
       counts.connections += 1;
     });
-    const options: Sdk.ConnectOptions = {
+    const options: sdk.ConnectOptions = {
       profile: { tenant, allowSimulated: true, ...keys },
       storage: state,
       keptKeys: true,

@@ -200,20 +200,6 @@ async function inChromium(site: Site): Promise<void> {
   await close();
 }
 
-/** It needs 35 GB of disk. */
-export async function historyTenfold(quick: boolean): Promise<void> {
-  const { messages, files, meanFileBytes } = sizeOf(quick);
-  const site = new Site({ messages: 10 * messages, files, meanFileBytes: 10 * meanFileBytes });
-  const first = await site.holdfast('backup');
-  logProgress(JSON.stringify({ first }));
-  addDay(site.path('data'));
-  const day = await site.holdfast('backup');
-  const prune = await site.holdfast('prune');
-  const restore = await site.restore();
-  report('history-tenfold', { first, day, prune, restore, memoryMiB: peak([first, day, prune, restore]) });
-  await site.remove();
-}
-
 export async function history(quick: boolean): Promise<void> {
   if (!existsSync(RESTIC)) throw new Error('restic is missing: run scripts/setup.sh --restic --chromium');
   const site = new Site(sizeOf(quick));

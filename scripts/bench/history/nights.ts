@@ -35,17 +35,6 @@ function newName(): string {
   return `${id.slice(0, 2)}/${id}.jpg`;
 }
 
-/** Takes as much room in a manifest as a file does. */
-function itemInMemory(): Item {
-  const fingerprint = randomBytes(8).toString('base64url');
-  return {
-    name: newName(),
-    version: '1',
-    fingerprint: () => fingerprint,
-    data: () => randomBytes(ITEM_BYTES),
-  };
-}
-
 function addFile(data: string): Item {
   const name = newName();
   mkdirSync(dirname(join(data, name)), { recursive: true });
@@ -53,8 +42,7 @@ function addFile(data: string): Item {
   return fileItem(name, join(data, name), { version: '1' });
 }
 
-/** @param hasFiles without them, there is no comparison with restic */
-async function measure(bench: string, count: number, measuredNights: number, hasFiles = true): Promise<void> {
+async function measure(bench: string, count: number, measuredNights: number): Promise<void> {
   if (!existsSync(RESTIC) || !storeInstalled) throw new Error('run scripts/setup.sh --restic --store');
   const { folder, remove } = temporaryFolder();
   const store = await startStore();
@@ -83,8 +71,7 @@ async function measure(bench: string, count: number, measuredNights: number, has
   // From then on, each night's prune removes a day.
   const firstMeasured = RETENTION.keepDays + 1;
   for (let night = 0; night < firstMeasured + measuredNights; night += 1) {
-    while (items.length < count + night * NEW_ITEMS)
-      items.push(hasFiles ? addFile(join(folder, 'data')) : itemInMemory());
+    while (items.length < count + night * NEW_ITEMS) items.push(addFile(join(folder, 'data')));
     items.sort((first, second) => (first.name < second.name ? -1 : 1));
     const { storage, traffic } = meteredStorage(handler, 'dana');
     const history = openHistory({ ...device, storage, format: 2, clock: () => night * DAY_MS });
@@ -93,7 +80,7 @@ async function measure(bench: string, count: number, measuredNights: number, has
       history.backup(items, { marks }).then(() => history.prune(RETENTION)),
     );
     logProgress(`night ${night} with ${count} items: ${JSON.stringify(traffic)}`);
-    const hasRestic = hasFiles && night >= firstMeasured - RETENTION.keep;
+    const hasRestic = night >= firstMeasured - RETENTION.keep;
     const beside = hasRestic ? await nightOfRestic() : { resticSeconds: 0, resticBytes: 0 };
     if (night >= firstMeasured) nights.push({ ...traffic, seconds, ...beside });
   }
@@ -118,11 +105,9 @@ async function measure(bench: string, count: number, measuredNights: number, has
     listingsMB: megabytes(mean('listingBytes')),
     listedBytesEach: Math.round(listedBytesEach),
     computedListingsMBFor50GB: megabytes((mean('packListings') * listedBytesEach * 50e9) / PACK_BYTES),
-    ...(hasFiles && {
-      resticUpMB: megabytes(mean('resticBytes') - NEW_ITEMS * ITEM_BYTES),
-      seconds: round(mean('seconds')),
-      ofRestic: round(mean('seconds') / mean('resticSeconds')),
-    }),
+    resticUpMB: megabytes(mean('resticBytes') - NEW_ITEMS * ITEM_BYTES),
+    seconds: round(mean('seconds')),
+    ofRestic: round(mean('seconds') / mean('resticSeconds')),
   });
   await stop();
   await remove();
@@ -132,7 +117,3 @@ export const historyNight = (quick: boolean) => measure('history-night', quick ?
 
 export const historyNightTenfold = (quick: boolean) =>
   measure('history-night-tenfold', quick ? 5000 : 500_000, quick ? 1 : 3);
-
-/** Half a million files take very long on a slow disk, and the traffic is the same without them. */
-export const historyNightTraffic = (quick: boolean) =>
-  measure('history-night-tenfold', quick ? 5000 : 500_000, quick ? 1 : 3, false);

@@ -1,34 +1,34 @@
 /**
- * Measures a package for phones beside the script of release 0.5, Node, and the reference library of Argon2.
+ * Measures a package for phones beside Node and the reference library of Argon2.
  * Each app is started as in test/native/backend.ts, and prints a list of times with one entry for each round.
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, writeFileSync } from 'node:fs';
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { DEFAULT_KDF } from '../../../src/client/index.ts';
-import { scriptOf } from '../../../test/compat/embedded/host.ts';
 import { Backend, type Command, runApp } from '../../../test/native/backend.ts';
 import { closing } from '../cleanup.ts';
 import { generate } from '../history/messenger-data.ts';
 import { type Figures, logProgress, percentile, report, round } from '../report.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
-const RELEASE_0_5 = 'c297bf8a';
 const NODE_APP: Command = [process.execPath, join(import.meta.dirname, 'node-app.ts')];
 
-/** A JVM's compilers stay busy for many rounds. Both scripts get as many, so that they are equally warm. */
+/** A JVM's compilers stay busy for many rounds. */
 const VAULT_ROUNDS = { kotlin: 24, swift: 6 };
 
 /** The median of the later half, when a JVM is warm. */
 const warm = (times: readonly number[]): number => percentile(times.slice(times.length >> 1), 0.49);
 
-function compared(name: string, own: readonly number[], other: readonly number[]): Figures {
-  return {
-    [`${name}FirstMs`]: round(own[0] ?? 0),
-    [`${name}Ms`]: warm(own),
-    [`${name}Ratio`]: round(warm(own) / warm(other)),
-  };
-}
+const timesOf = (name: string, times: readonly number[]): Figures => ({
+  [`${name}FirstMs`]: round(times[0] ?? 0),
+  [`${name}Ms`]: warm(times),
+});
+
+const compared = (name: string, own: readonly number[], other: readonly number[]): Figures => ({
+  ...timesOf(name, own),
+  [`${name}Ratio`]: round(warm(own) / warm(other)),
+});
 
 function referenceArgon2Ms(): number {
   const { memoryKiB, passes, parallelism } = DEFAULT_KDF;
@@ -39,22 +39,13 @@ function referenceArgon2Ms(): number {
 }
 
 async function measureVault(backend: Backend, app: Command, rounds: number): Promise<Figures> {
-  const checkout = execFileSync(join(ROOT, 'scripts/checkout-release'), [RELEASE_0_5], { encoding: 'utf8' });
-  const script = join(backend.fleet.folder, 'embedded.js');
-  writeFileSync(script, await scriptOf(checkout.trim()));
   const run = (step: string, user: string, more: object) =>
     runApp(app, step, { ...backend.newDevice(user), ...more });
-  const today = await run('vault', 'today', { rounds });
-  const earlier = await run('vault', 'earlier', { rounds, script });
+  const { recoverMs, rotateMs } = await run('vault', 'owner', { rounds });
   const { ms } = await run('argon2id', 'hasher', { rounds, ...DEFAULT_KDF });
   return {
-    ...compared('recover', today.recoverMs, earlier.recoverMs),
-    ...compared('rotate', today.rotateMs, earlier.rotateMs),
-    // Shows how much of the above is left to a JVM's compilers and its collector.
-    ...(today.recoverThreadsMs && {
-      ...compared('recoverThreads', today.recoverThreadsMs, earlier.recoverThreadsMs),
-      ...compared('rotateThreads', today.rotateThreadsMs, earlier.rotateThreadsMs),
-    }),
+    ...timesOf('recover', recoverMs),
+    ...timesOf('rotate', rotateMs),
     ...compared('argon2id', ms, Array.from({ length: rounds }, referenceArgon2Ms)),
   };
 }

@@ -23,13 +23,12 @@ private struct Stopwatch {
 struct Bench {
   private struct Options: Decodable {
     let rounds: Int
-    let script: String?
     let memoryKiB: Int?
     let passes: Int?
     let parallelism: Int?
   }
 
-  /// Calls a method of a vault. The arguments have names for today's script, and an order for that of 0.5.
+  /// Calls a method of a vault. Each argument has its name.
   private typealias Caller = (String, [(String, JSON)]) async throws -> JSON
 
   private let device: Device
@@ -98,11 +97,6 @@ struct Bench {
   }
 
   private func connect() async throws -> Caller {
-    if let script = options.script {
-      let host = EarlierHost(script: script, device: device)
-      _ = try await host.call("connect", [["profile": device.profile, "patienceMs": Device.patienceMs]])
-      return { method, arguments in try await host.call(method, arguments.map { $0.1 }) }
-    }
     let bridge = Bridge(argon2id: ChildHasher.hash)
     var connect = Call(method: "holdfast.connect")
     connect.arguments = ["profile": device.profile, "folder": device.folder, "patienceMs": Device.patienceMs]

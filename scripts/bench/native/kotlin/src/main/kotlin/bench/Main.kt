@@ -8,8 +8,6 @@ import holdfast.BackupKey
 import holdfast.Recovered
 import holdfast.Vault
 import holdfast.internal.Argon2id
-import holdfast.internal.asString
-import holdfast.internal.get
 import holdfast.use
 import kotlinx.coroutines.delay
 import kotlinx.serialization.json.JsonObject
@@ -20,7 +18,7 @@ import kotlin.system.measureTimeMillis
 /** The app of scripts/bench/native/main.ts. It has the scenario's steps too, so that R8 keeps what an app needs. */
 fun main(args: Array<String>) {
     val steps = mapOf<String, suspend Phone.() -> Report>(
-        "vault" to { if ("script" in settings) earlierVault() else vault() },
+        "vault" to Phone::vault,
         "argon2id" to Phone::argon2id,
         "history" to Phone::history,
         "memory" to Phone::memory,
@@ -35,32 +33,17 @@ private suspend fun Phone.storeNewKey(): Pair<Vault, BackupKey> {
     return connect().apply { store(passcode, key) } to key
 }
 
-private suspend fun <K> Phone.measureVault(recover: suspend (String) -> K, rotate: suspend (K, String) -> Any): Report {
-    val passcodes = listOf(passcode) + rounds.map { BackupKey.generate().toHex().take(12) }
-    val (recoveries, rotations) = passcodes.zipWithNext { current, next ->
-        val began = CpuTime.now()
-        val key = recover(current)
-        val recovered = CpuTime.now()
-        rotate(key, next)
-        Pair(recovered - began, CpuTime.now() - recovered)
-    }.unzip()
-    return mapOf(
-        "recoverMs" to recoveries.map { it.processMs },
-        "rotateMs" to rotations.map { it.processMs },
-        "recoverThreadsMs" to recoveries.map { it.threadsMs },
-        "rotateThreadsMs" to rotations.map { it.threadsMs },
-    )
-}
-
 private suspend fun Phone.vault(): Report {
     val (vault) = storeNewKey()
-    return measureVault({ (vault.recover(it) as Recovered.Opened).key }, { key, next -> vault.rotate(key, next) })
-}
-
-private suspend fun Phone.earlierVault(): Report {
-    val host = EarlierHost(this).apply { connect() }
-    host.call("store", passcode, BackupKey.generate())
-    return measureVault({ host.call("recover", it)["key"].asString() }, { key, next -> host.call("rotate", key, next) })
+    val passcodes = listOf(passcode) + rounds.map { BackupKey.generate().toHex().take(12) }
+    val (recoverMs, rotateMs) = passcodes.zipWithNext { current, next ->
+        val beganMs = CpuTime.nowMs()
+        val key = (vault.recover(current) as Recovered.Opened).key
+        val recoveredMs = CpuTime.nowMs()
+        vault.rotate(key, next)
+        Pair(recoveredMs - beganMs, CpuTime.nowMs() - recoveredMs)
+    }.unzip()
+    return mapOf("recoverMs" to recoverMs, "rotateMs" to rotateMs)
 }
 
 private suspend fun Phone.argon2id(): Report {
