@@ -3,11 +3,12 @@
  * docs/integrate/matrix.md explains it.
  */
 import type { LoginRequest, Vault } from '@holdfast/client';
-import type { MatrixClient } from 'matrix-js-sdk';
+import { type MatrixClient, MatrixError, Method } from 'matrix-js-sdk';
 import {
   type CryptoApi,
   type CryptoCallbacks,
   decodeRecoveryKey,
+  type KeyBackupInfo,
 } from 'matrix-js-sdk/lib/crypto-api/index.js';
 import type { SecretStorageKeyDescription } from 'matrix-js-sdk/lib/secret-storage.js';
 
@@ -15,6 +16,7 @@ type RecoveryKey = Uint8Array<ArrayBuffer>;
 type Descriptions = Record<string, SecretStorageKeyDescription>;
 
 const PREFIX = 'matrix.';
+const DEFAULT_KEY = 'm.secret_storage.default_key';
 const KEY_BACKUP = 'm.megolm_backup.v1';
 
 /** The `login` of `connect`. It asks the module in holdfast_login.py. */
@@ -54,13 +56,25 @@ export class Recovery {
     return found ? [found.id, found.recoveryKey] : null;
   };
 
-  /** For an account without a recovery key. If it throws, call it again. */
-  async setUp(): Promise<void> {
+  /**
+   * For an account without a recovery key. If it throws, call it again.
+   * @returns false if the account has a recovery key that the vault lacks, or a backup whose key this device lacks
+   */
+  async setUp(): Promise<boolean> {
+    if (await this.#hasForeignKey()) return false;
+    const isBackupKeyStored = (await this.#fetchAccountData(KEY_BACKUP))?.encrypted !== undefined;
+    if (!isBackupKeyStored) await this.#deleteEmptyBackups();
+    await this.#crypto.checkKeyBackupAndEnable();
+    const backup = await this.#fetchBackup();
+    const lacksBackupKey =
+      backup && !isBackupKeyStored && !(await this.#crypto.isKeyBackupTrusted(backup)).matchesDecryptionKey;
+    if (lacksBackupKey) return false;
+
     await this.#crypto.bootstrapCrossSigning({});
-    await this.#crypto.bootstrapSecretStorage({
-      createSecretStorageKey: () => this.#create(),
-      setupNewKeyBackup: (await this.#crypto.getKeyBackupInfo()) === null,
-    });
+    await this.#crypto.bootstrapSecretStorage({ createSecretStorageKey: () => this.#create() });
+    // This deletes all versions, so the server is asked once more, just before.
+    if ((await this.#fetchBackup()) === undefined) await this.#crypto.resetKeyBackup();
+    return (await this.#findKeyOfBackup()) !== undefined;
   }
 
   /** For a recovery key that another Matrix client has made. @returns false if it is not the account's */
@@ -92,6 +106,40 @@ export class Recovery {
     // Any other key may belong to a reset that is under way on another device.
     if (old !== undefined && old.name !== (await this.#findKeyOfBackup())?.name)
       await this.#vault.setSecret(this.#key, old.name, null);
+  }
+
+  /** matrix-js-sdk answers from its last sync, and would replace a recovery key that it has not heard of. */
+  async #hasForeignKey(): Promise<boolean> {
+    const id = (await this.#fetchAccountData(DEFAULT_KEY))?.key;
+    if (id === undefined) return false;
+    const [syncedId, description] = (await this.#client.secretStorage.getKey()) ?? [];
+    if (syncedId !== id || description === undefined)
+      throw new Error('this client has not synced the recovery key yet: call again');
+    return (await this.#find({ [id]: description })) === undefined;
+  }
+
+  /** A set-up that was cut short leaves one, whose key may be lost. The server shows an older version only after that. */
+  async #deleteEmptyBackups(): Promise<void> {
+    for (let backup = await this.#fetchBackup(); backup?.count === 0; backup = await this.#fetchBackup())
+      await this.#crypto.deleteKeyBackupVersion(backup.version);
+  }
+
+  #fetchBackup(): Promise<KeyBackupInfo | undefined> {
+    return this.#fetch('/room_keys/version');
+  }
+
+  #fetchAccountData(type: string): Promise<{ key?: string; encrypted?: object } | undefined> {
+    return this.#fetch(`/user/${encodeURIComponent(this.#client.getSafeUserId())}/account_data/${type}`);
+  }
+
+  /** Asks the server, past the client's caches. Only its own "not found" counts as none. */
+  async #fetch<T>(path: string): Promise<T | undefined> {
+    try {
+      return await this.#client.http.authedRequest<T>(Method.Get, path);
+    } catch (error) {
+      if (error instanceof MatrixError && error.errcode === 'M_NOT_FOUND') return undefined;
+      throw error;
+    }
   }
 
   async #loadSecrets(): Promise<void> {

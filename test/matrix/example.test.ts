@@ -72,7 +72,7 @@ async function withOldMessage(user: string) {
   await register(user);
   const first = await newDevice(user);
   const { client, recovery } = first;
-  await recovery.setUp();
+  expect(await recovery.setUp()).toBe(true);
   const encryption = { type: 'm.room.encryption', content: { algorithm: 'm.megolm.v1.aes-sha2' } };
   const { room_id: room } = await client.createRoom({ initial_state: [encryption] });
   await vi.waitUntil(() => client.getCrypto().isEncryptionEnabledInRoom(room), PATIENT);
@@ -134,6 +134,42 @@ it('a reset that is cut short loses nothing, and a reset by another client needs
   expect(await recovery.adopt(made.encodedPrivateKey)).toBe(true);
   const last = await newDevice('erin');
   expect([await last.recovery.restore(), await readOn(last)]).toEqual([true, MESSAGE]);
+}, 900_000);
+
+it('a set-up replaces no recovery key that its client has not heard of', async () => {
+  await register('gina');
+  const [first, late] = [await newDevice('gina'), await newDevice('gina')];
+  // Its sync is late.
+  vi.spyOn(late.client.store, 'getAccountData').mockReturnValue(undefined);
+  await first.recovery.setUp();
+  const path = '/user/@gina:example.org/account_data/m.secret_storage.default_key';
+  const defaultKey = () => first.client.http.authedRequest('GET', path);
+  const before = await defaultKey();
+  await expect(late.recovery.setUp()).rejects.toThrow('has not synced');
+  expect(await defaultKey()).toEqual(before);
+}, 900_000);
+
+it('a set-up deletes only the versions of the key backup that are empty', async () => {
+  await register('hana');
+  const { client, recovery } = await newDevice('hana');
+  expect(await client.getCrypto().getKeyBackupInfo()).toBeNull();
+  // These requests play another client, of which this one's cache knows nothing.
+  const ask = (method: string, path: string, query?: object, body?: object) =>
+    client.http.authedRequest(method, `/room_keys/${path}`, query, body);
+  const auth_data = { public_key: 'A'.repeat(43) };
+  const addVersion = () =>
+    ask('POST', 'version', undefined, { algorithm: 'm.megolm_backup.v1.curve25519-aes-sha2', auth_data });
+  const { version } = await addVersion();
+  const roomKey = { first_message_index: 0, forwarded_count: 0, is_verified: false, session_data: {} };
+  await ask('PUT', 'keys/!room:example.org/session', { version }, roomKey);
+  await addVersion();
+  const isSetUp = await recovery.setUp();
+  expect([await ask('GET', 'version'), isSetUp]).toMatchObject([{ version, count: 1 }, false]);
+
+  await ask('DELETE', 'keys', { version });
+  expect(await recovery.setUp()).toBe(true);
+  const made = await ask('GET', 'version');
+  expect([await recovery.setUp(), await ask('GET', 'version')]).toEqual([true, made]);
 }, 900_000);
 
 it('Synapse signs only for the user of the session, and for no guest', async () => {
