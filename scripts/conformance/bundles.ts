@@ -1,9 +1,10 @@
 /** Fleet bundles: one that verifies, and one for each check that refuses it. */
 import { fastVerify } from '../../src/platform/openssl/verify.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import type { Verdict, VerifyBundleOptions } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { cosignatureKey } from '../../test/protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NOW_MS, rootKey, World } from '../../test/protocol/trust/world.ts';
+import { goodFleet, NOW_MS, rootKey, World } from '../../test/protocol/trust/world.ts';
 import { type Case, run, type Vectors } from './cases.ts';
 
 type Options = Partial<Omit<VerifyBundleOptions, 'verify'>>;

@@ -12,7 +12,7 @@ import {
   typeName,
   withList,
 } from './kotlin-syntax.ts';
-import { type Generated, type NamedType, namedTypes, pascalCase } from './model.ts';
+import { type Generated, type NamedType, namedTypes, pascalCase, typesOf } from './model.ts';
 
 type Owner = keyof typeof API;
 
@@ -73,8 +73,6 @@ function decoderOf(type: NamedType): string {
     [...cases, 'else -> error("unknown kind")'].join('\n'),
   );
 }
-
-const typesOf = (fields: Fields): Type[] => Object.values(fields).map(({ type }) => type);
 
 /** A type, and all that its values hold. */
 function partsOf(type: Type): Type[] {

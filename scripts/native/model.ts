@@ -7,7 +7,7 @@ export type NamedType = Extract<Type, { name: string }>;
 /** The texts of generated files, by their paths in the repository. */
 export type Generated = Readonly<Record<string, string>>;
 
-const typesOf = (fields: Fields): Type[] => Object.values(fields).map(({ type }) => type);
+export const typesOf = (fields: Fields): Type[] => Object.values(fields).map(({ type }) => type);
 
 function innerTypes(type: Type): Type[] {
   if ('of' in type) return [type.of];

@@ -2,7 +2,7 @@
 import type { Cases, Fields, Method, Type } from '../../src/client/embedded/api/describe.ts';
 import { API } from '../../src/client/embedded/api/index.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
-import { type Generated, type NamedType, namedTypes, pascalCase } from './model.ts';
+import { type Generated, type NamedType, namedTypes, pascalCase, typesOf } from './model.ts';
 import {
   block,
   caseName,
@@ -26,8 +26,6 @@ const HTTP: Fields = {
     doc: 'For a proxy, pinned certificates or a private authority.',
   },
 };
-
-const typesOf = (fields: Fields): Type[] => Object.values(fields).map(({ type }) => type);
 
 /** Lists a type with all in it, each with whether it goes to the script. A callback's argument goes the other way. */
 function usesOf(type: Type, isSent: boolean): { type: Type; isSent: boolean }[] {

@@ -3,9 +3,9 @@
  * once.
  */
 import type { Overview, Sample } from '../../src/operator/status-page/overview.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 
 const SPAN_MS = 10 * 60_000;
-const DAY_MS = 24 * 3_600_000;
 const well = {
   operator: 'Example',
   ready: true,

@@ -5,6 +5,7 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { AnchorFile } from '../../src/appliance/seal/anchor-file.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { Chance } from '../simulation/random.ts';
 import { FAULTS, flipped, withFault } from './model/disk-faults.ts';
@@ -21,7 +22,6 @@ import {
 } from './model/fleet.ts';
 import type { ModelHost } from './model/host.ts';
 
-const DAY_MS = 86_400_000;
 const EPOCH = 1n << 32n;
 
 const anchorOf = async ({ agent }: ModelHost) => BigInt((await agent.anchor.start()).anchor);

@@ -7,8 +7,8 @@ import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { writeChunks } from '../../src/backup/files/disk.ts';
 import { once } from '../../src/backup/format/streams.ts';
 import { folderTarget } from '../../src/backup/storage/folder.ts';
+import { MIB } from '../sizes.ts';
 
-const MIB = 1 << 20;
 const EIO = Object.assign(new Error('i/o error'), { code: 'EIO' });
 const root = mkdtempSync(join(tmpdir(), 'holdfast-disk-errors-'));
 afterEach(() => vi.restoreAllMocks());

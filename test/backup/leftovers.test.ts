@@ -22,10 +22,10 @@ import { archive } from '../../src/backup/create/archive.ts';
 import { isAbandoned, tempName } from '../../src/backup/files/temporary.ts';
 import { recipientOf } from '../../src/backup/format/key.ts';
 import { restore } from '../../src/backup/restore/restore.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 
-const DAY_MS = 86_400_000;
 const NOBODY = 65_534;
 const ignore = () => undefined;
 const key = new Secret(systemRandom(32));

@@ -10,8 +10,8 @@ import { recipientOf } from '../../src/backup/format/key.ts';
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { MIB } from '../sizes.ts';
 
-const MIB = 1 << 20;
 let root: string;
 beforeAll(() => {
   root = mkdtempSync(join(tmpdir(), 'holdfast-memory-'));

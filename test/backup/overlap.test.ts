@@ -14,8 +14,8 @@ import { x25519RecipientOf } from '../../src/backup/format/key.ts';
 import { folderTarget } from '../../src/backup/storage/folder.ts';
 import type { Target } from '../../src/backup/storage/target.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { MIB } from '../sizes.ts';
 
-const MIB = 1 << 20;
 const DATA = randomBytes(12 * MIB);
 const root = mkdtempSync(join(tmpdir(), 'holdfast-overlap-'));
 const path = join(root, 'file');

@@ -9,12 +9,12 @@ import { recipientOf } from '../../src/backup/format/key.ts';
 import { restore } from '../../src/backup/restore/restore.ts';
 import { systemRandom } from '../../src/protocol/base/ports.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
+import { MIB } from '../sizes.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'holdfast-round-'));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
 const at = (...path: string[]): string => join(root, ...path);
 
-const MIB = 2 ** 20;
 /**
  * Sizes around the limits of tar's blocks, of age's chunks and of what is sealed in one piece, and any
  * others.

@@ -1,9 +1,8 @@
 import { pack } from 'tar-stream';
 import { describe, expect, it } from 'vitest';
 import { readTar } from '../../src/backup/format/tar/read.ts';
+import { MIB } from '../sizes.ts';
 import { all, inPieces } from './streams.ts';
-
-const MIB = 2 ** 20;
 
 /** Anybody who can write to the storage can make these streams, because the recipient's key is public. */
 async function* endless(beginning: Uint8Array, pulled: { mib: number }): AsyncGenerator<Uint8Array> {

@@ -11,7 +11,8 @@ import { type LearnFleetOptions, learnFleet, type RefusedBundle } from '../../sr
 import { connect, VaultClient } from '../../src/client/index.ts';
 import { fetchWith } from '../../src/client/node/index.ts';
 import type { Fetch } from '../../src/client/transport/fleet-http.ts';
-import { DAY_MS, goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
+import { goodFleet, NOW_MS, World } from '../protocol/trust/world.ts';
 import { type BundleServer, serveBundle } from './nodes.ts';
 
 let world: World;

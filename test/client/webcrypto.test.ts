@@ -6,9 +6,10 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { memoryTrustStore } from '../../src/client/device-state/trust-store.ts';
 import { learnFleet } from '../../src/client/fleet-keys/learn.ts';
 import { algorithmsFor } from '../../src/client/fleet-keys/webcrypto.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { requireTrusted, verifyBundleWith } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
-import { DAY_MS, NOW_MS, World } from '../protocol/trust/world.ts';
+import { NOW_MS, World } from '../protocol/trust/world.ts';
 
 const world = new World();
 world.rotate({});

@@ -8,6 +8,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { parseCheckpoint } from '../../src/protocol/tlog/checkpoint.ts';
 import { wholeTree } from '../../src/protocol/tlog/cosignature-format.ts';
 import { formatNote, type NoteSignature, parseNote } from '../../src/protocol/tlog/note.ts';
@@ -16,7 +17,7 @@ import { makeBundle } from '../../src/protocol/trust/bundle.ts';
 import { isoTime } from '../../src/protocol/trust/entry-rules.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { mlDsaKey } from '../../src/transparency/witness/keys/ml-dsa.ts';
-import { DAY_MS, World } from '../protocol/trust/world.ts';
+import { World } from '../protocol/trust/world.ts';
 
 const DEBIAN = '/usr/bin/python3';
 const NEWER = join(import.meta.dirname, '../../node_modules/.cryptography/bin/python3');

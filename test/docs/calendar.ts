@@ -4,10 +4,10 @@ import { cpSync, linkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { vi } from 'vitest';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { type OwnClock, ownClock } from '../e2e/clock.ts';
 import type { Host } from './host.ts';
 
-export const DAY_MS = 86_400_000;
 /** Times of files stay real. With a libfaketime after 0.9.10 processes share no memory, which those of different users could not. */
 const SETTINGS = { NO_FAKE_STAT: '1', FAKETIME_DISABLE_SHM: '1' };
 

@@ -4,9 +4,9 @@ import { X509Certificate } from 'node:crypto';
 import { afterEach, expect, it, vi } from 'vitest';
 import { issueLeaf } from '../../src/node/core/tls.ts';
 import { leafCredentials } from '../../src/node/server/peers/credentials.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { newFleet, signWith } from './server/http/fleet.ts';
 
-const DAY_MS = 86_400_000;
 afterEach(() => {
   vi.useRealTimers();
 });

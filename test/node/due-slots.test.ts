@@ -1,9 +1,9 @@
 /** When a slot needs the attention of a node's tasks (src/node/core/member/due-slots.ts). */
 import { expect, it } from 'vitest';
 import { nextDueAction } from '../../src/node/core/member/due-slots.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { anyId, anyRecord } from './server/store/records.ts';
 
-const DAY_MS = 86_400_000;
 const now = { wallMs: 1_800_000_000_000, run: 'since the last start', steadyMs: 0 };
 const rules = { now, lockDelayMs: 0, waitMaxMs: 30 * DAY_MS };
 

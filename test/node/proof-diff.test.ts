@@ -12,10 +12,10 @@ import { dropShares } from '../../src/protocol/registration/registration.ts';
 import { RECOVERY_CODE } from '../../src/protocol/registration/slot.ts';
 import { decodeMessage, encodeMessage } from '../../src/protocol/statements/message.ts';
 import { accepted, Bench } from '../protocol/quorum/bench.ts';
+import { element } from '../protocol/quorum/element.ts';
 import type { Deal } from '../simulation/cryptography.ts';
 import { anySigned } from './server/store/records.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let known: Proof;

@@ -14,13 +14,14 @@ import type { Store } from '../../src/node/core/store/store.ts';
 import { sqliteTables } from '../../src/node/server/store/sqlite.ts';
 import type { Listener } from '../../src/platform/http/listen.ts';
 import { fromBase64url, toHex } from '../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import type { FleetEntry } from '../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../src/protocol/fleet/fleet.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 import { decodeMessage } from '../../src/protocol/statements/message.ts';
 import { nodeStatement, type SignedEntry } from '../../src/protocol/trust/signed-entry.ts';
 import { cosignatureKey } from '../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NOW_MS, World, without } from '../protocol/trust/world.ts';
+import { goodFleet, NOW_MS, World, without } from '../protocol/trust/world.ts';
 import { agent, CODE, listenFor, openPublication } from './publishing.ts';
 import { tagOf } from './server/store/records.ts';
 

@@ -7,12 +7,13 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
 import { parseSignedEntry } from '../../src/protocol/trust/signed-entry.ts';
 import { requireTrusted } from '../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { noteKey } from '../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, World } from '../protocol/trust/world.ts';
+import { goodFleet, World } from '../protocol/trust/world.ts';
 import { Interrupted, planned, TestOperator } from './in-process-context.ts';
 
 let at: TestOperator;

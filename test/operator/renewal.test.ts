@@ -6,6 +6,7 @@ import { withAttestations } from '../../src/operator/publish/attestations.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import { spkiOf } from '../../src/platform/x509.ts';
 import { fromBase64url } from '../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { parseRoot } from '../../src/protocol/trust/root.ts';
@@ -14,7 +15,6 @@ import { verifyBundle } from '../../src/protocol/trust/verify.ts';
 import { auditBundle } from '../../src/transparency/audit/bundle.ts';
 import { Replay } from '../../src/transparency/audit/replay.ts';
 import { publicKey } from '../protocol/fleet/entries.ts';
-import { DAY_MS } from '../protocol/trust/world.ts';
 import { planned, TestOperator } from './in-process-context.ts';
 
 let at: TestOperator;

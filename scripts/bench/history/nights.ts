@@ -8,6 +8,7 @@ import { PACK_BYTES } from '../../../src/client/history/format/pack.ts';
 import { fileItem, folderStorage } from '../../../src/client/history/node/index.ts';
 import { type Item, openHistory } from '../../../src/client/history/node/main.ts';
 import { fileStorage } from '../../../src/client/node/files.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { startStore, storeInstalled } from '../../../test/backup/s3/object-store.ts';
 import { handlerFor, meteredStorage, type Traffic } from '../../../test/client/history/metered.ts';
 import { closing, temporaryFolder } from '../cleanup.ts';
@@ -19,7 +20,6 @@ const ITEM_BYTES = 2000;
 const NEW_ITEMS = 20;
 const RETENTION = { keep: 7, keepDays: 30 };
 const CHECK_BYTES = 10e6;
-const DAY_MS = 86_400_000;
 
 type Night = Traffic & Record<'seconds' | 'resticSeconds' | 'resticBytes', number>;
 

@@ -1,5 +1,5 @@
 /** The agent's side of counters/anchored-counters.ts. Its state is sealed, so an old disk cannot roll it back. */
-import { type Clock, fail, isoSeconds } from '#protocol/base';
+import { type Clock, DAY_MS, fail, isoSeconds } from '#protocol/base';
 import { ALLOWANCES } from '#protocol/trust';
 import type { AnchorPort } from '../counters/anchored-counters.ts';
 
@@ -20,7 +20,6 @@ export interface AnchorState {
 
 export const NO_ANCHOR: AnchorState = { anchor: '0', ranMs: 0, unverifiedStarts: 0, unverified: [] };
 
-const DAY_MS = 86_400_000;
 const LISTED_MAX = 48;
 
 /**

@@ -3,7 +3,7 @@
 import { NEW_FLEET_NEEDED } from '#hsm/config';
 import { PAGES_DEFAULT } from '#hsm/provisioning';
 import { withFolderLock } from '#platform/deployment';
-import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
+import { fail, HOUR_MS, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { developmentFleet } from '../ceremony/plans/development-fleet.ts';
 import {
   type DevelopmentParameters,
@@ -19,7 +19,6 @@ import { readRehearsal } from './rehearsal.ts';
 import { DevelopmentWorkspace } from './workspace.ts';
 
 const NODES_DEFAULT = 5;
-const HOUR_MS = 3_600_000;
 const VALID_MS = 10 * 365 * 24 * HOUR_MS;
 
 /**

@@ -5,7 +5,7 @@
  * (docs/spec/transparency.md, "admission policy").
  */
 
-import { fail, type Id, isoSeconds, NO_ID } from '#protocol/base';
+import { DAY_MS, fail, HOUR_MS, type Id, isoSeconds, NO_ID } from '#protocol/base';
 import {
   type FleetEntry,
   type FleetInput,
@@ -20,8 +20,6 @@ import { isSameRestore } from '#transparency/admission';
 import { HOST_MEMBER } from '../ceremony/steps/fleet-entry.ts';
 import { VALID_DAYS_MAX } from '../config.ts';
 
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 /** Tolerance for clients whose clocks are slow. */
 const BACKDATED_MS = HOUR_MS;
 

@@ -8,7 +8,7 @@
  */
 
 import { changeIdsIn } from '#protocol/attestation';
-import { EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
+import { DAY_MS, EXPIRIES, fail, HoldfastError, type Id, REMEDIES } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import type { NoteSignature } from '#protocol/notes';
 import { parseProof } from '#protocol/tlog';
@@ -245,8 +245,6 @@ async function distribute(
 }
 
 // What expires in a published fleet, and how the operator renews it. Pure.
-
-const DAY_MS = 24 * 3_600_000;
 
 type Renewed = 'entry' | 'root';
 

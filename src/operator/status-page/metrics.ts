@@ -2,10 +2,11 @@
  * Reads the numbers of a node from its metrics (Prometheus text format), and adds up the fleet's numbers over
  * time.
  */
+
+import { HOUR_MS } from '#protocol/base';
 import type { Sample } from './overview.ts';
 
 const SPAN_MS = 10 * 60_000;
-const HOUR_MS = 3_600_000;
 /** One day. Use Prometheus to keep more. */
 const SAMPLES_MAX = 24 * 6;
 

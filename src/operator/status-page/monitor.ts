@@ -7,6 +7,7 @@
 
 import { readiness } from '#protocol/api';
 import type { Clock } from '#protocol/base';
+import { DAY_MS } from '#protocol/base';
 import type { EntryFleet, EntryNode } from '#protocol/fleet';
 import { withOldMembershipName } from '#protocol/registration';
 import { parse } from '#protocol/schema';
@@ -180,8 +181,6 @@ async function tlsExpiry({ name, url }: EntryNode): Promise<readonly Expiry[]> {
 
 // Says when the cosignatures, the entry and the roots of the nodes' bundle expire, so that somebody renews
 // them.
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 interface BundleExpiries {
   readonly endings: readonly Expiry[];

@@ -5,10 +5,9 @@
 
 import type { Tone } from '#platform/web-ui';
 import { stateProblem } from '#protocol/api';
-import { EXPIRIES, REMEDIES, remedyFor, troubleName, warningMs } from '#protocol/base';
+import { DAY_MS, EXPIRIES, REMEDIES, remedyFor, troubleName, warningMs } from '#protocol/base';
 import type { Expiry, NodeOverview, Overview } from '../status-page/overview.ts';
 
-const DAY_MS = 24 * 60 * 60 * 1000;
 /** Older numbers do not describe the present: the page, or the process behind it, lost its connection. */
 const OLD_MS = 60_000;
 

@@ -21,6 +21,7 @@ export {
   toId,
   utf8,
 } from '../base/bytes.ts';
+export { DAY_MS, HOUR_MS } from '../base/durations.ts';
 export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
 export { loadScript, readAtMost, whyFetchFailed } from '../base/fetch.ts';
 export { LruCache } from '../base/lru-cache.ts';

@@ -3,6 +3,7 @@
  * whose message says what does not hold.
  */
 import { equalBytes, idToBytes, utf8 } from '../base/bytes.ts';
+import { DAY_MS, HOUR_MS } from '../base/durations.ts';
 import type { SignedCheckpoint } from '../tlog/checkpoint.ts';
 import { type Algorithms, cosignatureTimeWith } from '../tlog/cosignature-format.ts';
 import { verifyConsistency } from '../tlog/merkle.ts';
@@ -15,8 +16,6 @@ import { cosignersOf } from './old-names.ts';
 import type { Root } from './root.ts';
 import type { Seen } from './seen.ts';
 
-const HOUR_MS = 60 * 60 * 1000;
-const DAY_MS = 24 * HOUR_MS;
 export const FRESHNESS_MS = 14 * DAY_MS;
 /** How far the clocks of cosigners may be ahead of this one. */
 const AHEAD_MS = HOUR_MS;

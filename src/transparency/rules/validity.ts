@@ -1,9 +1,9 @@
 /** For how long an entry may be valid. */
+
+import { DAY_MS } from '#protocol/base';
 import type { FleetEntry } from '#protocol/fleet';
 import type { RuleResult } from '#protocol/trust';
 import { isoTime, violation } from '#protocol/trust';
-
-const DAY_MS = 24 * 60 * 60 * 1000;
 
 /** Keys that nobody renews must expire. This allows a ceremony each year, with a month to spare. */
 const VALIDITY_DAYS_MAX = 400;

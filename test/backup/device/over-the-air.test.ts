@@ -15,9 +15,9 @@ import { withFleetKeys } from '../../../src/backup/device/fleet/connect.ts';
 import { trustStoreIn, whyStale } from '../../../src/backup/device/fleet/keys.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { ownClock } from '../../e2e/clock.ts';
-import { DAY_MS } from '../../protocol/trust/world.ts';
 import { PublishedWorld } from '../../transparency/audit/published.ts';
 
 let folder = '';

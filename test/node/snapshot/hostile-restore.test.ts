@@ -2,6 +2,7 @@
 import '../../client/fast-signatures.ts';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { PASSCODE, RECOVERY_CODE } from '../../../src/client/index.ts';
+import { HOUR_MS } from '../../../src/protocol/base/durations.ts';
 import type { Proof } from '../../../src/protocol/quorum/record.ts';
 import { slotId } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage, typeOf } from '../../../src/protocol/statements/message.ts';
@@ -11,7 +12,6 @@ import type { Script } from './scripts.ts';
 import { generationIn, User } from './user.ts';
 
 const PATIENCE = { timeout: 120_000, interval: 1000 };
-const HOUR_MS = 3_600_000;
 
 let disaster: Disaster;
 let changed: User;

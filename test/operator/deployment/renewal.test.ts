@@ -7,8 +7,8 @@ import { afterAll, expect, test } from 'vitest';
 import { certificateDuty } from '../../../src/operator/doctor/certificates.ts';
 import { Report } from '../../../src/operator/report.ts';
 import { loadX509 } from '../../../src/platform/exports/system.ts';
+import { HOUR_MS } from '../../../src/protocol/base/durations.ts';
 
-const HOUR_MS = 3_600_000;
 const SCRIPT = join(import.meta.dirname, '../../../deploy/certificate-is-due.sh');
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-renewal-'));
 const file = join(folder, 'tls.pem');

@@ -7,10 +7,10 @@ import { exampleOverview } from '../../../scripts/pages/example-overview.ts';
 import { MetricSamples, parseMetrics } from '../../../src/operator/status-page/metrics.ts';
 import type { NodeOverview, Overview } from '../../../src/operator/status-page/overview.ts';
 import { assess } from '../../../src/operator/web/health.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { REMEDIES, TROUBLES } from '../../../src/protocol/base/remedies.ts';
 
 const NOW_MS = Date.UTC(2026, 0, 2, 3);
-const DAY_MS = 24 * 3_600_000;
 const well = exampleOverview(NOW_MS, true);
 const ill = (count: number, change: Partial<NodeOverview>): Overview => ({
   ...well,

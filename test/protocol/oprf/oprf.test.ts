@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { p256_oprf } from '@noble/curves/nist.js';
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
@@ -23,29 +24,27 @@ const rfc9497 = JSON.parse(
     output: string;
   }[];
 };
-const bytes = (hex: string) => Uint8Array.from(Buffer.from(hex, 'hex'));
-const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
-const secret = (text: string) => new Secret(bytes(text));
+const secret = (text: string) => new Secret(hexToBytes(text));
 
 /** 48 random bytes that make the blind with this value. A scalar is their residue modulo n-1, plus one. */
 const randomnessFor = (scalar: string) => () =>
-  bytes((BigInt(`0x${scalar}`) - 1n).toString(16).padStart(96, '0'));
+  hexToBytes((BigInt(`0x${scalar}`) - 1n).toString(16).padStart(96, '0'));
 
 test('the key of the test vectors is derived from their seed', () => {
-  expect(hex(p256_oprf.oprf.deriveKeyPair(bytes(rfc9497.seed), bytes(rfc9497.keyInfo)).secretKey)).toBe(
-    rfc9497.skSm,
-  );
+  expect(
+    bytesToHex(p256_oprf.oprf.deriveKeyPair(hexToBytes(rfc9497.seed), hexToBytes(rfc9497.keyInfo)).secretKey),
+  ).toBe(rfc9497.skSm);
 });
 
 test.for(rfc9497.vectors.map((vector, i) => [i + 1, vector] as const))(
   'the OPRF gives the output of RFC 9497, Appendix A.3.1, test vector %i',
   ([, vector]) => {
     const blinded = blind(secret(vector.input), randomnessFor(vector.blind));
-    expect(hex(blinded.blind.reveal())).toBe(vector.blind);
-    expect(hex(blinded.element)).toBe(vector.blindedElement);
+    expect(bytesToHex(blinded.blind.reveal())).toBe(vector.blind);
+    expect(bytesToHex(blinded.element)).toBe(vector.blindedElement);
     const evaluated = evaluate(secret(rfc9497.skSm), blinded.element);
-    expect(hex(evaluated)).toBe(vector.evaluationElement);
-    expect(hex(finalize(secret(vector.input), blinded.blind, evaluated).reveal())).toBe(vector.output);
+    expect(bytesToHex(evaluated)).toBe(vector.evaluationElement);
+    expect(bytesToHex(finalize(secret(vector.input), blinded.blind, evaluated).reveal())).toBe(vector.output);
   },
 );
 
@@ -55,7 +54,7 @@ test.for(rfc9497.vectors.map((vector, i) => [i + 1, vector] as const))(
     const { shares } = split(secret(rfc9497.skSm), 3, 5, systemRandom);
     const { blind: blinding, element } = blind(secret(vector.input), systemRandom);
     const pieces = shares.map((share, i) => ({ index: i + 1, element: evaluate(share, element) })).slice(2);
-    expect(hex(finalize(secret(vector.input), blinding, combineElements(pieces)).reveal())).toBe(
+    expect(bytesToHex(finalize(secret(vector.input), blinding, combineElements(pieces)).reveal())).toBe(
       vector.output,
     );
   },
@@ -68,14 +67,16 @@ test('the output depends on the key and the input, and not on the blind', () => 
       const run = (input: Uint8Array) => {
         const blinded = blind(new Secret(input), systemRandom);
         return {
-          sent: hex(blinded.element),
-          output: hex(finalize(new Secret(input), blinded.blind, evaluate(key, blinded.element)).reveal()),
+          sent: bytesToHex(blinded.element),
+          output: bytesToHex(
+            finalize(new Secret(input), blinded.blind, evaluate(key, blinded.element)).reveal(),
+          ),
         };
       };
       const [first, second, third] = [run(one), run(one), run(other)];
       expect(second.output).toBe(first.output);
       expect(second.sent).not.toBe(first.sent);
-      expect(third.output === first.output).toBe(hex(one) === hex(other));
+      expect(third.output === first.output).toBe(bytesToHex(one) === bytesToHex(other));
     }),
     { numRuns: 10 },
   );

@@ -1,4 +1,5 @@
 import { createECDH } from 'node:crypto';
+import { hexToBytes } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -22,7 +23,6 @@ import { refused } from '../../refusal.ts';
 
 const equalPoints = (a: typeof GENERATOR, b: typeof GENERATOR) => a.equals(b);
 
-const hex = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const scalar = fc.uint8Array({ minLength: 48, maxLength: 48 }).map(scalarFromSeed);
 
 /** SEC 2: the prime of the field. */
@@ -56,7 +56,7 @@ test('an x coordinate represents a point and its negative, and keeps its leading
     { numRuns: 20 },
   );
   // x = 5 is on the curve, and begins with 31 zeros.
-  const small = pointWithX(hex(toHex32(5n)));
+  const small = pointWithX(hexToBytes(toHex32(5n)));
   expect(Buffer.from(xCoordinate(small)).toString('hex')).toBe(toHex32(5n));
 });
 
@@ -79,9 +79,9 @@ test('bytes that are not the canonical encoding of a point are refused, and so i
     good.subarray(0, 32),
     Uint8Array.of(...good, 0),
     Uint8Array.of(4, ...good.subarray(1)),
-    hex(`02${toHex32(P)}`), // x = p, a second spelling of x = 0
-    hex(`02${toHex32(P + 5n)}`), // a second spelling of x = 5, which is on the curve
-    hex(`02${toHex32(1n)}`), // no point has this x
+    hexToBytes(`02${toHex32(P)}`), // x = p, a second spelling of x = 0
+    hexToBytes(`02${toHex32(P + 5n)}`), // a second spelling of x = 5, which is on the curve
+    hexToBytes(`02${toHex32(1n)}`), // no point has this x
   ]) {
     expect(() => decodePoint(bytes)).toThrow(refused('malformed'));
   }
@@ -98,13 +98,13 @@ test('bytes that are not the canonical encoding of a point are refused, and so i
   }
   expect(() => encodePoint(IDENTITY)).toThrow(refused('malformed'));
   expect(() => encodeUncompressed(IDENTITY)).toThrow(refused('malformed'));
-  expect(() => pointWithX(hex(toHex32(1n)))).toThrow(refused('malformed'));
+  expect(() => pointWithX(hexToBytes(toHex32(1n)))).toThrow(refused('malformed'));
   expect(() => pointWithX(good)).toThrow(refused('malformed'));
 });
 
 test('scalars outside 1..n-1 are refused in both directions', () => {
   for (const value of [0n, ORDER, ORDER + 1n]) {
-    expect(() => decodeScalar(hex(toHex32(value)))).toThrow(refused('malformed'));
+    expect(() => decodeScalar(hexToBytes(toHex32(value)))).toThrow(refused('malformed'));
     expect(() => encodeScalar(value)).toThrow(refused('malformed'));
   }
   expect(() => decodeScalar(new Uint8Array(31).fill(1))).toThrow(refused('malformed'));
@@ -112,7 +112,7 @@ test('scalars outside 1..n-1 are refused in both directions', () => {
 });
 
 test('a scalar made of 48 bytes is their residue modulo n-1, plus one', () => {
-  const seedOf = (value: bigint) => hex(value.toString(16).padStart(96, '0'));
+  const seedOf = (value: bigint) => hexToBytes(value.toString(16).padStart(96, '0'));
   expect(scalarFromSeed(seedOf(0n))).toBe(1n);
   expect(scalarFromSeed(seedOf(ORDER - 2n))).toBe(ORDER - 1n);
   expect(scalarFromSeed(seedOf(ORDER - 1n))).toBe(1n);

@@ -15,8 +15,8 @@ import { signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let first: Deal;
 let second: Deal;

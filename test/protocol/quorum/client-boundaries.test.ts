@@ -12,9 +12,9 @@ import { decodeMessage, type Message } from '../../../src/protocol/statements/me
 import { signMessage } from '../../../src/protocol/statements/signed.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench } from './bench.ts';
+import { element } from './element.ts';
 import { type Phone, phoneOn } from './phone.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let phone: Phone;
 let deal: Deal;

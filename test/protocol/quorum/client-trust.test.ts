@@ -20,10 +20,10 @@ import { refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { CREDENTIAL } from '../statements/fixtures.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 import { Phone, phoneOn } from './phone.ts';
 
 const SILENCE: CallResult = { said: [], refused: [] };
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let phone: Phone;

@@ -4,8 +4,8 @@ import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import type { Signed } from '../../../src/protocol/statements/signed.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let a: BenchMember;

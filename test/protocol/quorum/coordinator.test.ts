@@ -20,8 +20,8 @@ import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { type Signed, signMessage } from '../../../src/protocol/statements/signed.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 const EPOCH = 1n << 32n;
 const patience = { startMs: 0, lingerMs: 0, limitMs: 100 };
 let bench: Bench;

@@ -33,8 +33,8 @@ import { type Signed, signMessage } from '../../../src/protocol/statements/signe
 import { codeOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];

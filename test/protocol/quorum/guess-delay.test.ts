@@ -12,8 +12,8 @@ import { RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { decodeMessage, type Message } from '../../../src/protocol/statements/message.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 /** No delay after the first wrong guess, five seconds after the second, a minute after each further one. */
 const DELAYS_MS = [0, 5_000, 60_000];
 let bench: Bench;

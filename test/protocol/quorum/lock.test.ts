@@ -10,8 +10,8 @@ import { type Signed, signMessage } from '../../../src/protocol/statements/signe
 import { refusalOf } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 const EPOCH = 1n << 32n;
 let bench: Bench;
 let deal: Deal;

@@ -17,8 +17,8 @@ import { hash, signMessage } from '../../../src/protocol/statements/signed.ts';
 import { codeOf, refusalOf, refused } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let activeRegistration: ReturnType<Bench['certify']>;

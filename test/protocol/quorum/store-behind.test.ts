@@ -23,9 +23,9 @@ import { decodeMessage } from '../../../src/protocol/statements/message.ts';
 import { codeOf } from '../../refusal.ts';
 import type { Deal } from '../../simulation/cryptography.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
+import { element } from './element.ts';
 
 const UNLIMITED = 0x7fff_ffff;
-const element = (byte: number) => new Uint8Array(33).fill(byte);
 let bench: Bench;
 let deal: Deal;
 let [a, b, c] = [] as unknown as [BenchMember, BenchMember, BenchMember];

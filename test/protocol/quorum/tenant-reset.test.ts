@@ -3,6 +3,7 @@
  * opens nothing.
  */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { deposit } from '../../../src/protocol/quorum/client/deposit.ts';
 import type { ProvenRegistration } from '../../../src/protocol/quorum/record.ts';
 import { PASSKEYS, RECOVERY_CODE, type RecoveryMethodId } from '../../../src/protocol/registration/slot.ts';
@@ -12,8 +13,6 @@ import type { Deal, SigningKey } from '../../simulation/cryptography.ts';
 import { CREDENTIAL } from '../statements/fixtures.ts';
 import { accepted, Bench, type BenchMember } from './bench.ts';
 import { Phone } from './phone.ts';
-
-const DAY_MS = 86_400_000;
 
 let bench: Bench;
 let a: BenchMember;

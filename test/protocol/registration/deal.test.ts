@@ -1,4 +1,5 @@
 import { createCipheriv, createDecipheriv, createECDH } from 'node:crypto';
+import { bytesToHex } from '@noble/hashes/utils.js';
 import { expect, test } from 'vitest';
 import { normalisePasscode } from '../../../src/client/passcode/passcode.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
@@ -8,8 +9,6 @@ import { combineElements } from '../../../src/protocol/oprf/sharing.ts';
 import { deal, sealAll } from '../../../src/protocol/registration/deal.ts';
 import { publicKeyOf } from '../../../src/protocol/registration/unlock.ts';
 import { refused } from '../../refusal.ts';
-
-const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
 
 function nodes(n: number) {
   const ecdh = Array.from({ length: n }, () => createECDH('prime256v1'));
@@ -40,12 +39,12 @@ test.for([
         new Uint8Array(Buffer.concat([unwrap.update(wrapped), unwrap.final()]).subarray(36, 68)),
       );
     });
-    expect(opened.map(publicKeyOf).map(hex)).toEqual(dealt.publicShares.map(hex));
+    expect(opened.map(publicKeyOf).map(bytesToHex)).toEqual(dealt.publicShares.map(bytesToHex));
 
     const passcode = normalisePasscode('123456');
     const outputOf = (evaluateAll: (element: Uint8Array) => Uint8Array) => {
       const blinded = blind(passcode, systemRandom);
-      return hex(finalize(passcode, blinded.blind, evaluateAll(blinded.element)).reveal());
+      return bytesToHex(finalize(passcode, blinded.blind, evaluateAll(blinded.element)).reveal());
     };
     const alone = outputOf((element) => evaluate(dealt.key, element));
     const together = outputOf((element) => {
@@ -60,8 +59,8 @@ test.for([
 
 test('each registration has a key of its own', () => {
   const { sealingKeys } = nodes(3);
-  expect(hex(deal(2, sealingKeys, systemRandom).key.reveal())).not.toBe(
-    hex(deal(2, sealingKeys, systemRandom).key.reveal()),
+  expect(bytesToHex(deal(2, sealingKeys, systemRandom).key.reveal())).not.toBe(
+    bytesToHex(deal(2, sealingKeys, systemRandom).key.reveal()),
   );
 });
 

@@ -7,6 +7,7 @@ import {
   createPublicKey,
 } from 'node:crypto';
 import { aeskwp } from '@noble/ciphers/aes.js';
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sealTestShare, VECTOR } from '../../../src/hsm/pkcs11/shares/test-share.ts';
@@ -19,8 +20,6 @@ import { encodePkcs8, sealShare } from '../../../src/protocol/registration/seal.
 import { type SealedShare, WRAPPED_BYTES } from '../../../src/protocol/registration/sealed-share.ts';
 import { refused } from '../../refusal.ts';
 
-const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
-const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const share = fc
   .uint8Array({ minLength: 48, maxLength: 48 })
   .map((seed) => new Secret(encodeScalar(scalarFromSeed(seed))));
@@ -76,8 +75,8 @@ test.for([
   ],
   ['466f7250617369', 'afbeb0f07dfbf5419200f2ccb50bb24f'],
 ] as const)('AES-KWP wraps as in RFC 5649, section 6: %s', ([keyData, wrapped]) => {
-  const kek = bytes('5840df6e29b02af1ab493b705bf16ea1ae8338f4dcc176a8');
-  expect(hex(aeskwp(kek).encrypt(bytes(keyData)))).toBe(wrapped);
+  const kek = hexToBytes('5840df6e29b02af1ab493b705bf16ea1ae8338f4dcc176a8');
+  expect(bytesToHex(aeskwp(kek).encrypt(hexToBytes(keyData)))).toBe(wrapped);
 });
 
 test('OpenSSL opens a sealed share with the sealing key and the context, to the PKCS#8 of the share', () => {
@@ -93,7 +92,7 @@ test('OpenSSL opens a sealed share with the sealing key and the context, to the 
       });
       expect(sealed.wrapped).toHaveLength(WRAPPED_BYTES);
       expect(sealed.ephemeralKey).toHaveLength(33);
-      expect(hex(openWithOpenSsl(ecdh, sealed, boundTo))).toBe(hex(encodePkcs8(scalar)));
+      expect(bytesToHex(openWithOpenSsl(ecdh, sealed, boundTo))).toBe(bytesToHex(encodePkcs8(scalar)));
     }),
     { numRuns: 20 },
   );
@@ -103,7 +102,9 @@ test.for(SEALING_SUITES)('the share for testing HSMs is sealed by %s like any ot
   const { ecdh } = sealingKeyPair();
   const boundTo = systemRandom(32);
   const sealed = sealTestShare(ecdh.getPublicKey(), by, boundTo);
-  expect(hex(openWithOpenSsl(ecdh, sealed, boundTo))).toBe(hex(encodePkcs8(new Secret(VECTOR.scalar))));
+  expect(bytesToHex(openWithOpenSsl(ecdh, sealed, boundTo))).toBe(
+    bytesToHex(encodePkcs8(new Secret(VECTOR.scalar))),
+  );
 });
 
 test.for(SEALING_SUITES)(
@@ -147,12 +148,12 @@ test('a share is sealed with a context that names its ephemeral key, which is ne
     sealingKey,
     suite: 'aes-cbc' as const,
     context: (ephemeralKey: Uint8Array) => {
-      seen.push(hex(ephemeralKey));
+      seen.push(bytesToHex(ephemeralKey));
       return new Uint8Array(32);
     },
     random: systemRandom,
   };
-  const sent = [sealShare(sealing), sealShare(sealing)].map(({ ephemeralKey }) => hex(ephemeralKey));
+  const sent = [sealShare(sealing), sealShare(sealing)].map(({ ephemeralKey }) => bytesToHex(ephemeralKey));
   expect(seen).toEqual(sent);
   expect(sent[0]).not.toBe(sent[1]);
 });

@@ -1,4 +1,5 @@
 import { createPublicKey, generateKeyPairSync, sign, verify } from 'node:crypto';
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Secret } from '../../../src/protocol/base/secret.ts';
@@ -7,8 +8,6 @@ import { encodeScalar, ORDER, scalarFromSeed } from '../../../src/protocol/oprf/
 import { publicKeyOf, signWithUnlock, verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { refused } from '../../refusal.ts';
 
-const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
-const bytes = (text: string) => Uint8Array.from(Buffer.from(text, 'hex'));
 const utf8 = (text: string) => new TextEncoder().encode(text);
 const scalars = fc
   .uint8Array({ minLength: 48, maxLength: 48 })
@@ -16,7 +15,7 @@ const scalars = fc
 
 /** RFC 6979, Appendix A.2.5: P-256 with SHA-256. One signature has a high s, the other a low one. */
 const rfc6979 = {
-  x: new Secret(bytes('c9afa9d845ba75166b5c215767b1d6934e50c3db36e89b127b8a622b120f6721')),
+  x: new Secret(hexToBytes('c9afa9d845ba75166b5c215767b1d6934e50c3db36e89b127b8a622b120f6721')),
   sample:
     'efd48b2aacb6a8fd1140dd9cd45e81d69d2c877b56aaf991c34d0ea84eaf3716' +
     'f7cb1c942d657c41d436c7a1b6e29f65f3e900dbb9aff4064dc4ab2f843acda8',
@@ -29,7 +28,7 @@ test.for(['sample', 'test'] as const)(
   'a signature is that of RFC 6979, Appendix A.2.5: message %s',
   (message) => {
     const signature = signWithUnlock(rfc6979.x, utf8(message));
-    expect(hex(signature)).toBe(rfc6979[message]);
+    expect(bytesToHex(signature)).toBe(rfc6979[message]);
     expect(verifyP256(publicKeyOf(rfc6979.x), utf8(message), signature)).toBe(true);
   },
 );
@@ -57,7 +56,7 @@ test('OpenSSL verifies our signatures, and we verify its signatures with high an
   for (let i = 0; i < 64; i++) {
     const message = Uint8Array.of(i);
     const signature = new Uint8Array(sign('sha256', message, { key: privateKey, dsaEncoding: 'ieee-p1363' }));
-    halves.add(BigInt(`0x${hex(signature.subarray(32))}`) > ORDER / 2n);
+    halves.add(BigInt(`0x${bytesToHex(signature.subarray(32))}`) > ORDER / 2n);
     expect(verifyP256(compressed, message, signature)).toBe(true);
   }
   expect(halves.size).toBe(2);
@@ -65,7 +64,7 @@ test('OpenSSL verifies our signatures, and we verify its signatures with high an
 
 test('a signature of another message, key or length, with a changed byte, or of zeros is refused', () => {
   const publicKey = publicKeyOf(rfc6979.x);
-  const signature = bytes(rfc6979.sample);
+  const signature = hexToBytes(rfc6979.sample);
   expect(verifyP256(publicKey, utf8('sampl'), signature)).toBe(false);
   expect(verifyP256(publicKeyOf(new Secret(encodeScalar(7n))), utf8('sample'), signature)).toBe(false);
   for (let i = 0; i < 64; i++) {
@@ -84,7 +83,7 @@ test('a signature of another message, key or length, with a changed byte, or of 
 });
 
 test('a public key that is not a point, and a scalar out of range, are refused', () => {
-  expect(() => verifyP256(new Uint8Array(33), utf8('sample'), bytes(rfc6979.sample))).toThrow(
+  expect(() => verifyP256(new Uint8Array(33), utf8('sample'), hexToBytes(rfc6979.sample))).toThrow(
     refused('malformed'),
   );
   expect(() => signWithUnlock(new Secret(new Uint8Array(32)), utf8('sample'))).toThrow(refused('malformed'));

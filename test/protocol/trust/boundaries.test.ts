@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
 import { type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { BUNDLE_BYTES_MAX, parseBundle } from '../../../src/protocol/trust/bundle.ts';
 import { isNewer, type Rank } from '../../../src/protocol/trust/bundle-rank.ts';
 import { Checklist, failCheck } from '../../../src/protocol/trust/check.ts';
@@ -20,7 +21,7 @@ import { requireTrusted } from '../../../src/protocol/trust/verdict.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
 import { checkAbsent } from '../../../src/transparency/rules/entry-history.ts';
 import { refused } from '../../refusal.ts';
-import { DAY_MS, goodFleet, NOW_MS, World, without } from './world.ts';
+import { goodFleet, NOW_MS, World, without } from './world.ts';
 
 const verify = fastVerify();
 const id = (digit: number) => `${digit}`.repeat(64) as Id;

@@ -1,6 +1,7 @@
 /** Checks of the log, of entries and of the spread of nodes, each without a bundle around it. */
 import { describe, expect, test } from 'vitest';
 import { type Id, idFromBytes } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import type { EntryFleet, FleetEntry } from '../../../src/protocol/fleet/entry.ts';
 import { ALGORITHMS } from '../../../src/protocol/tlog/cosignature.ts';
 import { consistencyProof, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
@@ -20,7 +21,7 @@ import { sharedOrganisation, spreadViolation } from '../../../src/protocol/trust
 import { requireTrusted, type Verdict } from '../../../src/protocol/trust/verdict.ts';
 import { checkReadmitted, checkSuccessions } from '../../../src/transparency/rules/entry-history.ts';
 import { refused } from '../../refusal.ts';
-import { type BundleFaults, DAY_MS, goodFleet, NOW_MS, World } from './world.ts';
+import { type BundleFaults, goodFleet, NOW_MS, World } from './world.ts';
 
 const world = new World();
 for (const _ of [1, 2, 3]) await world.publish();

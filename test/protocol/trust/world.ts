@@ -13,6 +13,7 @@
 import { assembleRoot, makeRoot, type RootPlan } from '../../../src/operator/ceremony/plans/make-root.ts';
 import { verifyEd25519WithOpenSsl } from '../../../src/platform/openssl/ed25519.ts';
 import { type Id, NO_ID, toHex } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { Secret } from '../../../src/protocol/base/secret.ts';
 import {
   type EntryFleet,
@@ -47,7 +48,6 @@ verifyEd25519WithOpenSsl();
 
 export const NAMESPACE = 'example.org/vault';
 export const NOW_MS = Date.UTC(2026, 5, 15, 12);
-export const DAY_MS = 24 * 60 * 60 * 1000;
 
 export interface RootKey {
   readonly publicKey: Uint8Array;

@@ -1,6 +1,7 @@
 /** Older evidence raises no alarm after a routine act, and a fleet that left its history does. */
 import { describe, expect, test } from 'vitest';
 import { type Id, idToBytes, toId } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { systemRandom } from '../../../src/protocol/base/ports.ts';
 import { safetyNumber } from '../../../src/protocol/base/text/safety-number.ts';
 import { nodeStatement } from '../../../src/protocol/codec/bundle-api.ts';
@@ -16,7 +17,7 @@ import type { LogSource } from '../../../src/transparency/audit/log-source.ts';
 import { finding, reportOf } from '../../../src/transparency/audit/report.ts';
 import { parseTilePath, tileBytes } from '../../../src/transparency/tiles/tile.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NOW_MS, signAsNode, World } from '../../protocol/trust/world.ts';
+import { goodFleet, NOW_MS, signAsNode, World } from '../../protocol/trust/world.ts';
 
 const [RELEASE, NEXT_RELEASE] = [toId('aa'.repeat(32)), toId('bb'.repeat(32))];
 const running = (digest: Id, rebuild = 'npm run release') => ({

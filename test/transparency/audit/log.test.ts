@@ -8,11 +8,12 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import type { LogAudit } from '../../../src/transparency/audit/log.ts';
 import type { Finding } from '../../../src/transparency/audit/report.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { cosignatureKey } from '../../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, honestNode } from '../../protocol/trust/world.ts';
+import { goodFleet, honestNode } from '../../protocol/trust/world.ts';
 import { PublishedWorld } from './published.ts';
 
 const BUSY_MS = 400_000;

@@ -4,6 +4,7 @@
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { DAY_MS, HOUR_MS } from '../../../src/protocol/base/durations.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
 import {
   encodeEntries,
@@ -12,11 +13,10 @@ import {
   tileBytes,
   tilePath,
 } from '../../../src/transparency/tiles/tile.ts';
-import { type BundleFaults, DAY_MS, type EntrySigners, World } from '../../protocol/trust/world.ts';
+import { type BundleFaults, type EntrySigners, World } from '../../protocol/trust/world.ts';
 
 /** The commands use the machine's clock. */
 const NOW_MS = Date.now();
-const HOUR_MS = DAY_MS / 24;
 
 export class PublishedWorld extends World {
   readonly nowMs = NOW_MS;

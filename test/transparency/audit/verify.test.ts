@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { fromBase64url, type Id } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import { checkNames } from '../../../src/protocol/trust/check.ts';
 import { nodeStatement } from '../../../src/protocol/trust/signed-entry.ts';
@@ -14,7 +15,7 @@ import type { Finding, Report } from '../../../src/transparency/audit/report.ts'
 import { holdfast } from '../../cli/holdfast.ts';
 import { serveBundle } from '../../client/nodes.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NAMESPACE, rootKey, signAsNode } from '../../protocol/trust/world.ts';
+import { goodFleet, NAMESPACE, rootKey, signAsNode } from '../../protocol/trust/world.ts';
 import { PublishedWorld } from './published.ts';
 
 const BUSY_MS = 400_000;

@@ -1,6 +1,7 @@
 /** What an entry must be after those before it. This part of the witness's policy needs no network. */
 import { describe, expect, test } from 'vitest';
 import { fromBase64url, type Id, NO_ID } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { type FleetEntry, makeEntry } from '../../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../../src/protocol/fleet/fleet.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
@@ -13,7 +14,7 @@ import {
   checkSequence,
 } from '../../../src/transparency/rules/entry-history.ts';
 import { checkValidity } from '../../../src/transparency/rules/validity.ts';
-import { DAY_MS, goodFleet, NAMESPACE, NOW_MS } from '../../protocol/trust/world.ts';
+import { goodFleet, NAMESPACE, NOW_MS } from '../../protocol/trust/world.ts';
 
 type Value = Parameters<typeof makeEntry>[0];
 

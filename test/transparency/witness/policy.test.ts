@@ -5,6 +5,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { NO_ID, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { decodePoint, encodeUncompressed } from '../../../src/protocol/oprf/point.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
@@ -23,7 +24,7 @@ import {
 } from '../../../src/transparency/witness/admission/policy.ts';
 import { publicKey } from '../../protocol/fleet/entries.ts';
 import { noteKey } from '../../protocol/tlog/keys.ts';
-import { DAY_MS, goodFleet, NOW_MS, World, without } from '../../protocol/trust/world.ts';
+import { goodFleet, NOW_MS, World, without } from '../../protocol/trust/world.ts';
 import { asPkcs7, makeVendor } from './vendor.ts';
 
 const TRANSCRIPT = utf8('{"step":"begin"}\n');

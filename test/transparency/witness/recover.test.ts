@@ -8,11 +8,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { openCheckpoint, parseCheckpoint } from '../../../src/protocol/tlog/checkpoint.ts';
 import { leafHash, MemoryTree, treeRoot } from '../../../src/protocol/tlog/merkle.ts';
 import { isoTime } from '../../../src/protocol/trust/entry-rules.ts';
 import { newTiles, tilePath } from '../../../src/transparency/tiles/tile.ts';
-import { DAY_MS, NOW_MS, World } from '../../protocol/trust/world.ts';
+import { NOW_MS, World } from '../../protocol/trust/world.ts';
 import { stride } from '../../sweep.ts';
 import { bareEntry, beginSoftwareLog, openSoftwareLog, SIGNED } from './software-log.ts';
 

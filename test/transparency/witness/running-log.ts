@@ -11,6 +11,7 @@ import { Agent, request } from 'undici';
 import { makeTlsCertificates } from '../../../src/operator/local/certificates.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
 import { type Id, utf8 } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { cosign } from '../../../src/protocol/tlog/cosignature.ts';
 import { formatNote, parseNote } from '../../../src/protocol/tlog/note.ts';
 import { parseVkey } from '../../../src/protocol/tlog/vkey.ts';
@@ -30,7 +31,6 @@ import {
   type WitnessFolder,
 } from './witness-folder.ts';
 
-const DAY_MS = 86_400_000;
 export const TRANSCRIPT = '{"step":"begin"}\n';
 const sha256 = (bytes: string | Uint8Array) => createHash('sha256').update(bytes).digest('hex') as Id;
 

@@ -6,8 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { BasicConstraintsExtension, X509CertificateGenerator } from '@peculiar/x509';
 import { spkiOf } from '../../../src/platform/x509.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { publicKey } from '../../protocol/fleet/entries.ts';
-import { DAY_MS, NOW_MS } from '../../protocol/trust/world.ts';
+import { NOW_MS } from '../../protocol/trust/world.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
 type Keys = Awaited<ReturnType<typeof newKeys>>;

@@ -9,14 +9,13 @@ import { join } from 'node:path';
 import { makeTlsCertificates } from '../../../src/operator/local/certificates.ts';
 import { inheritedEnvironment } from '../../../src/operator/local/layout.ts';
 import { fromBase64url } from '../../../src/protocol/base/bytes.ts';
+import { HOUR_MS } from '../../../src/protocol/base/durations.ts';
 import type { ConfigFile } from '../../../src/transparency/witness/config.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { PIN, SOFTHSM } from '../../hsm/pkcs11/softhsm.ts';
 import { QUICK_START } from '../../quick-start.ts';
 
 const INIT_TOKEN = join(import.meta.dirname, '../../../softhsm/init-token.sh');
-
-const HOUR_MS = 3_600_000;
 
 export interface WitnessFolder {
   readonly folder: string;

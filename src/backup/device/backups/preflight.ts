@@ -4,7 +4,7 @@
  */
 
 import { resolve } from 'node:path';
-import { fail, systemClock } from '#protocol/base';
+import { DAY_MS, fail, systemClock } from '#protocol/base';
 import { type BackupPaths, checkBackupPaths } from '../../create/archive.ts';
 import type { PackOptions } from '../../create/pack.ts';
 import { scanFolder } from '../../create/scan.ts';
@@ -33,7 +33,6 @@ export interface BackupOptions {
   confirm(anomaly: Anomaly, folder: string): Promise<void>;
 }
 
-const DAY_MS = 86_400_000;
 /** A clock that is corrected by less than this is not worth a warning. */
 const CLOCK_SKEW_MS = 300_000;
 

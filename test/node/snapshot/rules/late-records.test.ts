@@ -2,9 +2,10 @@
 import { describe, expect, test, vi } from 'vitest';
 import { LateRecords } from '../../../../src/node/core/fleet-snapshots/late-records.ts';
 import { Driver } from '../../../../src/node/core/member/driver.ts';
+import { HOUR_MS } from '../../../../src/protocol/base/durations.ts';
 import { skippedIn } from '../../../../src/protocol/quorum/member/readmission.ts';
 import { RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
-import { HOUR_MS, type LoneMember, memberOf, restoredMember } from './member.ts';
+import { type LoneMember, memberOf, restoredMember } from './member.ts';
 import { type Certified, locked, record, restoreBy, slotOf, success, type TokenName } from './sites.ts';
 
 const OLD: TokenName[] = ['a0', 'b0'];

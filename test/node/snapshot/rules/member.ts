@@ -22,8 +22,6 @@ import { countersOf } from '../../one-node.ts';
 import { tagOf } from '../../server/store/records.ts';
 import { type Certified, FLEET, headOf, type TokenName, tokenOf, verify } from './sites.ts';
 
-export const HOUR_MS = 3_600_000;
-
 function rowsInMemory(): Rows {
   const rows = new Map<string, SlotRow>();
   const [none, nothing] = [async () => [], async () => undefined];

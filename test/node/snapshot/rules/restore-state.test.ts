@@ -4,10 +4,11 @@ import { refuseWhileClosed } from '../../../../src/node/core/fleet-snapshots/clo
 import { RestoreState } from '../../../../src/node/core/fleet-snapshots/restore-state.ts';
 import { restoreSigner } from '../../../../src/node/core/fleet-snapshots/restore-statement.ts';
 import { Driver } from '../../../../src/node/core/member/driver.ts';
+import { HOUR_MS } from '../../../../src/protocol/base/durations.ts';
 import { SAVE_PROGRESS_MS } from '../../../../src/protocol/exports/member.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../../src/protocol/registration/slot.ts';
 import { decodeMessage } from '../../../../src/protocol/statements/message.ts';
-import { HOUR_MS, type LoneMember, memberOf, restoredMember } from './member.ts';
+import { type LoneMember, memberOf, restoredMember } from './member.ts';
 import { record, restoreBy, slotOf, type TokenName } from './sites.ts';
 
 const restored = restoreBy(['a1', 'b1']);

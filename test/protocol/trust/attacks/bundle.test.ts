@@ -5,11 +5,12 @@
  */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { DAY_MS } from '../../../../src/protocol/base/durations.ts';
 import { parseBundle } from '../../../../src/protocol/trust/bundle.ts';
 import { isoTime } from '../../../../src/protocol/trust/entry-rules.ts';
 import { requireTrusted } from '../../../../src/protocol/trust/verdict.ts';
 import { cosignatureKey } from '../../tlog/keys.ts';
-import { DAY_MS, NOW_MS, rootKey } from '../world.ts';
+import { NOW_MS, rootKey } from '../world.ts';
 import { check, expectRefused, namesOf, published, recover } from './verdicts.ts';
 
 const long = process.env['HOLDFAST_LONG'] === '1';

@@ -4,6 +4,7 @@
  * it before.
  */
 import { describe, expect, test } from 'vitest';
+import { DAY_MS } from '../../../../src/protocol/base/durations.ts';
 import { cosign } from '../../../../src/protocol/tlog/cosignature.ts';
 import { consistencyProof } from '../../../../src/protocol/tlog/merkle.ts';
 import { formatNote, parseNote } from '../../../../src/protocol/tlog/note.ts';
@@ -12,7 +13,7 @@ import { makeBundle } from '../../../../src/protocol/trust/bundle.ts';
 import { isoTime } from '../../../../src/protocol/trust/entry-rules.ts';
 import { requireTrusted } from '../../../../src/protocol/trust/verdict.ts';
 import { cosignatureKey, noteKey } from '../../tlog/keys.ts';
-import { DAY_MS, NOW_MS, type World } from '../world.ts';
+import { NOW_MS, type World } from '../world.ts';
 import { check, expectRefused, namesOf, published, recover } from './verdicts.ts';
 
 describe('a log', () => {

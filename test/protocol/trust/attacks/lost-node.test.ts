@@ -4,12 +4,13 @@
  */
 import { describe, expect, test } from 'vitest';
 import { fromBase64url } from '../../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../../src/protocol/base/durations.ts';
 import type { EntryFleet, EntryNode, FleetEntry } from '../../../../src/protocol/fleet/entry.ts';
 import { makeFleet } from '../../../../src/protocol/fleet/fleet.ts';
 import { isoTime } from '../../../../src/protocol/trust/entry-rules.ts';
 import { nodeStatement } from '../../../../src/protocol/trust/signed-entry.ts';
 import { requireTrusted } from '../../../../src/protocol/trust/verdict.ts';
-import { DAY_MS, goodFleet, honestNode, NAMESPACE, NOW_MS, signAsNode, World, without } from '../world.ts';
+import { goodFleet, honestNode, NAMESPACE, NOW_MS, signAsNode, World, without } from '../world.ts';
 import { check, expectRefused, namesOf, published, recover } from './verdicts.ts';
 
 describe('a lost node', () => {

@@ -1,0 +1,3 @@
+/** Units of size, in bytes. */
+
+export const MIB = 1 << 20;
