@@ -15,6 +15,7 @@ import {
   returnNode,
   succeed,
   takeOver,
+  takeOverMajority,
   takeSnapshot,
 } from './model/disasters.ts';
 import { DELAY_MS, NEXT_LABELS, POLL, Service } from './service.ts';
@@ -164,7 +165,7 @@ export class Operator {
     await this.#disaster.startSpare(site);
     await untilVoting(this.#nodes, [site]);
     await this.#addSpares([site]);
-    return takeOver;
+    return this.#clock.sites.length < this.#nodes.fleet.quorum ? takeOverMajority : takeOver;
   }
 
   async #addSpares(sites: readonly number[]): Promise<void> {

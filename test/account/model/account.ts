@@ -48,9 +48,11 @@ export interface Account {
   readonly day: number;
   readonly announced: readonly Announcement[];
   /** What calls that were cut have left for `resume`, which makes a part only while that is as in `before`. */
-  readonly unfinished: readonly (Known & { readonly before?: Items })[];
+  readonly unfinished: readonly (Known & { readonly before?: Items; readonly day?: number })[];
   /** Until this day a restored account takes no change from its key. */
   readonly holdUntil: number;
+  /** Most tokens did not take part in the restore, and so know of no hold. */
+  readonly holdMayEnd?: boolean;
   /** The account is in a fleet that takes no new registration. */
   readonly mustMove: boolean;
   readonly snapshot?: Pick<Account, 'items' | 'guesses' | 'unfinished'> | undefined;

@@ -42,7 +42,18 @@ export function complete(account: Account, device: string, call: Call): Outcome[
   const mayWait = partsIn(account.items).length === 0 && account.unfinished.some(isTaken);
   const outcomes = outcomesOf(account, device, call);
   const refusals = outcomes.flatMap(([, next]) => refusalsAfterCut(account, device, call, next.items));
-  return [...outcomes, ...refusals, ...(mayWait ? [['waiting', account] as const] : [])];
+  const holds = outcomes.flatMap(([, next]) => holdAfterCut(account, next.items));
+  return [...outcomes, ...refusals, ...holds, ...(mayWait ? [['waiting', account] as const] : [])];
+}
+
+/** A new key that was cut may keep the old one from making changes, for an hour. */
+function holdAfterCut(account: Account, next: Items): Outcome[] {
+  const { items, unfinished } = account;
+  const isBeingReplaced = unfinished.some(
+    ({ day, items: { passcode } }) =>
+      day === account.day && passcode && items.passcode && passcode.key !== items.passcode.key,
+  );
+  return isBeingReplaced && differences(next, items).length > 0 ? [['on hold', account]] : [];
 }
 
 /** A replaced key keeps its last method while the change of another method is cut short. */
@@ -66,8 +77,9 @@ function outcomesOf(account: Account, device: string, call: Call): Outcome[] {
   const byKey = (key: number, next: Items, from = account): Outcome[] => {
     const owners = passcode ? [passcode.key] : keysIn(items);
     if (owners.length > 0 && !owners.includes(key)) return same('not-allowed');
-    if (owners.length > 0 && account.day < account.holdUntil) return same('on hold');
-    return [['done', changed(from, next, device)]];
+    const done: Outcome = ['done', changed(from, next, device)];
+    if (owners.length === 0 || account.day >= account.holdUntil) return [done];
+    return account.holdMayEnd ? [...same('on hold'), done] : same('on hold');
   };
   const opens = (item: Item): boolean => [passcode?.key, ...(passcode?.earlierKeys ?? [])].includes(item.key);
   const filled = secrets && secrets.id > 0 ? secrets : undefined;
@@ -226,7 +238,7 @@ export function cutShort(account: Account, device: string, call: Call): Account[
       differences(next.items, account.items).map((part) => [part, next.items[part]]),
     );
     const announced = next.announced.map(doubted);
-    const unfinished = [...account.unfinished, { device, items, before: account.items }];
+    const unfinished = [...account.unfinished, { device, items, before: account.items, day: account.day }];
     // A key's passcode comes first, and goes last.
     const isInOrder = (mixture: Items): boolean =>
       differences(mixture, account.items).length === 0 ||

@@ -34,6 +34,9 @@ export function repair(account: Account): Account {
 export const takeOver = (account: Account): Account =>
   repair({ ...account, restored: account.restored && { ...account.restored, mayBeForgotten: true } });
 
+/** After this takeover, the tokens that took part in the last restore are a minority. */
+export const takeOverMajority = (account: Account): Account => takeOver({ ...account, holdMayEnd: true });
+
 export const readmit = (account: Account): Account => ({ ...account, guesses: cut(account.guesses) });
 
 export function takeSnapshot(account: Account): Account {
@@ -44,7 +47,8 @@ export function takeSnapshot(account: Account): Account {
 /** If a node survives, it has all that came after the snapshot. */
 export function restoreBesideSurvivor(account: Account): Account {
   const announced = account.announced.map(doubted);
-  return readmit({ ...account, announced, restored: account.snapshot, holdUntil: account.day + WAIT_DAYS });
+  const hold = { holdUntil: account.day + WAIT_DAYS, holdMayEnd: false };
+  return readmit({ ...account, ...hold, announced, restored: account.snapshot });
 }
 
 export function restore(account: Account): Account {
