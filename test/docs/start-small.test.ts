@@ -152,7 +152,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await installClients([operator, ...hostsOf(LATER)], folder);
     for (const name of ['ada.key', 'bea.key', 'ca.pem']) cpSync(at('vault', name), at('vault-2', name));
     const [, init = ''] = commandsUnder(PAGES.luna, '1.');
-    await type('vault-2', `${init.replace(' --authority', '')} --sites 3`);
+    await type('vault-2', `${init.replace(' --operator-key ada.key --authority', '')} --sites 3`);
     const { name, people, login, tls } = parse(read('vault/holdfast.yaml'));
     const ports = await freePorts(3 * LATER.length);
     describeFleet('vault-2', { name, people, login, tls, ...SUCCEEDS }, LATER, ports);
