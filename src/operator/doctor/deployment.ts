@@ -24,7 +24,7 @@ import { checkPlannedClasses } from './token-classes.ts';
 
 /** Checks all that the first ceremony makes permanent, or needs. */
 export async function checkPlanned(report: Report, deployment: Deployment): Promise<void> {
-  const { sites, organisation, level, login, tls, signing, at } = deployment;
+  const { sites, organisation, level, tls, signing, at } = deployment;
   const spread = organisation === undefined ? 'regions-and-operators' : 'regions';
   checkSpread(report, sites, spread, level === 'logged' ? 'error' : 'warning');
   checkPlannedClasses(report, sites);
@@ -41,6 +41,12 @@ export async function checkPlanned(report: Report, deployment: Deployment): Prom
     'sites',
     sites.flatMap(({ url, peer }) => [url, peer]),
   );
+  await checkLogin(report, deployment);
+}
+
+/** Fetches the issuer's keys as the nodes will. They may reach a host that this machine does not. */
+export async function checkLogin(report: Report, deployment: Deployment): Promise<void> {
+  const { login, at } = deployment;
   const { jwksUrl, jwksFile, proxy } = login.node;
   const provider = {
     issuer: login.issuer,

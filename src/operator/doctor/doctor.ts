@@ -1,15 +1,15 @@
 /** Tells from its content what a file describes, and runs the checks for that. None needs a PIN. */
 
 import { existsSync } from 'node:fs';
-import { readPublishedProfile } from '#platform/deployment';
+import { type PublishedProfile, readPublishedProfile } from '#platform/deployment';
 import { readCertificates, readJson, readText } from '#platform/system';
 import { fail, propertiesOf } from '#protocol/base';
-import type { FleetEntry } from '#protocol/fleet';
 import { tryVerify } from '#protocol/statements';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { readOperatorConfig } from '../config.ts';
 import { addressedEntry } from '../deployment/addresses.ts';
 import { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import type { Deployment } from '../deployment/deployment.ts';
 import { publisherOf } from '../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
@@ -22,12 +22,13 @@ import { checkChain } from './certificates.ts';
 import { checkChanges } from './changes.ts';
 import {
   checkCustodians,
+  checkLogin,
   checkPlanned,
   checkSnapshotSecrets,
   checkVendors,
   listenersOf,
 } from './deployment.ts';
-import { checkFleet, type FleetState } from './fleet.ts';
+import { checkFleet } from './fleet.ts';
 import { checkFleetLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
 import { checkManifest } from './manifest.ts';
@@ -75,20 +76,28 @@ export async function examine(file: string, options: DoctorOptions): Promise<Rep
   return report;
 }
 
-async function checkProfile(
-  report: Report,
-  file: string,
-  { metrics }: DoctorOptions,
-  measurement?: string,
-  made?: FleetEntry,
-): Promise<FleetState[]> {
+async function checkProfile(report: Report, file: string, { metrics }: DoctorOptions): Promise<void> {
   const profile = await readPublishedProfile(file);
-  const { accounts } = profile;
-  if (typeof accounts !== 'string') {
-    const provider = { ...accounts, caFile: accounts.caFile ?? profile.caFile };
-    await checkProvider(report, provider, { bindsTokens: accounts.exchange === undefined });
-  }
-  return checkFleet(report, profile, metrics, measurement, made);
+  await checkSignIn(report, profile);
+  await checkFleet(report, profile, metrics);
+}
+
+/** @param signer an issuer that only signs tokens, and so has no metadata to ask for */
+async function checkSignIn(
+  report: Report,
+  { accounts, caFile }: PublishedProfile,
+  signer?: string,
+): Promise<void> {
+  if (typeof accounts === 'string' || accounts.issuer === signer) return;
+  const provider = { ...accounts, caFile: accounts.caFile ?? caFile };
+  await checkProvider(report, provider, { bindsTokens: accounts.exchange === undefined });
+}
+
+async function checkLogins(report: Report, deployment: Deployment, profile: PublishedProfile): Promise<void> {
+  const { issuer, node } = deployment.login;
+  const isSigner = 'jwksUrl' in node || 'jwksFile' in node;
+  if (isSigner) await checkLogin(report, deployment);
+  await checkSignIn(report, profile, isSigner ? issuer : undefined);
 }
 
 /** After the ceremony, the generated files say what there is. */
@@ -112,7 +121,9 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
     await report.check('changes', () => checkChanges(report, { deployment, ceremonies }, release));
   const entry = tryVerify(() => ceremonies && addressedEntry({ deployment, ceremonies }));
   const metrics = await listenersOf(report, deployment, options.metrics);
-  const fleets = await checkProfile(report, profile, { ...options, metrics }, release?.measurement, entry);
+  const published = await readPublishedProfile(profile);
+  await checkLogins(report, deployment, published);
+  const fleets = await checkFleet(report, published, metrics, release?.measurement, entry);
   if (ceremonies && deployment.runtime === 'appliance') await checkAppliances(report, deployment, ceremonies);
   const own = fleets.find(({ listed }) => listed.fleet.id === entry?.fleets[0]?.fleet.id);
   if (own) checkAddresses(report, deployment, own.listed);

@@ -16,6 +16,7 @@ import type { Plan } from '../../../src/operator/deployment/plan/plan.ts';
 import { readDeployment } from '../../../src/operator/deployment/read.ts';
 import { makeSnapshotSecrets } from '../../../src/operator/deployment/snapshot-secrets.ts';
 import { checkChanges } from '../../../src/operator/doctor/changes.ts';
+import { examine } from '../../../src/operator/doctor/doctor.ts';
 import { Report } from '../../../src/operator/report.ts';
 import { printedBy } from '../../cli/printed.ts';
 import { runs } from '../../sweep.ts';
@@ -202,6 +203,19 @@ test.for([
 test("the command's provider may change while the nodes keep their issuer", async () => {
   const plan = await generated({ login: { client: { issuer: 'https://other.example' } } });
   expect(plan.parts).toEqual(['clients']);
+});
+
+const SIGNER = { jwksUrl: 'https://app.example/keys' };
+
+test.for([
+  [{}, ['https://login.example']],
+  [{ node: SIGNER }, [SIGNER.jwksUrl]],
+  [{ node: SIGNER, client: { issuer: 'https://other.example' } }, [SIGNER.jwksUrl, 'https://other.example']],
+] as const)('doctor asks a signer only for its keys: %j', async ([login, expected]) => {
+  await generated({ login });
+  const { findings } = await examine(paper.file, { metrics: new Map(), parts: [], release: '' });
+  const asked = findings.filter(({ subject }) => subject === 'login provider');
+  expect(asked.map(({ message }) => message.split(' ')[0])).toEqual(expected);
 });
 
 test('the flag allows it, a further tenant needs none, and the ceremonies alone guard a file that was typed again', async () => {
