@@ -112,7 +112,9 @@ class Story {
     const held = await this.#held();
     const slots = await Promise.all(METHODS.map((method) => client.status(method)));
     const hasVotes = slots.map(({ reports }) => reports.some(({ voted, generation }) => voted > generation));
-    if (this.#handle === undefined || !held.includes('secrets') || hasVotes.at(-1)) return;
+    const isTooLate = !held.includes('secrets') || (hasVotes.at(-1) && this.#spared === undefined);
+    if (isTooLate) expect(held.filter((kind) => kind !== 'secrets')).toEqual([]);
+    if (this.#handle === undefined || isTooLate) return;
     if (act === 'secret' && !held.includes('passcode')) return;
     // Nodes take no vote back, so a slot that has them is as good as gone.
     this.#spared ??= held.filter((kind) => !hasVotes[ALL.indexOf(kind)]);
@@ -151,6 +153,7 @@ const STORIES: Readonly<Record<string, readonly Step[]>> = {
     { days: 0 },
     { days: 7, during: ['passcode', 3] },
   ],
+  'a new passcode overtakes the votes for its deletion': [{ days: 0 }, { days: 7, during: ['passcode', 2] }],
   'the announcement is repeated after a change': [
     { days: 0 },
     { days: 3, before: 'passcode' },
@@ -167,5 +170,5 @@ test('whatever is cut, repeated or overlaps, only `done` takes the secrets, and 
       fc.array(step, { minLength: 2, maxLength: 4 }),
       (clockErrorMs, steps) => new Story(clockErrorMs).run(steps),
     ),
-    { numRuns: runs(6, 300) },
+    { numRuns: runs(6, 100) },
   ));

@@ -54,7 +54,8 @@ export function failAsBegun(error: unknown): never {
   return fail(error.code, error.message, { ...error.evidence, mayBeInForce: true }, error);
 }
 
-async function send({ slot: { at, method }, digest, deposit }: Tombstone): Promise<DeletionState> {
+async function send({ slot, generation, digest, deposit }: Tombstone): Promise<DeletionState> {
+  const { at, method } = slot;
   // Given a saved tombstone, the client sends that one, and deals no other in its place.
   const pendingStore = memoryPendingStore();
   await pendingStore.save(at.client.slot(method), { deposit });
@@ -68,5 +69,8 @@ async function send({ slot: { at, method }, digest, deposit }: Tombstone): Promi
   if (outcome.kind === 'deposited') return { kind: 'done' };
   if (outcome.kind === 'waiting') return { kind: 'waiting', secondsLeft: outcome.secondsLeft };
   if (outcome.agreed?.code === 'cancelled') return { kind: 'cancelled' };
+  // Another registration may have overtaken it between the votes and the activation.
+  const inForce = await readSlot(at, method);
+  if (inForce.generation >= generation && inForce.digest !== digest) return { kind: 'changed' };
   return failWithCause(outcome, 'the deletion is not done yet: call again');
 }
