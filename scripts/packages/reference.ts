@@ -9,6 +9,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { mendAnchors } from './anchors.ts';
 import { buildPackage } from './build.ts';
 import { packages } from './packages.ts';
 import { wrapMarkdown } from './wrap.ts';
@@ -73,8 +74,9 @@ export function writeReference(out: string): string {
         env: { ...process.env, NO_COLOR: '1' },
       },
     );
-    for (const name of readdirSync(out))
-      writeFileSync(join(out, name), wrapMarkdown(readFileSync(join(out, name), 'utf8')));
+    const pages = new Map(readdirSync(out).map((name) => [name, readFileSync(join(out, name), 'utf8')]));
+    for (const [name, markdown] of pages)
+      writeFileSync(join(out, name), wrapMarkdown(mendAnchors(markdown, pages)));
     return `${stdout}${stderr}`;
   } finally {
     rmSync(folder, { recursive: true, force: true });
