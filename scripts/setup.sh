@@ -29,6 +29,7 @@
 #   scripts/setup.sh --packages   also what documents and tests the npm packages: TypeDoc, Node 22, Deno, Hermes
 #   scripts/setup.sh --engines    also JavaScriptCore, and QuickJS where micromamba can install it, for the SDK in native apps
 #   scripts/setup.sh --mutants    also StrykerJS, for `npm run mutants`
+#   scripts/setup.sh --site       also VitePress and Mermaid, for `npm run site`
 #   scripts/setup.sh --swift      also Swift, for the package of iOS apps
 #   scripts/setup.sh --matrix     also Synapse and matrix-js-sdk, for the example; no server is started or left
 #   scripts/setup.sh --keycloak   also Keycloak, for its recipe; no server is started or left
@@ -50,6 +51,7 @@ packages=(ca-certificates curl git softhsm2 opensc age zstd attr acl rsync e2fsp
 tools=()
 package_tools=no
 mutants=no
+site=no
 prometheus=no
 haproxy=no
 kubelet=no
@@ -98,6 +100,7 @@ for flag in "$@"; do
     --packages) package_tools=yes ;;
     --engines) tools+=(libjavascriptcoregtk-4.0-bin); quickjs=yes ;;
     --mutants) mutants=yes ;;
+    --site) site=yes ;;
     --swift) tools+=(libjavascriptcoregtk-4.1-dev libssl-dev zlib1g-dev libedit2 libncurses6 libsqlite3-dev libxml2 mount); swift=yes ;;
     --matrix) tools+=(python3-venv); matrix=yes ;;
     --keycloak) tools+=(openjdk-17-jre-headless maven); keycloak=yes ;;
@@ -446,6 +449,7 @@ from_debian_14() {
 from_registries() {
   [ $package_tools = no ] || install_apart 'TypeDoc, Node 22, Deno and Hermes' scripts/packages/tools .package-tools
   [ $mutants = no ] || install_apart StrykerJS scripts/mutants .mutants
+  [ $site = no ] || install_apart 'VitePress and Mermaid' scripts/site .site
   [ $matrix = no ] || install_apart matrix-js-sdk examples/matrix .matrix
   [ $gradle = no ] || try_conda_forge .gradle gradle --no-deps gradle=9.3.1
   [ $scanner = no ] || try_conda_forge .scanner osv-scanner osv-scanner=2.2.2

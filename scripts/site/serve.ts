@@ -1,0 +1,16 @@
+/** Serves a built site on loopback. VitePress's own preview would listen on all interfaces. */
+import { once } from 'node:events';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import express from 'express';
+
+/** @param port 0 takes a free one */
+export async function serveSite(
+  folder: string,
+  base: string,
+  port: number,
+): Promise<{ url: string; server: Server }> {
+  const server = createServer(express().use(base, express.static(folder))).listen(port, '127.0.0.1');
+  await once(server, 'listening');
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}${base}`, server };
+}
