@@ -9,7 +9,7 @@ import { Disaster } from './disaster.ts';
 
 const { create } = SnapshotCipher;
 /** What a faulty core does in place of making the key of its part. */
-const FAULTS = {
+const FAULTS: Record<string, typeof create> = {
   key: (spares) => {
     const { cipher, key } = create(spares);
     return { cipher, key: { ...key, wrapped: key.wrapped.toReversed() } };
@@ -34,7 +34,7 @@ beforeAll(async () => {
   await (await Person.of(nodes(), 'ada')).deposit('271828', new Uint8Array(32).fill(7));
   for (const [name, { sites, faults }] of Object.entries(SNAPSHOTS)) {
     const spy = vi.spyOn(SnapshotCipher, 'create');
-    for (const fault of faults) spy.mockImplementationOnce(FAULTS[fault]);
+    for (const fault of faults) spy.mockImplementationOnce(FAULTS[fault]!);
     await disaster.fleet.take(sites);
     copyFileSync(disaster.fleet.file, fileOf(name));
   }
