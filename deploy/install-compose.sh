@@ -4,7 +4,7 @@
 # With an image of release 0.5 or earlier, none is: run "docker compose restart" after a change of node.json.
 # If the node was ready, this waits until it is ready again, and otherwise exits with 6.
 #   --wait=SECONDS        how long to wait at most (default: 300)
-#   --overwrite-shares    installs a folder from before a change of custody
+#   --overwrite-shares    installs a folder from before a change of custody or a replacement
 set -eu
 cd "$(dirname "$0")"
 . ./install.env
@@ -33,10 +33,10 @@ up() {
 refuse_older() {
   cp -R .installed/etc .installed/compose.yaml .
   chmod -R a+rX etc
-  refuse "$1. The installed files are back in this folder"
+  refuse "$1. The installed files are back in this folder, so copy it again before you give that flag"
 }
-[ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
-  refuse_older 'this folder is older than the last replacement of the token'
+[ -n "$overwrite_shares" ] || [ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
+  refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
 if ! has_acme; then

@@ -16,6 +16,8 @@ run_node() { /opt/holdfast/current/node_modules/node-linux-*/bin/node "$@"; }
 is_ready() { run_node ready.mjs $etc/node.json; }
 
 [ "$(id -u)" = 0 ] || refuse 'run this as root'
+# If this folder was copied over an earlier one, it still has that one's files.
+[ "$acme" = yes ] || rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
 [ "$(sha256sum <release.tar)" = "$sha256  -" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"

@@ -140,7 +140,11 @@ describe('a host with systemd', { timeout: 600_000 }, () => {
     expect(timer.activates).toBe('holdfast-certificate-check.service');
     expect(timer.next / 1000).toBeLessThanOrEqual(Date.now() + 2 * 3_600_000);
 
-    await change();
+    paper.edit();
+    await paper.generate();
+    // As scp does, which leaves the files for ACME.
+    cpSync(paper.at('hosts/node-1'), join(host.home, 'node-1'), { recursive: true });
+    await host.type(INSTALL);
     expect(issuer()).toBe('CN=ca');
     expect(
       await host.type('systemctl list-timers --all; ls /etc/holdfast /etc/systemd/system/*'),

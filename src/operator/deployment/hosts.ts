@@ -128,6 +128,7 @@ export function hostFiles(
     stage: stageOf(readFleetLineage({ deployment, ceremonies })),
     release: `${release.version}-${release.measurement.slice(0, 12)}`,
     sha256: release.sha256,
+    acme: deployment.tls.acme === undefined ? 'no' : 'yes',
     store_pin: site.storePin ?? 'never',
     ...RESTART_RULE,
   };
