@@ -29,6 +29,15 @@ const [SETTINGS, SUCCEEDS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text))
 const commandsOf = (heading: string): string[] => commandsUnder(PAGE, heading);
 const obstacle = await whyNoSandbox();
 
+/** She agrees to the rotation, and makes her recovery code later. */
+function whoRotates(): Person {
+  const [before, after] = [user(), user(NEW_PASSCODE)];
+  return (shown) => {
+    if (shown.includes('[y/N] ')) return shown.includes('Go on?') ? 'y' : 'n';
+    return (/(New passcode|Again): $/.test(shown) ? after : before)(shown);
+  };
+}
+
 describe('a company of three', { timeout: 1_500_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-small-'));
   const at = (...parts: string[]) => join(folder, 'shared', ...parts);
@@ -173,8 +182,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await type('vault-2', succeed);
     expect(allowsSimulated('vault-2')).toBe(true);
     for (const line of [setup, move]) await type('vault-2', line, user());
-    const [before, after] = [user(), user(NEW_PASSCODE)];
-    await type('vault-2', rotate, (shown) => (/(New passcode|Again): $/.test(shown) ? after : before)(shown));
+    await type('vault-2', rotate, whoRotates());
     await expectBackupOpens('vault-2', NEW_PASSCODE);
   });
 
