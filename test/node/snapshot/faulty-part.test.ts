@@ -3,13 +3,16 @@ import '../../client/fast-signatures.ts';
 import { copyFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { SnapshotCipher } from '../../../src/hsm/pkcs11/shares/snapshot-cipher.ts';
+import { MissingRecords } from '../../../src/node/core/counters/missing-records.ts';
 import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
+import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { Person } from '../person.ts';
 import { Disaster } from './disaster.ts';
 
 const { create } = SnapshotCipher;
 /** What a faulty core does in place of making the key of its part. */
 const FAULTS: Record<string, typeof create> = {
+  none: create,
   key: (spares) => {
     const { cipher, key } = create(spares);
     return { cipher, key: { ...key, wrapped: key.wrapped.toReversed() } };
@@ -17,10 +20,13 @@ const FAULTS: Record<string, typeof create> = {
   pages: (spares) => ({ ...create(spares), cipher: create(spares).cipher }),
 };
 const SNAPSHOTS = {
+  'no part': { sites: [0, 1, 2], faults: [] },
   'one key of two': { sites: [0, 1], faults: ['key'] },
   'one part of two': { sites: [0, 1], faults: ['pages'] },
   'a key and a part of three': { sites: [0, 1, 2], faults: ['key', 'pages'] },
   'two parts of three': { sites: [0, 1, 2], faults: ['pages', 'pages'] },
+  // A node that reports such a loss is asked three times.
+  'one of three partial parts': { sites: [0, 1, 2], faults: [...Array(8).fill('none'), 'pages'] },
   'one key of three': { sites: [0, 1, 2], faults: ['key'] },
   'one part of three': { sites: [0, 1, 2], faults: ['pages'] },
 };
@@ -29,14 +35,27 @@ let disaster: Disaster;
 const nodes = () => disaster.fleet.first;
 const fileOf = (name: string): string => `${disaster.fleet.file} ${name}`;
 
+/** Each node then signs that it lacks a record. */
+function reportLosses(): void {
+  const { checkedFeed } = MissingRecords.prototype;
+  vi.spyOn(MissingRecords.prototype, 'checkedFeed').mockImplementation(async function* (
+    this: MissingRecords,
+    census,
+  ) {
+    return { ...(yield* checkedFeed.call(this, census)), unnamed: 1 };
+  });
+}
+
 beforeAll(async () => {
   disaster = await Disaster.prepare(['spare', 'spare', 'spare']);
   await (await Person.of(nodes(), 'ada')).deposit('271828', new Uint8Array(32).fill(7));
   for (const [name, { sites, faults }] of Object.entries(SNAPSHOTS)) {
     const spy = vi.spyOn(SnapshotCipher, 'create');
     for (const fault of faults) spy.mockImplementationOnce(FAULTS[fault]!);
+    if (name.includes('partial')) reportLosses();
     await disaster.fleet.take(sites);
     copyFileSync(disaster.fleet.file, fileOf(name));
+    vi.restoreAllMocks();
   }
 });
 afterEach(() => {
@@ -59,10 +78,29 @@ test.for([
   await expect(restore(name)).rejects.toMatchObject({ code });
 });
 
-test('a part that a server has damaged is not left out', async () => {
-  copyFileSync(fileOf('one key of three'), disaster.fleet.file);
+/** @returns the remaining steps */
+async function approve(name: keyof typeof SNAPSHOTS): Promise<AsyncGenerator<string>> {
+  copyFileSync(fileOf(name), disaster.fleet.file);
   const steps = disaster.restore();
   while ((await steps.next()).value !== 'the restore is approved');
+  return steps;
+}
+
+test('a part that lacks records makes up for no other', async () => {
+  await expect(restore('one of three partial parts')).rejects.toMatchObject({
+    code: 'malformed',
+  });
+});
+
+test('a token that fails for a moment leaves no part out', async () => {
+  const steps = await approve('no part');
+  const failure = new HoldfastError('token-unavailable', 'the HSM is away');
+  vi.spyOn(SnapshotCipher, 'open').mockRejectedValueOnce(failure);
+  await expect(Array.fromAsync(steps)).rejects.toBe(failure);
+});
+
+test('a part that a server has damaged is not left out', async () => {
+  const steps = await approve('one key of three');
   const { importer } = nodes().core(0);
   const add = importer.add.bind(importer);
   const { parts } = await scanSnapshot(disaster.fleet.file);

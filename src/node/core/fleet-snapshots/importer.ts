@@ -114,6 +114,11 @@ export class SnapshotImporter {
       if (!job?.cursors.every(({ part, digest }) => digest === part.last))
         return fail('not-allowed', 'this node has not imported the whole snapshot');
       const restored = await this.#requireApproved(job.snapshot);
+      for (const { part } of job.cursors.filter(({ cipher }) => cipher === undefined))
+        this.#dependencies.logEvent('proof-refused', {
+          peer: part.signer,
+          why: 'its part of the snapshot is unreadable',
+        });
       const lostBefore = await this.#importLostSlots(job.cursors);
       const { slots, unnamed } = await this.#driver.missing.count(CENSUS);
       const lost = unnamed + slots.filter((slot) => !lostBefore.has(slot)).length;
@@ -144,12 +149,11 @@ export class SnapshotImporter {
    * @throws the error, unless the other parts have every acknowledged record
    */
   #leaveOut(cursor: Cursor, cursors: readonly Cursor[], error: unknown): void {
-    const { fleet, logEvent } = this.#dependencies;
+    const { fleet } = this.#dependencies;
     if (!(error instanceof HoldfastError && UNREADABLE.includes(error.code))) throw error;
     const whole = cursors.filter((other) => other !== cursor && other.cipher && other.part.lost === 0);
     if (new Set(whole.map(({ part }) => part.signer)).size < weakQuorum(fleet)) throw error;
     cursor.cipher = undefined;
-    logEvent('proof-refused', { peer: cursor.part.signer, code: error.code, why: error.message });
   }
 
   /** These have no proof, so they count only once the parts have ended in their signed digests. */
