@@ -38,6 +38,8 @@ class Story {
   readonly #clockErrorMs: number;
   #phone!: Vault;
   #handle: string | undefined;
+  /** What was in force at the latest announcement, and the slots that it covers. */
+  #announced = { digests: '', held: ALL };
   /** The slots at the time when the owner first stopped the deletion. */
   #spared: readonly string[] | undefined;
   #hasFinalAnswer = false;
@@ -55,7 +57,8 @@ class Story {
     for (const step of steps) await this.#take(step);
     await this.#take({ days: 0 });
     const last = await this.#take({ days: 7 });
-    expect(last).toMatch(this.#spared ? /cancelled|changed/ : /done/);
+    const unopposed = this.#announced.held.length > 0 ? /done/ : /nothing/;
+    expect(last).toMatch(this.#spared ? /cancelled|changed/ : unopposed);
   }
 
   async #take({ days, announces = false, before, during }: Step): Promise<string | undefined> {
@@ -73,6 +76,7 @@ class Story {
     const options = this.#fleet.optionsFor('dana');
     const clock = () => this.#fleet.nowMs + this.#clockErrorMs;
     const { account } = await connect({ ...options, clock, fetch: this.#fetchWith(during) });
+    const isNew = (announces || this.#handle === undefined) && (await this.#beginIfChanged());
     const wasFinal = this.#hasFinalAnswer;
     const state =
       announces || this.#handle === undefined
@@ -83,10 +87,25 @@ class Story {
 
     const held = await this.#held();
     if (wasFinal) expect(state.kind).not.toBe('waiting');
-    if (state.kind === 'done') expect([held, this.#spared]).toEqual([[], undefined]);
-    else if (state.kind === 'waiting') expect(held).toEqual(ALL);
+    if (isNew && this.#announced.held.length > 0)
+      expect(state).toMatchObject({ kind: 'waiting', secondsLeft: (7 * DAY_MS) / 1000 });
+    if (state.kind === 'done' || state.kind === 'nothing')
+      expect([held, this.#spared]).toEqual([[], undefined]);
+    else if (state.kind === 'waiting') expect(held).toEqual(this.#announced.held);
     else expect(held).toEqual(expect.arrayContaining([...this.#spared!, 'secrets']));
     return state.kind;
+  }
+
+  /** An announcement for an account that has changed is a new deletion, for which the law begins again. */
+  async #beginIfChanged(): Promise<boolean> {
+    const slots = await Promise.all(METHODS.map((method) => this.#phone.client.status(method)));
+    const digests = slots.map(({ registration }) => registration?.digest).join();
+    if (digests === this.#announced.digests) return false;
+    this.#announced = { digests, held: await this.#held() };
+    this.#handle = undefined;
+    this.#spared = undefined;
+    this.#hasFinalAnswer = false;
+    return true;
   }
 
   #fetchWith(during: Step['during']): ReturnType<MemoryFleet['optionsFor']>['fetch'] {

@@ -1,8 +1,9 @@
 /** A backend deletes an account by a handle. vault-faults.test.ts cuts these calls at every step. */
 import './fast-signatures.ts';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import { Coordinator } from '../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
@@ -89,6 +90,94 @@ test('an account with two keys is deleted too', async () => {
     kinds.push(await finish());
   }
   expect([kinds, await kindsIn(phone)]).toEqual([['waiting', 'done'], []]);
+});
+
+/** A device that has its change voted for, and cannot put it in force until `isCut` is false. */
+async function cutBeforeActivation(fleet: MemoryFleet): Promise<{ vault: Vault; isCut: boolean }> {
+  const { fetch } = fleet.optionsFor('dana');
+  const device: { vault: Vault; isCut: boolean } = {
+    isCut: true,
+    vault: await fleet.connect('dana', {
+      fetch: (url, init) =>
+        device.isCut && url.endsWith('activate')
+          ? Promise.reject(new TypeError('offline'))
+          : fetch(url, init),
+    }),
+  };
+  return device;
+}
+
+test('a change that is finished during the wait makes a repeated announcement wait in full', async () => {
+  let laptop!: Awaited<ReturnType<typeof cutBeforeActivation>>;
+  const { fleet, announce, finish } = await announced(async (_, own) => {
+    laptop = await cutBeforeActivation(own);
+    await expect(laptop.vault.store(NEW_PIN, key)).rejects.toMatchObject({ code: 'no-quorum' });
+  });
+  fleet.advance(WEEK_MS - 1000);
+  laptop.isCut = false;
+  await laptop.vault.account.resume();
+  expect(await finish()).toBe('changed');
+  fleet.advance(1000);
+  expect(await announce()).toMatchObject({ kind: 'waiting', secondsLeft: WEEK_MS / 1000 });
+  expect([await finish(), await kindsIn(laptop.vault)]).toEqual(['changed', ['passcode', 'recovery-code']]);
+});
+
+test('a change that the owner has only begun spares the other methods', async () => {
+  const { fleet, phone, finish } = await announced();
+  const { vault } = await cutBeforeActivation(fleet);
+  await expect(vault.store(NEW_PIN, key)).rejects.toMatchObject({ code: 'no-quorum' });
+  fleet.advance(WEEK_MS);
+  expect([await finish(), await kindsIn(phone)]).toEqual(['changed', ['passcode', 'recovery-code']]);
+});
+
+test('no method goes before the longest wait is over, also if that is in another fleet', async () => {
+  const fleet = new MemoryFleet();
+  const old = await fleet.connect('dana');
+  await old.store(PIN, key);
+  fleet.replace();
+  const { fetch } = fleet.optionsFor('dana');
+  const isOld = (url: string): boolean => old.fleet.nodes.some(({ id }) => url.includes(id.slice(0, 16)));
+  const phone = await fleet.connect('dana', {
+    policy: { coolingOffSeconds: DAY_MS / 1000 },
+    fetch: (url, init) =>
+      isOld(url) && url.endsWith('register') ? Promise.reject(new TypeError('offline')) : fetch(url, init),
+  });
+  await expect(phone.move(key)).rejects.toMatchObject({ code: 'no-quorum' });
+  await phone.store(NEW_PIN, key);
+  await phone.setSecret(key, 'seed', Uint8Array.of(1));
+  const { account } = await fleet.connect('dana');
+  const { handle } = Object(await account.announceDeletion('1'));
+  fleet.advance(DAY_MS);
+  expect((await account.finishDeletion(handle)).kind).toBe('waiting');
+  expect(await phone.announced()).toHaveLength(3);
+  fleet.advance(WEEK_MS - DAY_MS);
+  expect((await account.finishDeletion(handle)).kind).toBe('done');
+});
+
+test('it is not done while only one node has the last tombstone', async () => {
+  const catchUp = vi.spyOn(Coordinator.prototype, 'catchUp').mockReturnValue();
+  onTestFinished(() => catchUp.mockRestore());
+  const { fleet, phone, first } = await announced();
+  fleet.advance(WEEK_MS);
+  const { fetch } = fleet.optionsFor('dana');
+  let activations = 0;
+  let onlyNode: string | undefined;
+  const { account } = await fleet.connect('dana', {
+    fetch: async (url, init) => {
+      const { host } = new URL(url);
+      // The others would not show that tombstone.
+      if (onlyNode !== undefined && host !== onlyNode) throw new TypeError('offline');
+      if (url.endsWith('activate') && ++activations === 2) fleet.stop(2, 3);
+      const response = await fetch(url, init);
+      if (activations >= 2) onlyNode = host;
+      return response;
+    },
+  });
+  await expect(account.finishDeletion(first.handle)).rejects.toMatchObject({ code: 'no-quorum' });
+  fleet.start(2);
+  expect(await account.finishDeletion(first.handle)).toEqual({ kind: 'done' });
+  const { reports } = await phone.client.status(PASSCODE);
+  expect(reports.map(({ generation }) => generation)).toEqual([2, 2]);
 });
 
 const ACTS = {

@@ -5,7 +5,7 @@
  * No clock decides anything here. To send a tombstone again is the only way to ask whether its wait is over, and
  * deletes the slot if it is. So only the first slot that is left is ever asked, after a look at the whole account.
  */
-import { fail } from '#protocol/base';
+import { fail, type Id } from '#protocol/base';
 import type { SeenEvent } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import type { Account } from './account.ts';
@@ -21,6 +21,7 @@ import { addressesOf, inForceAt, isAtQuorum, type Review, readEvents, review } f
 import {
   type DeletionState,
   failAsBegun,
+  seedOf,
   sendTombstone,
   type Tombstone,
   tombstoneFor,
@@ -62,35 +63,30 @@ async function recordSlots(account: Account, requestId: string): Promise<SlotRec
   for (const { at, method } of addressesOf(account)) slots.push(await readSlot(at, method));
   const used = slots.filter((slot) => inForceAt(slot) !== undefined);
   const events = await readEvents(used);
+  const ordered = [...used.filter((slot) => !isOccupied(slot)), ...inDeletionOrder(used.filter(isOccupied))];
+  const seed = seedOf({ requestId, slots: ordered.map(recordOf) });
   const records: SlotRecord[] = [];
-  for (const slot of [
-    ...used.filter((other) => !isOccupied(other)),
-    ...inDeletionOrder(used.filter(isOccupied)),
-  ]) {
-    const { at, method } = slot;
+  for (const slot of ordered) {
     const isEmpty = !isOccupied(slot) && isAtQuorum(slot);
     const generation =
-      announcedGeneration(slot, requestId, events) ??
-      (isEmpty ? undefined : await at.client.nextGeneration(method));
-    const place = { fleet: at.fleet.id, slot: at.client.slot(method) };
-    records.push({
-      ...place,
-      inForce: slot.digest ?? 'lost',
-      ...(generation !== undefined && { generation }),
-    });
+      announcedGeneration(slot, seed, events) ??
+      (isEmpty ? undefined : await slot.at.client.nextGeneration(slot.method));
+    records.push({ ...recordOf(slot), ...(generation !== undefined && { generation }) });
   }
   return records;
 }
 
-/** A repeated request keeps its tombstone, so that it never extends to a later registration in that slot. */
-function announcedGeneration(
-  slot: Slot,
-  requestId: string,
-  events: readonly SeenEvent[],
-): number | undefined {
+const recordOf = ({ at, method, digest }: Slot): SlotRecord => ({
+  fleet: at.fleet.id,
+  slot: at.client.slot(method),
+  inForce: digest ?? 'lost',
+});
+
+/** A repeated request keeps its tombstone, although votes may have raised the slot's next generation. */
+function announcedGeneration(slot: Slot, seed: Id, events: readonly SeenEvent[]): number | undefined {
   const id = slot.at.client.slot(slot.method);
   const isOwn = ({ generation, digest }: SeenEvent): boolean =>
-    tombstoneFor(slot, requestId, generation).digest === digest;
+    tombstoneFor(slot, seed, generation).digest === digest;
   const announcements = events.filter(({ kind }) => kind === 'announced' || kind === 'cancelled');
   return announcements.find((event) => event.slot === id && isOwn(event))?.generation;
 }

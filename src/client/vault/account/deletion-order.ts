@@ -25,9 +25,9 @@ const withLast = (slots: readonly Slot[], isChosen: (slot: Slot) => boolean): re
  */
 export function inDeletionOrder(occupied: readonly Slot[]): readonly Slot[] {
   const byMethod = withLast(occupied, ({ method }) => method === PASSCODE);
-  const byWait = [...byMethod].sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a));
   // When the last slot of an owner key goes, the nodes begin all other waits in that fleet again.
-  const lastOfEachOwner = new Map(withLast(byWait, hasSecrets).map((slot) => [ownerIdOf(slot), slot]));
-  const byOwner = withLast(byWait, (slot) => lastOfEachOwner.get(ownerIdOf(slot)) === slot);
-  return withLast(byOwner, hasSecrets);
+  const lastOfEachOwner = new Map(withLast(byMethod, hasSecrets).map((slot) => [ownerIdOf(slot), slot]));
+  const byOwner = withLast(byMethod, (slot) => lastOfEachOwner.get(ownerIdOf(slot)) === slot);
+  const byWait = [...byOwner].sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a));
+  return withLast(byWait, hasSecrets);
 }

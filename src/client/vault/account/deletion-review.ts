@@ -5,7 +5,7 @@ import { ALL_METHODS, PASSCODE } from '#protocol/registration';
 import { type Account, inAllFleets } from './account.ts';
 import type { DeletionHandle, SlotRecord } from './deletion-handle.ts';
 import { waitSecondsOf } from './deletion-order.ts';
-import { type Tombstone, tombstoneFor } from './deletion-tombstone.ts';
+import { seedOf, type Tombstone, tombstoneFor } from './deletion-tombstone.ts';
 import { readSlot, type Slot } from './slots.ts';
 
 export type Review =
@@ -40,6 +40,7 @@ export async function readEvents(slots: readonly Slot[]): Promise<readonly SeenE
 
 export async function review(account: Account, handle: DeletionHandle): Promise<Review> {
   const addresses = addressesOf(account);
+  const seed = seedOf(handle);
   const tombstones: Tombstone[] = [];
   let isChanged = false;
   // Against the order of deletion, so that the progress of an overlapping call never shows as a gap.
@@ -48,10 +49,9 @@ export async function review(account: Account, handle: DeletionHandle): Promise<
     if (address === undefined) return { kind: 'changed' };
     const slot = await readSlot(address.at, address.method);
     const { generation, inForce } = record;
-    const tombstone = generation === undefined ? undefined : tombstoneFor(slot, handle.requestId, generation);
+    const tombstone = generation === undefined ? undefined : tombstoneFor(slot, seed, generation);
     if (tombstone !== undefined) tombstones.unshift(tombstone);
-    const isAsRecorded = inForceAt(slot) === inForce && !(tombstone && isOvertaken(tombstone));
-    isChanged ||= !(isAsRecorded || (tombstone && isInForce(tombstone)));
+    isChanged ||= !(inForceAt(slot) === inForce || (tombstone && isInForce(tombstone)));
   }
   for (const { at, method } of addresses.filter((address) => !handle.slots.some((own) => isAt(own, address))))
     isChanged ||= inForceAt(await readSlot(at, method)) !== undefined;
@@ -66,20 +66,16 @@ export async function review(account: Account, handle: DeletionHandle): Promise<
   // A deletion gets votes strictly in its order. Any others are for a change that the owner has begun.
   if (isChanged || !holdsForPrefix(tombstones, mayHaveVotes)) return { kind: 'changed' };
 
-  // Nodes hear of it against that order. So a gap is a slot that is newer than the announcement, or a lost one.
   const mustWait = waiting.filter(({ slot }) => waitSecondsOf(slot) > 0);
-  const isUnannounced = ({ digest }: Tombstone): boolean => !isListed('announced', digest);
-  if (!holdsForPrefix(mustWait, isUnannounced)) return { kind: 'changed' };
+  const unannounced = mustWait.filter(({ digest }) => !isListed('announced', digest));
   const left = tombstones.filter((tombstone) => !isConfirmed(tombstone));
-  return { kind: 'unchanged', left, unannounced: mustWait.filter(isUnannounced) };
+  return { kind: 'unchanged', left, unannounced };
 }
 
 const isAt = ({ fleet, slot }: SlotRecord, { at, method }: Address): boolean =>
   fleet === at.fleet.id && slot === at.client.slot(method);
 
 const isInForce = ({ slot, digest }: Tombstone): boolean => slot.digest === digest;
-
-const isOvertaken = ({ slot, generation }: Tombstone): boolean => slot.generation >= generation;
 
 const isConfirmed = (tombstone: Tombstone): boolean => isInForce(tombstone) && isAtQuorum(tombstone.slot);
 

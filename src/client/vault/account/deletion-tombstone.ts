@@ -1,6 +1,7 @@
 /**
- * The tombstones of a deletion by handle. They follow from the id of the request. So a repeated call sends the
- * same ones, and the owner's objection, which names a tombstone, holds for all of them.
+ * The tombstones of a deletion by handle. They follow from the id of the request and all that was in force. So a
+ * repeated call sends the same ones, and the owner's objection, which names a tombstone, holds for all of them.
+ * But the time that they have waited never counts against an account that has changed.
  */
 import { fail, HoldfastError, type Id, idToBytes, utf8 } from '#protocol/base';
 import { dealTombstone, failWithCause, type PendingDeposit, signActivation } from '#protocol/client';
@@ -8,6 +9,7 @@ import { parseRegistration } from '#protocol/registration';
 import { hash } from '#protocol/statements';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
 import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import type { DeletionHandle } from './deletion-handle.ts';
 import { readSlot, type Slot } from './slots.ts';
 
 /** How far an announced deletion is. All but `waiting` are final: store them, and call no more. */
@@ -29,11 +31,16 @@ export interface Tombstone {
   readonly deposit: PendingDeposit;
 }
 
-export function tombstoneFor(slot: Slot, requestId: string, generation: number): Tombstone {
+/** Names one request for one state of the account. */
+export function seedOf({ requestId, slots }: Pick<DeletionHandle, 'requestId' | 'slots'>): Id {
+  const state = slots.map(({ fleet, slot, inForce }) => [fleet, slot, inForce]);
+  return hash(utf8(JSON.stringify([requestId, state])));
+}
+
+export function tombstoneFor(slot: Slot, seed: Id, generation: number): Tombstone {
   const { fleet, client } = slot.at;
   // The unlock key of a tombstone has no say at any node, so it need not be secret.
-  const random = (): Uint8Array =>
-    idToBytes(hash(utf8(`tombstone ${client.slot(slot.method)} ${requestId}`)));
+  const random = (): Uint8Array => idToBytes(hash(utf8(`tombstone ${client.slot(slot.method)} ${seed}`)));
   const dealt = dealTombstone(fleet, client.place(slot.method), generation, DEFAULT_POLICY, { random });
   const registration = parseRegistration(dealt.registration, fleet);
   const activation = signActivation(fleet, registration, dealt.sign);
