@@ -7,10 +7,12 @@ import { type MatrixClient, MatrixError, Method } from 'matrix-js-sdk';
 import {
   type CryptoApi,
   type CryptoCallbacks,
+  DecryptionKeyDoesNotMatchError,
   decodeRecoveryKey,
   type KeyBackupInfo,
 } from 'matrix-js-sdk/lib/crypto-api/index.js';
 import type { SecretStorageKeyDescription } from 'matrix-js-sdk/lib/secret-storage.js';
+import { deepCompare } from 'matrix-js-sdk/lib/utils.js';
 
 type RecoveryKey = Uint8Array<ArrayBuffer>;
 type Descriptions = Record<string, SecretStorageKeyDescription>;
@@ -62,19 +64,19 @@ export class Recovery {
    */
   async setUp(): Promise<boolean> {
     if (await this.#hasForeignKey()) return false;
-    const isBackupKeyStored = (await this.#fetchAccountData(KEY_BACKUP))?.encrypted !== undefined;
-    if (!isBackupKeyStored) await this.#deleteEmptyBackups();
-    await this.#crypto.checkKeyBackupAndEnable();
-    const backup = await this.#fetchBackup();
-    const lacksBackupKey =
-      backup && !isBackupKeyStored && !(await this.#crypto.isKeyBackupTrusted(backup)).matchesDecryptionKey;
-    if (lacksBackupKey) return false;
+    await this.#requireSyncedBackupKey();
+    if (!(await this.#loadBackupKey())) {
+      await this.#deleteEmptyBackups();
+      await this.#crypto.checkKeyBackupAndEnable();
+      const backup = await this.#fetchBackup();
+      if (backup && !(await this.#hasKeyOf(backup))) return false;
+    }
 
     await this.#crypto.bootstrapCrossSigning({});
     await this.#crypto.bootstrapSecretStorage({ createSecretStorageKey: () => this.#create() });
     // This deletes all versions, so the server is asked once more, just before.
     if ((await this.#fetchBackup()) === undefined) await this.#crypto.resetKeyBackup();
-    return (await this.#findKeyOfBackup()) !== undefined;
+    return this.#loadBackupKey();
   }
 
   /** For a recovery key that another Matrix client has made. @returns false if it is not the account's */
@@ -89,7 +91,8 @@ export class Recovery {
   /** On a new device. @returns false if the vault lacks the recovery key: ask for it, and `adopt` it */
   async restore(): Promise<boolean> {
     if ((await this.#findKeyOfBackup()) === undefined) return false;
-    await this.#loadSecrets();
+    await this.#crypto.loadSessionBackupPrivateKeyFromSecretStorage();
+    await this.#crypto.bootstrapCrossSigning({});
     await this.#crypto.restoreKeyBackup();
     return true;
   }
@@ -98,7 +101,9 @@ export class Recovery {
   async reset(): Promise<void> {
     const old = await this.#findKeyOfBackup();
     // Matrix encrypts under the new key only the secrets that this device has.
-    await this.#loadSecrets();
+    if (!(await this.#loadBackupKey()))
+      throw new Error('the stored key does not open the current backup: sync and call again, or call setUp');
+    await this.#crypto.bootstrapCrossSigning({});
     await this.#crypto.bootstrapSecretStorage({
       createSecretStorageKey: () => this.#create(),
       setupNewSecretStorage: true,
@@ -116,6 +121,14 @@ export class Recovery {
     if (syncedId !== id || description === undefined)
       throw new Error('this client has not synced the recovery key yet: call again');
     return (await this.#find({ [id]: description })) === undefined;
+  }
+
+  /** Otherwise a version that another device has just made would look like one whose key is lost. */
+  async #requireSyncedBackupKey(): Promise<void> {
+    const stored = await this.#fetchAccountData(KEY_BACKUP);
+    const synced = this.#client.getAccountData(KEY_BACKUP)?.getContent();
+    if (!deepCompare(stored?.encrypted, synced?.['encrypted']))
+      throw new Error('this client has not synced the key of the backup yet: call again');
   }
 
   /** A set-up that was cut short leaves one, whose key may be lost. The server shows an older version only after that. */
@@ -142,9 +155,23 @@ export class Recovery {
     }
   }
 
-  async #loadSecrets(): Promise<void> {
-    await this.#crypto.loadSessionBackupPrivateKeyFromSecretStorage();
-    await this.#crypto.bootstrapCrossSigning({});
+  /** @returns false unless the secret storage has the key of the server's current version, and the vault opens it */
+  async #loadBackupKey(): Promise<boolean> {
+    const backup = await this.#fetchBackup();
+    if (backup === undefined || (await this.#findKeyOfBackup()) === undefined) return false;
+    // matrix-js-sdk compares the key with the version that it has cached.
+    await this.#crypto.checkKeyBackupAndEnable();
+    try {
+      await this.#crypto.loadSessionBackupPrivateKeyFromSecretStorage();
+    } catch (error) {
+      if (error instanceof DecryptionKeyDoesNotMatchError) return false;
+      throw error;
+    }
+    return this.#hasKeyOf(backup);
+  }
+
+  async #hasKeyOf(backup: KeyBackupInfo): Promise<boolean> {
+    return (await this.#crypto.isKeyBackupTrusted(backup)).matchesDecryptionKey;
   }
 
   /** The vault has the key before Matrix uses it, so a crash in between loses nothing. */

@@ -172,6 +172,37 @@ it('a set-up deletes only the versions of the key backup that are empty', async 
   expect([await recovery.setUp(), await ask('GET', 'version')]).toEqual([true, made]);
 }, 900_000);
 
+it('a set-up does not take the key of an earlier backup for that of the current one', async () => {
+  await register('ines');
+  const first = await newDevice('ines');
+  await first.recovery.setUp();
+  vi.spyOn(first.client.secretStorage, 'store').mockRejectedValueOnce(new Error('cut'));
+  await expect(first.client.getCrypto().resetKeyBackup()).rejects.toThrow('cut');
+  first.client.stopClient();
+  expect(await (await newDevice('ines')).recovery.setUp()).toBe(true);
+  expect(await (await newDevice('ines')).recovery.restore()).toBe(true);
+}, 900_000);
+
+it('a client that has not heard of a new backup leaves it and its key alone', async () => {
+  await register('jana');
+  const first = await newDevice('jana');
+  await first.recovery.setUp();
+  const late = await newDevice('jana');
+  await late.recovery.restore();
+  // Its sync is late for this one secret.
+  const type = 'm.megolm_backup.v1';
+  const { store } = late.client;
+  const [synced, read] = [store.getAccountData(type), store.getAccountData.bind(store)];
+  vi.spyOn(store, 'getAccountData').mockImplementation((asked) => (asked === type ? synced : read(asked)));
+  await first.client.getCrypto().resetKeyBackup();
+  const paths = ['/room_keys/version', `/user/@jana:example.org/account_data/${type}`];
+  const atServer = () => Promise.all(paths.map((path) => first.client.http.authedRequest('GET', path)));
+  const before = await atServer();
+  await expect(late.recovery.reset()).rejects.toThrow('does not open the current backup');
+  await expect(late.recovery.setUp()).rejects.toThrow('has not synced');
+  expect(await atServer()).toEqual(before);
+}, 900_000);
+
 it('Synapse signs only for the user of the session, and for no guest', async () => {
   const { access_token: frank } = await register('frank');
   const { access_token: guest } = await register('guest', '?kind=guest');
