@@ -86,6 +86,10 @@ async function approve(name: keyof typeof SNAPSHOTS): Promise<AsyncGenerator<str
   return steps;
 }
 
+async function finish(steps: AsyncGenerator<string>): Promise<void> {
+  while (!(await steps.next()).done);
+}
+
 test('a part that lacks records makes up for no other', async () => {
   await expect(restore('one of three partial parts')).rejects.toMatchObject({
     code: 'malformed',
@@ -96,7 +100,7 @@ test('a token that fails for a moment leaves no part out', async () => {
   const steps = await approve('no part');
   const failure = new HoldfastError('token-unavailable', 'the HSM is away');
   vi.spyOn(SnapshotCipher, 'open').mockRejectedValueOnce(failure);
-  await expect(Array.fromAsync(steps)).rejects.toBe(failure);
+  await expect(finish(steps)).rejects.toBe(failure);
 });
 
 test('a part that a server has damaged is not left out', async () => {
@@ -107,7 +111,7 @@ test('a part that a server has damaged is not left out', async () => {
   vi.spyOn(importer, 'add').mockImplementation((request) =>
     add(request.first === parts[0]!.first ? { ...request, page: 'AAAA' } : request),
   );
-  await expect(Array.fromAsync(steps)).rejects.toThrow('has not imported the whole snapshot');
+  await expect(finish(steps)).rejects.toThrow('has not imported the whole snapshot');
 });
 
 test.for(['one key of three', 'one part of three'] as const)(
