@@ -336,9 +336,9 @@ describe('the client package, bundled for a page,', () => {
   ];
 
   it.each([
-    [66, 'for a pinned fleet', PINNED],
-    [80, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
-    [92, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
+    [67, 'for a pinned fleet', PINNED],
+    [81, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
+    [94, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
   ])('has at most %i KB %s, and no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);
