@@ -118,8 +118,26 @@ it('keeps its packs so small that none is cut at 80 kbit/s', async () => {
 it('backs up at 32 kbit/s, where even a pack of one chunk is overdue', async () => {
   const bucket = new MemoryBucket();
   const cut = limitUplink(bucket, 32);
-  await backUpWithClock(bucket, photos(3, 1 << 20));
+  const items = photos(3, 1 << 20);
+  const requests = vi.fn(bucket.fault);
+  bucket.fault = requests;
+  await backUpWithClock(bucket, items);
   expect(cut).toHaveLength(1);
+  // If its chunks named the pack that was cut, a second try would search the other packs for them.
+  expect(requests.mock.calls.filter(([url, { method }]) => method === 'GET' && /packs\/./.test(url))).toEqual(
+    [],
+  );
+  expect(await restore(bucket)).toEqual(contentOf(items));
+});
+
+it('cuts a silent upload again once an upload has been in time', async () => {
+  const bucket = new MemoryBucket();
+  const putsAtMs: number[] = [];
+  // The first is overdue, and its retry is in time. The third is silent.
+  bucket.fault = (_, { method }) =>
+    method === 'PUT' && [1, 3].includes(putsAtMs.push(Date.now())) ? NEVER : undefined;
+  await timed(historyIn(bucket).backup(ITEMS));
+  expect(putsAtMs[3]! - putsAtMs[2]!).toBeLessThan(30_000);
 });
 
 it('still fills its packs at 4 Mbit/s', async () => {
