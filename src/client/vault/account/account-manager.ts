@@ -215,7 +215,7 @@ export class AccountManager {
   /**
    * Announces the deletion of all that the account has now, for a backend that signs logins. The owner can cancel it.
    * @param requestId your name for this request, such as the id of its row. If the call throws, repeat it with the
-   *   same id: once all is announced, that acts as `finishDeletion`. After `cancelled` or `changed`, a new request needs a new id.
+   *   same id: while nothing changes, that acts as `finishDeletion`. After `cancelled` or `changed`, a new request needs a new id.
    * @returns a handle for `finishDeletion`, and the state; `nothing` if no fleet has a key for this login
    * @throws `no-quorum` if any fleet is unreachable
    * @example
