@@ -5,6 +5,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
 import { Coordinator } from '../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryNode } from '../../src/client/testing/node.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { runs } from '../sweep.ts';
@@ -47,6 +48,20 @@ test('it waits, deletes everything in all fleets, and never touches a later key'
   const newPhone = await fleet.connect('dana');
   await newPhone.store(NEW_PIN, generateKey());
   expect([await finish(), await newPhone.announced()]).toEqual(['changed', []]);
+});
+
+test('the owner sees and stops the deletion although the nodes have lost a record', async () => {
+  const handle = vi.spyOn(MemoryNode.prototype, 'handle');
+  onTestFinished(() => handle.mockRestore());
+  const { fleet, finish } = await announced(async ({ client }) => {
+    for (const node of handle.mock.contexts as MemoryNode[]) node.records.delete(client.slot(RECOVERY_CODE));
+  });
+  const tablet = await fleet.connect('dana');
+  await expect(tablet.client.status(RECOVERY_CODE)).rejects.toMatchObject({ code: 'record-lost' });
+  expect(await tablet.announced()).toHaveLength(2);
+  expect(await tablet.cancel(key)).toBe(2);
+  fleet.advance(365 * DAY_MS);
+  expect([await finish(), (await tablet.recover(PIN)).kind]).toEqual(['cancelled', 'opened']);
 });
 
 test('an objection to one method stops all, also for a repeated announcement', async () => {

@@ -1,7 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, type Id } from '#protocol/base';
+import { equalBytes, type Id, unlessLost } from '#protocol/base';
 import { type Owner, ownerOf } from '#protocol/client';
-import { PASSCODE } from '#protocol/registration';
+import { ALL_METHODS, PASSCODE } from '#protocol/registration';
 import {
   type Cancellation,
   cancelChanges,
@@ -108,11 +108,15 @@ async function cancelIn(
 ): Promise<readonly CancelResult[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
-  const methods = await at.client.activeMethods();
+  // Any method of the key can object, so a lost record does not matter.
+  const registrations = await Promise.all(
+    ALL_METHODS.map((method) => at.client.registration(method).catch(unlessLost)),
+  );
   const objectorsOf = (objector: Owner) =>
-    methods
-      .filter(({ registration }) => equalBytes(registration.core.ownerKey, objector.publicKey))
-      .map(({ registration }) => ({ registration, owner: objector }));
+    registrations
+      .filter((registration) => registration !== undefined)
+      .filter(({ core }) => equalBytes(core.ownerKey, objector.publicKey))
+      .map((registration) => ({ registration, owner: objector }));
   const [own] = objectorsOf(owner);
   if (own === undefined && at === account) refuseKey();
   const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];
