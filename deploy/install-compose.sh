@@ -39,7 +39,10 @@ refuse_older() {
   refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
-if ! has_acme; then
+if has_acme; then
+  # An earlier folder has left it, and it would be installed when ACME ends.
+  rm -f tls.pem
+else
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
   cp tls.pem etc/
 fi

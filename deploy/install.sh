@@ -17,7 +17,7 @@ is_ready() { run_node ready.mjs $etc/node.json; }
 
 [ "$(id -u)" = 0 ] || refuse 'run this as root'
 # If this folder was copied over an earlier one, it still has that one's files.
-[ "$acme" = yes ] || rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*
+if [ "$acme" = yes ]; then rm -f tls.pem; else rm -f etc/acme* etc/certificate-is-due.sh units/holdfast-certificate*; fi
 [ -f tls.pem ] || [ -f etc/acme.env ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
 [ ! -f etc/acme.env ] || [ -x /usr/bin/lego ] || refuse 'tls.acme needs the package lego'
 [ "$(sha256sum <release.tar)" = "$sha256  -" ] || refuse "$PWD/release.tar is not the signed release: copy the folder again"
@@ -109,9 +109,8 @@ if [ ! -f etc/acme.env ] && [ -f $etc/acme.env ]; then
   rm -f $units/holdfast-certificate.timer $units/holdfast-certificate*.service $etc/certificate-is-due.sh $etc/acme.env
 fi
 [ -f etc/acme-certificates.pem ] || rm -f $etc/acme-certificates.pem
-# A certificate that was renewed on this host is newer than the one in the folder. With ACME, the folder has one only
-# because it was copied over an earlier folder, and that one may be for a replaced token.
-if [ ! -f etc/acme.env ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
+# A certificate that was renewed on this host is newer than the one in the folder.
+if [ -f tls.pem ] && { [ ! -f $etc/tls.pem ] || [ tls.pem -nt $etc/tls.pem ]; }; then install -m 0644 tls.pem $etc; fi
 
 install -d -m 0700 -o holdfast $state
 install -d -m 0700 -o holdfast-server $state-server

@@ -82,7 +82,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   });
 
   test('the snapshot job stores a snapshot', async () => {
-    fleet.file.snapshots = { to: `${host.folder}/snapshots` };
+    fleet.file.snapshots.to = `${host.folder}/snapshots`;
     await fleet.deploy('generate');
     writeOverride(fleet.vault('snapshot-job'));
     expect(await fleet.type('cp -r snapshot-job ~ && sh ~/snapshot-job/install.sh')).toContain(
