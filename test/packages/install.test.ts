@@ -19,6 +19,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { isLong } from '../sweep.ts';
 import { BIN, INSTALL_MS, NODE_22, npmEnvironment, PROJECT, SOURCES, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-install-'));
@@ -122,10 +123,12 @@ describe('from a git URL', () => {
     INSTALL_MS,
   );
 
-  it('the command installs globally', { tags: 'long' }, () => {
-    run(folder, 'npm', 'install', '--global', '--prefix', 'global-from-git', url);
-    expectBackupAndRestore(join(folder, 'global-from-git/bin/holdfast'));
-  });
+  // It builds the package once more.
+  if (isLong)
+    it('the command installs globally', () => {
+      run(folder, 'npm', 'install', '--global', '--prefix', 'global-from-git', url);
+      expectBackupAndRestore(join(folder, 'global-from-git/bin/holdfast'));
+    });
 
   it('the script that builds the package leaves any other checkout alone', () => {
     run(repository, 'node', 'scripts/packages/prepare.mjs');

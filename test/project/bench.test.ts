@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import * as v from 'valibot';
 import { expect, test } from 'vitest';
+import { isLong } from '../sweep.ts';
 
 const run = promisify(execFile);
 const root = join(import.meta.dirname, '../..');
@@ -229,23 +230,24 @@ test('the benchmark prints only the requested figures, as documented', async () 
   expect(await figuresOf('--only', 'counters')).toEqual(['counters', 'counters']);
 });
 
-test('the benchmark prints every figure as documented', { tags: 'long', timeout: 900_000 }, async () => {
-  expect(await figuresOf()).toEqual([
-    ...FLEET,
-    'argon2id',
-    'hsm-calls',
-    ...FLEET,
-    ...FLEET,
-    'network-hsm',
-    'command',
-    'node',
-    'command-with-fleet',
-    'distance',
-    'distance',
-    'slots',
-    'slots',
-    'counters',
-    'counters',
-    'backup',
-  ]);
-});
+if (isLong)
+  test('the benchmark prints every figure as documented', { timeout: 900_000 }, async () => {
+    expect(await figuresOf()).toEqual([
+      ...FLEET,
+      'argon2id',
+      'hsm-calls',
+      ...FLEET,
+      ...FLEET,
+      'network-hsm',
+      'command',
+      'node',
+      'command-with-fleet',
+      'distance',
+      'distance',
+      'slots',
+      'slots',
+      'counters',
+      'counters',
+      'backup',
+    ]);
+  });
