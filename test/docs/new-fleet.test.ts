@@ -200,9 +200,7 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
     expectShown(await second.type(REMAINING.command), REMAINING.lines);
     await expectRefusal(first, REFUSED.command, REFUSED.lines[0]!);
     await expectRefusal(second, RETIRE.command, 'the oldest fleet is retired first');
-    const others = second.file.sites.map(
-      ({ name, metrics }: Record<string, string>) => `${name}=http://${metrics}`,
-    );
+    const others = first.names.map((name, i) => `${name}=http://${second.file.sites[i].metrics}`);
     await expectRefusal(first, `${RETIRE.command} --metrics ${others.join(' ')}`, 'cannot be counted');
     await first.stop(['node-3'], ['server']);
     await expectRefusal(first, `${RETIRE.command} --abandon 1`, 'node-3 does not answer');
