@@ -158,7 +158,7 @@ async function serveCounts(name: string) {
           othersAbsent: 0,
         },
         '/shares': { nodes: 3, threshold: 2, slots: [], erased: 0, deleted: 0, silent: [], ...reported },
-        '/snapshots': [{ name: site.name, drilledMs: 0, ...reported }],
+        '/snapshots': nodes.map(({ name }) => ({ name, drilledMs: 0, ...reported })),
       };
       response.end(JSON.stringify(pages[url]));
     });
