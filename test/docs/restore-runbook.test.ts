@@ -125,7 +125,7 @@ describe('the runbook for a restore', { timeout: 1_500_000 }, () => {
     const before = await invocations();
     expect(await operator.type(finish)).toContain('The fleet is restored');
     await fleet.allVote();
-    expect(prompts() - promptsBefore).toBe(27);
+    expect(prompts() - promptsBefore).toBe(24);
     expect(await invocations()).toEqual(before);
     expect(await operator.type(begin)).toContain('restored already');
     expect(await operator.type('holdfast doctor')).toMatch(/only for a trial.*holdfast deploy spare node-1/s);
