@@ -39,6 +39,8 @@ export interface Case {
   /** What holds once the call has returned this. */
   readonly after: (result: unknown, person: Person) => unknown;
   readonly guesses?: number;
+  /** How many changes it announces, however often it is repeated. */
+  readonly announces?: number;
   /** A short run tries all kinds of faults only at these. */
   readonly isCentral?: true;
 }
@@ -64,8 +66,9 @@ const handles = new WeakMap<Person, string>();
 export const CASES: readonly Case[] = [
   {
     method: 'startOver',
+    announces: 1,
     call: (vault, _, options) => vault.startOver(options),
-    after: async (_, { other }) => expect(await other.announced()).toHaveLength(1),
+    after: (got, { fleet }) => expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS }),
   },
   {
     method: 'pendingStartOver',

@@ -28,7 +28,7 @@ const inForce = ({ other }: Person) =>
 async function expectDone(one: Case, result: unknown, person: Person): Promise<void> {
   const status = await person.other.status();
   if (status.kind === 'stored') expect(status.guessesLeft).toBe(10 - (one.guesses ?? 0));
-  if (!one.before) expect(await person.other.announced()).toEqual([]);
+  if (!one.before) expect(await person.other.announced()).toHaveLength(one.announces ?? 0);
   await one.after(result, person);
 }
 

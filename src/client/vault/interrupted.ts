@@ -136,19 +136,22 @@ export async function change(
     return done;
   } catch (error) {
     // Without its storage, the device cannot tell how far the change has come.
-    const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error));
+    const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error, ASK_AGAIN));
     const isOpen = saved !== undefined && !saved.told;
     const owners = [...(earlier?.owners ?? []), ...(owner && isOpen ? [owner] : [])].slice(-OWNERS_MAX);
     const note = isOpen || earlier ? { ...setAside, begun: { ...begun, owners } } : {};
     await saveNote(account, method, note).catch(() => undefined);
     if (!isOpen || saved.votes === undefined) throw error;
-    return failInDoubt(error);
+    return failInDoubt(error, ASK_AGAIN);
   }
 }
 
-function failInDoubt(error: unknown): never {
+const ASK_AGAIN = 'The change may be in force: call again, or ask for the status';
+
+/** For `catch`, once a change may have reached the nodes. @param advice is added to the message */
+export function failInDoubt(error: unknown, advice?: string): never {
   if (!(error instanceof HoldfastError)) throw error;
-  const message = `${error.message}. The change may be in force: call again, or ask for the status`;
+  const message = advice === undefined ? error.message : `${error.message}. ${advice}`;
   return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
 }
 

@@ -1,6 +1,6 @@
 /** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
 
-import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
+import { equalBytes, fail, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
 import {
   credibleMax,
   type Owner,
@@ -30,7 +30,7 @@ import { residualAccess } from './account/key-state.ts';
 import { readSlot } from './account/slots.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
-import { change, changeMethod, loadNote, settle } from './interrupted.ts';
+import { change, changeMethod, failInDoubt, loadNote, settle } from './interrupted.ts';
 import type { StoreOptions } from './results.ts';
 import { handOverSecrets } from './secrets.ts';
 
@@ -134,9 +134,7 @@ async function handOver(
     await handOverSecrets(account, old, [key]);
     if (keepContacts) await handOverContacts(account, old, key);
   } catch (error) {
-    if (!(error instanceof HoldfastError)) throw error;
-    const message = `${error.message}. The new key is in force: call again with the same keys, to retire the old one`;
-    fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+    failInDoubt(error, 'The new key is in force: call again with the same keys, to retire the old one');
   }
 }
 

@@ -8,6 +8,7 @@
 import { fail, type Id } from '#protocol/base';
 import type { SeenEvent } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
+import { failInDoubt } from '../interrupted.ts';
 import type { Account } from './account.ts';
 import {
   type DeletionHandle,
@@ -20,7 +21,6 @@ import { inDeletionOrder } from './deletion-order.ts';
 import { addressesOf, inForceAt, isAtQuorum, type Review, readEvents, review } from './deletion-review.ts';
 import {
   type DeletionState,
-  failAsBegun,
   seedOf,
   sendTombstone,
   type Tombstone,
@@ -112,7 +112,7 @@ async function carryOut(account: Account, handle: DeletionHandle, first: Review)
     if (next === undefined) return { kind: 'done' };
     const state = await sendTombstone(next);
     if (state.kind !== 'done') return state;
-    seen = await review(account, handle).catch(failAsBegun);
+    seen = await review(account, handle).catch(failInDoubt);
   }
   return fail('no-quorum', 'too few nodes confirm the deletion yet: call again', { mayBeInForce: true });
 }

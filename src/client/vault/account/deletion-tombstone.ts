@@ -3,12 +3,13 @@
  * repeated call sends the same ones, and the owner's objection, which names a tombstone, holds for all of them.
  * But the time that they have waited never counts against an account that has changed.
  */
-import { fail, HoldfastError, type Id, idToBytes, utf8 } from '#protocol/base';
+import { HoldfastError, type Id, idToBytes, utf8 } from '#protocol/base';
 import { dealTombstone, failWithCause, type PendingDeposit, signActivation } from '#protocol/client';
 import { parseRegistration } from '#protocol/registration';
 import { hash } from '#protocol/statements';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
 import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import { failInDoubt } from '../interrupted.ts';
 import type { DeletionHandle } from './deletion-handle.ts';
 import { readSlot, type Slot } from './slots.ts';
 
@@ -53,13 +54,7 @@ export function tombstoneFor(slot: Slot, seed: Id, generation: number): Tombston
  * @returns the state of this slot alone
  */
 export const sendTombstone = (tombstone: Tombstone): Promise<DeletionState> =>
-  send(tombstone).catch(failAsBegun);
-
-/** For `catch`, once a tombstone was sent. */
-export function failAsBegun(error: unknown): never {
-  if (!(error instanceof HoldfastError)) throw error;
-  return fail(error.code, error.message, { ...error.evidence, mayBeInForce: true }, error);
-}
+  send(tombstone).catch(failInDoubt);
 
 async function send({ slot, generation, digest, deposit }: Tombstone): Promise<DeletionState> {
   const { at, method } = slot;

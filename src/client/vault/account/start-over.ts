@@ -10,7 +10,7 @@ import type { PendingStore } from '../../device-state/pending-store.ts';
 import { DEFAULT_POLICY } from '../../low-level/options.ts';
 import { pendingAnnouncements } from '../../low-level/pending-changes.ts';
 import { choosePasscode } from '../../passcode/passcode.ts';
-import { forgetChange } from '../interrupted.ts';
+import { failInDoubt, forgetChange } from '../interrupted.ts';
 import type { FinishStartOverOptions, StartOver } from '../results.ts';
 import { store } from '../store.ts';
 import { type Account, type BackupKey, inAllFleets, requireDeposited } from './account.ts';
@@ -62,15 +62,24 @@ export async function finishStartOver(
   home.client.requireRegistering();
 
   const slots = await readOldSlots(account, key);
-  if (slots.length > 0) await deleteAll(account, slots);
-  for (const at of inAllFleets(account)) await requireEmpty(at, key);
-  await storeWithinLimits(home, passcode, key, about);
-  // Only an owner key can delete the earlier keys.
+  if (slots.length > 0) await requireWaitOver(account, slots);
+  try {
+    if (slots.length > 0) await deleteAll(account, slots);
+    for (const at of inAllFleets(account)) await requireEmpty(at, key);
+    await storeWithinLimits(home, passcode, key, about);
+    await deleteEarlierKeys(home, key);
+    await saveDate(account, undefined);
+  } catch (error) {
+    failInDoubt(error);
+  }
+  return { fleet: home.fleet.id };
+}
+
+/** Only an owner key can delete them, so this comes after the new key. */
+async function deleteEarlierKeys(home: Account, key: BackupKey): Promise<void> {
   const earlierKeys = await readSlot(home, KEY_HISTORY);
   if (isOccupied(earlierKeys) && !isMadeWith(earlierKeys.registration, key))
     requireDeposited(await home.client.remove(KEY_HISTORY, { owner: ownerOf(key) }));
-  await saveDate(account, undefined);
-  return { fleet: home.fleet.id };
 }
 
 /** The old passcode, whose waiting time the tenant allowed, is gone by now. */
@@ -89,14 +98,16 @@ async function storeWithinLimits(
   }
 }
 
-async function deleteAll(account: Account, slots: readonly OldSlot[]): Promise<void> {
+async function requireWaitOver(account: Account, slots: readonly OldSlot[]): Promise<void> {
   const untilMs = await loadDate(account);
   if (untilMs === undefined)
     fail('not-allowed', 'this device has not announced that the account starts over');
   if (!areAnnounced(slots)) refuseAsCancelled();
   // Methods may wait for different times, and all must work until the last is over.
   if (account.clock() < untilMs) refuseUntil(account, untilMs);
+}
 
+async function deleteAll(account: Account, slots: readonly OldSlot[]): Promise<void> {
   // What this device began with the old account must not go on in the new one.
   for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
   const waits: number[] = [];

@@ -46,7 +46,7 @@ import {
   slotOf,
   withinLimits,
 } from '../account/slots.ts';
-import { forgetChange } from '../interrupted.ts';
+import { failInDoubt, forgetChange } from '../interrupted.ts';
 import { claimOlderFleets } from '../move/admission.ts';
 import type { RotateOptions } from '../results.ts';
 import { secretsOfAll } from '../secrets.ts';
@@ -133,9 +133,11 @@ export async function rotate(
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, generation });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
-    if (!(error instanceof HoldfastError) || (error.evidence['onHold'] && !resumed)) throw error;
-    const message = `${error.message}. The old key may still have power, and the new passcode may be in force: repeat the rotation with the same passcode`;
-    return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
+    if (error instanceof HoldfastError && error.evidence['onHold'] && !resumed) throw error;
+    return failInDoubt(
+      error,
+      'The old key may still have power, and the new passcode may be in force: repeat the rotation with the same passcode',
+    );
   }
 }
 
