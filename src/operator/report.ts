@@ -22,8 +22,6 @@ export interface Duty {
   readonly command: string;
 }
 
-export const DAY_MS = 86_400_000;
-
 export class Report {
   readonly findings: Finding[] = [];
   readonly duties: Duty[] = [];

@@ -7,7 +7,7 @@ import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { DAY_MS } from '../../src/operator/report.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { startStore } from '../backup/s3/object-store.ts';
 import { isLong } from '../sweep.ts';
 import { Host } from './host.ts';

@@ -18,7 +18,7 @@ import {
 import { makeRoom, type Pruned, prune } from '../../src/operator/fleet-snapshots/job/prune.ts';
 import { exemptions, isOverdue } from '../../src/operator/fleet-snapshots/job/retention.ts';
 import { SnapshotStore, type Storage } from '../../src/operator/fleet-snapshots/job/store.ts';
-import { DAY_MS } from '../../src/operator/report.ts';
+import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import '../seed.ts';
 
 const FLEET = 'f'.repeat(16);

@@ -2,6 +2,7 @@
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import * as oauth from 'oauth4webapi';
 import { clientAuth } from '#platform/http';
+import { DAY_MS } from '#protocol/base';
 import { spellingsOf } from '../core/login/access-token.ts';
 import { issuerKeys } from '../core/login/issuer-keys.ts';
 import type { Config } from './config.ts';
@@ -21,7 +22,6 @@ export interface Provider {
 const TIMEOUT_MS = 10_000;
 /** How long a key stays valid here after the provider withdrew it, while the provider answers. */
 const REFRESH_MS = 600_000;
-const DAY_MS = 86_400_000;
 
 /** @param secret the application's client secret at the provider */
 export function providerAt({ issuer, jwksUrl }: Config, secret: string | undefined): Provider {

@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { rootCertificates } from 'node:tls';
 import { readCertificates, readConfiguredFile, readText, writeAtomically } from '#platform/system';
-import { fail } from '#protocol/base';
+import { DAY_MS, fail } from '#protocol/base';
 import { tryVerify } from '#protocol/statements';
 import { type Authority, certify, keyOfRequest } from '../authority.ts';
 import { hasOtherHosts, hostsOf } from './addresses.ts';
@@ -14,7 +14,6 @@ import type { Deployment, Site } from './deployment.ts';
 import type { Folder } from './fleet-lineage/lineage.ts';
 import { HOSTS } from './layout.ts';
 
-const DAY_MS = 86_400_000;
 const RENEW_DAYS = 90;
 
 /** It begins a day ago, because other clocks may be behind. */

@@ -2,8 +2,7 @@
  * Keeps a repeated `deploy replace` from discarding a successor that may be the only token to open its site's shares, or
  * the latest snapshot (docs/operate/replace.md, "Repeating the command").
  */
-import { fail } from '#protocol/base';
-import { DAY_MS } from '../report.ts';
+import { DAY_MS, fail } from '#protocol/base';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 import type { Context } from './later-ceremonies.ts';
 import { latestRestore, unfinishedRestore } from './restore/progress.ts';

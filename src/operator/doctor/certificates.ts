@@ -1,10 +1,10 @@
 /** Compares certificates with the names that people use, and lists when they end. */
 import { isIP } from 'node:net';
 import { type Certificates, readCertificates } from '#platform/system';
-import { EXPIRIES } from '#protocol/base';
+import { DAY_MS, EXPIRIES } from '#protocol/base';
 import { hostOf } from '../clients/https.ts';
 import { type Validity, validityOf } from '../clients/tls-certificate.ts';
-import { DAY_MS, type Report } from '../report.ts';
+import type { Report } from '../report.ts';
 
 export function certificateDuty(report: Report, node: string, { atMs, lifeMs }: Validity): void {
   const duty = { what: `certificate of ${node}`, otherwise: 'devices refuse this node' };

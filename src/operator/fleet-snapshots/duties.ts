@@ -2,10 +2,10 @@
 
 import { jobReport, type SiteAges, siteAges } from '#node/fleet-snapshots';
 import { decodeText } from '#protocol/api';
-import { isoSeconds, REMEDIES } from '#protocol/base';
+import { DAY_MS, isoSeconds, REMEDIES } from '#protocol/base';
 import type * as v from '#protocol/schema';
 import { type Endpoint, readPage } from '../clients/node-pages.ts';
-import { DAY_MS, type Duty } from '../report.ts';
+import type { Duty } from '../report.ts';
 
 /** deploy/alerts.yml has the same days. */
 const KINDS = {

@@ -17,9 +17,9 @@ import { scanSnapshotBytes } from '../../../src/operator/fleet-snapshots/file.ts
 import { shortFleetId } from '../../../src/operator/fleet-snapshots/job/config.ts';
 import { SnapshotStore } from '../../../src/operator/fleet-snapshots/job/store.ts';
 import { takeSnapshot } from '../../../src/operator/fleet-snapshots/take.ts';
-import { DAY_MS } from '../../../src/operator/report.ts';
 import { errorHandler } from '../../../src/platform/http/responses.ts';
 import { utf8 } from '../../../src/protocol/base/bytes.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { firstPartDigest, nextPartDigest } from '../../../src/protocol/codec/fleet-snapshot.ts';
 import { hash } from '../../../src/protocol/statements/signed.ts';
 import { privateAuthority } from '../../private-authority.ts';

@@ -26,7 +26,7 @@ import { requireCompatible } from '../../../src/operator/deployment/fleet-lineag
 import { SNAPSHOT_SECRET } from '../../../src/operator/deployment/layout.ts';
 import { isReady, isStopped } from '../../../src/operator/deployment/site-state.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
-import { DAY_MS } from '../../../src/operator/report.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';
 import { ScriptedPrompter } from '../ceremony/prompter.ts';

@@ -32,7 +32,7 @@ import {
 import { recordSnapshot } from '../../../src/operator/deployment/snapshots.ts';
 import { examine } from '../../../src/operator/doctor/doctor.ts';
 import { freePorts } from '../../../src/operator/local/ports.ts';
-import { DAY_MS } from '../../../src/operator/report.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { parseEntry } from '../../../src/protocol/fleet/entry.ts';
 import { moveToLoopback } from '../../docs/trial-deployment.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';

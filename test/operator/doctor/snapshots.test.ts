@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { sitesWithRecentSnapshot, snapshotDuties } from '../../../src/operator/fleet-snapshots/duties.ts';
-import { DAY_MS } from '../../../src/operator/report.ts';
+import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 
 const ago = (days?: number) => (days === undefined ? 0 : Date.now() - days * DAY_MS);
 

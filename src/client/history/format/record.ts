@@ -1,7 +1,7 @@
 /** The small record whose presence says that a backup has finished (docs/spec/history.md). */
 
 import { decodeText, id } from '#protocol/api';
-import { concatBytes, fromUtf8, type Id, idFromBytes, idToBytes, NO_ID, utf8 } from '#protocol/base';
+import { concatBytes, DAY_MS, fromUtf8, type Id, idFromBytes, idToBytes, NO_ID, utf8 } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord } from '../../device-state/versioned-json.ts';
 import { TAG_BYTES } from '../primitives.ts';
@@ -19,7 +19,6 @@ const WORD_BYTES = 32;
 export const DEVICE_LENGTH_MAX = 100;
 /** A shorter mark is hardly random, and two unrelated databases could share it. */
 export const MARK_LENGTH = { min: 16, max: 64 };
-const DAY_MS = 86_400_000;
 
 /** In UTC, so that all devices agree. */
 export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);

@@ -1,5 +1,5 @@
 /** Decides which stored snapshots may be deleted (docs/spec/restore.md, "Retention"). It has no I/O. */
-import { DAY_MS } from '../../report.ts';
+import { DAY_MS } from '#protocol/base';
 import { type SnapshotInfo, sequenceOf } from './info.ts';
 
 /** A snapshot never takes the place of one of a better grade. */
