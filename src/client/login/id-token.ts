@@ -1,5 +1,5 @@
 /**
- * Turns the token of an app's own login into an access token (docs/integrate/login.md). Either the token
+ * Turns the token of an app's own login into an access token (docs/integrate/exchange.md). Either the token
  * names the client key already, or the tenant's exchange binds it (RFC 8693).
  *
  * The one request is made here and not by oauth4webapi, which needs WebCrypto keys and the streams of a

@@ -307,7 +307,7 @@ export const deploymentSchema = v.strictObject({
   signing: described(token, 'The token of the release signing key.'),
   sites: v.list(site, 1, 7),
   login: v.strictObject({
-    issuer: described(v.httpUrl(255), 'The OpenID provider, exactly as its tokens name it. Permanent.'),
+    issuer: described(v.httpUrl(255), 'Your signer or provider, exactly as its tokens name it. Permanent.'),
     clientId: described(word, 'The public client that you registered there.'),
     audience: described(word, '`aud` of its access tokens.'),
     tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),

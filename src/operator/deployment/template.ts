@@ -114,7 +114,7 @@ people: # Each key is the line that "holdfast ${isTpm ? 'deploy observe' : 'cere
   observers: [{ name: ${FILL_IN}, key: ${FILL_IN} }]
   custodians: ${three} # Any two open ${organisation === undefined ? 'the release signing key' : 'a token'}.
 ${softhsm ? '' : modulesOf(hsm)}signing: ${token(0, 'code-1')} # the token of the release signing key
-login: # an OpenID provider
+login: # your backend's signer, or an OpenID provider
   issuer: ${FILL_IN}
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
