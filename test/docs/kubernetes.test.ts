@@ -90,6 +90,8 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
   test('three nodes of release 0.5 form a quorum, and take a backup', async () => {
     await fleet.type(`cp ${old.archive} old.tar && cp ${release} new.tar`);
     Object.assign(fleet.file, { runtime: 'kubernetes', release: 'old.tar', image: imageName(old.archive) });
+    // Release 0.5 does not know this key. The upgrade adds it.
+    delete fleet.file.snapshots;
     for (const site of fleet.file.sites) site.url = `https://${addressOf(site.name)}`;
     await fleet.useCommand(join(old.checkout, 'src/cli/main.ts'));
     await fleet.holdCeremony();
@@ -153,6 +155,7 @@ describe('a fleet in Kubernetes', { timeout: 1_800_000 }, () => {
 
   test('they are upgraded one by one, and restore the backup while each is away', async () => {
     Object.assign(fleet.file, { release: 'new.tar', image: imageName(release) });
+    fleet.file.snapshots = { secrets: 'per-node' };
     await fleet.deploy('sign');
     for (const node of NODES) {
       await apply(node);
