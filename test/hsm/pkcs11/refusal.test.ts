@@ -20,7 +20,8 @@ import {
   testCallThroughCopy,
   VECTOR,
 } from '../../../src/hsm/pkcs11/shares/test-share.ts';
-import { openToken } from '../../../src/hsm/pkcs11/token.ts';
+import { requireOpensCopies } from '../../../src/hsm/pkcs11/successor.ts';
+import { openToken, type Token } from '../../../src/hsm/pkcs11/token.ts';
 import { createNodeKeys } from '../../../src/hsm/provisioning/creation.ts';
 import { openerOf } from '../../../src/hsm/provisioning/drill.ts';
 import { tryMisuse } from '../../../src/hsm/provisioning/misuse.ts';
@@ -324,6 +325,11 @@ describe("on a Luna's double", () => {
       expect(locked).toHaveBeenCalledOnce();
     });
   });
+});
+
+test('a successor is unsuitable if its token refuses the test share without an error', async () => {
+  const token: Pick<Token, 'sealingKey' | 'open'> = { sealingKey: VECTOR.publicKey, open: async () => false };
+  await expect(requireOpensCopies(token as Token)).rejects.toEqual(refused('token-unsuitable'));
 });
 
 test("bad shares leave a node's token in service, with any code", async () => {
