@@ -181,6 +181,15 @@ test('it brings no deletion if its entry has only an earlier restore', async () 
   expect(await holds(first)).toBe(true);
 });
 
+test('it brings no deletion because one peer shows an earlier deletion than the record in force', async () => {
+  const lateDeletion = await record(4, OLD, { isDeletion: true });
+  const { stale, lists, service, holds } = await returning([lateDeletion], [third]);
+  await service.teach(deletion);
+  await stale.dropIfOverwritten(lists[0]!);
+  await stale.dropInChangedAccounts(running);
+  expect(await holds(third)).toBe(true);
+});
+
 test('a forged change drops nothing', async () => {
   const { service, driver } = await returning([third], []);
   const activeRegistration = { ...change.activeRegistration, votes: newCode.activeRegistration.votes };
