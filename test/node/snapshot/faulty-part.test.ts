@@ -60,6 +60,7 @@ beforeAll(async () => {
 });
 afterEach(() => {
   vi.restoreAllMocks();
+  nodes().traces.length = 0;
   disaster.fates = ['survivor', 'survivor', 'survivor'];
 });
 afterAll(() => disaster?.fleet.first.close());
@@ -68,6 +69,10 @@ function restore(name: keyof typeof SNAPSHOTS): Promise<void> {
   copyFileSync(fileOf(name), disaster.fleet.file);
   return disaster.restoreAtOnce();
 }
+
+/** The nodes whose parts the importers have called unreadable. */
+const blamed = () =>
+  nodes().traces.flatMap(({ what, fields }) => (what === 'proof-refused' ? fields['peer'] : []));
 
 test.for([
   ['one key of two', 'share-refused'],
@@ -112,6 +117,7 @@ test('a part that a server has damaged is not left out', async () => {
     add(request.first === parts[0]!.first ? { ...request, page: 'AAAA' } : request),
   );
   await expect(finish(steps)).rejects.toThrow('has not imported the whole snapshot');
+  expect(blamed()).toEqual([]);
 });
 
 test.for(['one key of three', 'one part of three'] as const)(
@@ -119,5 +125,6 @@ test.for(['one key of three', 'one part of three'] as const)(
   async (name) => {
     await restore(name);
     expect(await (await Person.of(nodes(), 'ada')).recover('271828')).toMatchObject({ kind: 'opened' });
+    expect(new Set(blamed()).size).toBe(1);
   },
 );
