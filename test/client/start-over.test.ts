@@ -126,7 +126,7 @@ test('it stores no key beside a method that the old key adds during the deletion
   });
   await phone.startOver();
   fleet.advance(WEEK_MS);
-  await fails(phone.finishStartOver(NEW_PIN, key), 'cancelled');
+  await fails(phone.finishStartOver(NEW_PIN, key), 'cancelled', { mayBeInForce: true });
   expect(await phone.account.resume()).toEqual([]);
 });
 
