@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
-import { KEY_HISTORY } from '../../src/protocol/registration/slot.ts';
+import { KEY_HISTORY, PASSCODE } from '../../src/protocol/registration/slot.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
 
 const WEEK_MS = 7 * DAY_MS;
@@ -148,6 +148,17 @@ test('after `store` with `replace`, the old code says so, its key deletes nothin
   fleet.advance(WEEK_MS);
   await phone.finishStartOver(PIN, third);
   expect(await phone.residualAccess(third)).toEqual([]);
+});
+
+test("the old key's votes in a retiring fleet do not keep `delete` from emptying the active one", async () => {
+  const { fleet } = await account();
+  await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  fleet.replace();
+  const phone = await fleet.connect('dana', { fleet: 'active' });
+  await phone.store(PIN, oldKey);
+  await phone.store(NEW_PIN, key, { replace: oldKey });
+  await fails(phone.delete(key), 'cooling-off');
+  expect(await phone.client.holds(PASSCODE)).toBe('nothing');
 });
 
 test('a change that the nodes deny is not saved', async () => {
