@@ -50,18 +50,46 @@ test('it waits, deletes everything in all fleets, and never touches a later key'
   expect([await finish(), await newPhone.announced()]).toEqual(['changed', []]);
 });
 
-test('the owner sees and stops the deletion although the nodes have lost a record', async () => {
+/** @returns a function that gives the nodes that have answered so far */
+function watchNodes(): () => readonly MemoryNode[] {
   const handle = vi.spyOn(MemoryNode.prototype, 'handle');
   onTestFinished(() => handle.mockRestore());
-  const { fleet, finish } = await announced(async ({ client }) => {
-    for (const node of handle.mock.contexts as MemoryNode[]) node.records.delete(client.slot(RECOVERY_CODE));
+  return () => [...new Set(handle.mock.contexts as MemoryNode[])];
+}
+
+test.for([
+  ['lost', RECOVERY_CODE],
+  ['lost', PASSCODE],
+  ['rolled back', RECOVERY_CODE],
+  ['rolled back', PASSCODE],
+] as const)('the owner sees and stops the deletion although a record is %s: %o', async ([fate, method]) => {
+  const nodes = watchNodes();
+  const isPasscode = method === PASSCODE;
+  let code = '';
+  const { fleet, finish } = await announced(async (phone) => {
+    const slot = phone.client.slot(method);
+    const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
+    await phone.store(PIN, key);
+    code = await phone.addRecoveryCode(key);
+    for (const [{ records }, record] of earlier)
+      if (fate === 'lost') records.delete(slot);
+      else records.set(slot, record);
   });
   const tablet = await fleet.connect('dana');
-  await expect(tablet.client.status(RECOVERY_CODE)).rejects.toMatchObject({ code: 'record-lost' });
   expect(await tablet.announced()).toHaveLength(2);
   expect(await tablet.cancel(key)).toBe(2);
   fleet.advance(365 * DAY_MS);
-  expect([await finish(), (await tablet.recover(PIN)).kind]).toEqual(['cancelled', 'opened']);
+  expect(await finish()).toBe('cancelled');
+  expect((await (isPasscode ? tablet.recoverWithCode(code) : tablet.recover(PIN))).kind).toBe('opened');
+});
+
+test('if the only record is lost, the objection says so', async () => {
+  const nodes = watchNodes();
+  const { fleet } = await announced(async ({ client }) => {
+    for (const { records } of nodes())
+      for (const method of [PASSCODE, RECOVERY_CODE]) records.delete(client.slot(method));
+  });
+  await expect((await fleet.connect('dana')).cancel(key)).rejects.toMatchObject({ code: 'record-lost' });
 });
 
 test('an objection to one method stops all, also for a repeated announcement', async () => {

@@ -1,7 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, type Id, unlessLost } from '#protocol/base';
+import { equalBytes, type Id, requireRecord } from '#protocol/base';
 import { type Owner, ownerOf } from '#protocol/client';
-import { ALL_METHODS, PASSCODE } from '#protocol/registration';
+import { PASSCODE } from '#protocol/registration';
 import {
   type Cancellation,
   cancelChanges,
@@ -13,6 +13,7 @@ import { isFleetFailure } from '../../transport/fleet-failure.ts';
 import type { CallOptions } from '../results.ts';
 import { readEarlierKeys } from '../rotation/earlier-keys.ts';
 import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
+import { methodsIn } from './overview.ts';
 
 /** A change that still waits, in another fleet where the account has only other keys. */
 export interface SkippedChange extends PendingChange {
@@ -109,16 +110,17 @@ async function cancelIn(
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
   // Any method of the key can object, so a lost record does not matter.
-  const registrations = await Promise.all(
-    ALL_METHODS.map((method) => at.client.registration(method).catch(unlessLost)),
-  );
+  const methods = await methodsIn(at);
   const objectorsOf = (objector: Owner) =>
-    registrations
-      .filter((registration) => registration !== undefined)
-      .filter(({ core }) => equalBytes(core.ownerKey, objector.publicKey))
-      .map((registration) => ({ registration, owner: objector }));
+    methods
+      .filter(({ registration }) => equalBytes(registration.core.ownerKey, objector.publicKey))
+      .map(({ registration }) => ({ registration, owner: objector }));
   const [own] = objectorsOf(owner);
-  if (own === undefined && at === account) refuseKey();
+  if (own === undefined && at === account) {
+    // The key may be the right one, and its only record lost.
+    requireRecord(await at.client.status(PASSCODE));
+    refuseKey();
+  }
   const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];
   if (objector === undefined)
     return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
