@@ -14,8 +14,8 @@ interface TokenState {
 export class Absence {
   /** Slots in which a peer has shown a change or a success since the restore, which this member's own record keeps out. */
   readonly overwritten = new Set<Id>();
-  /** Slots in which a peer has shown a removal or a lock that is older than this member's record, with its generation. */
-  readonly closed = new Map<Id, number>();
+  /** Removals and locks that peers have shown, and that are older than this member's record. A peer may lag. */
+  readonly closed = new Set<`${Id} at ${number}`>();
   readonly #dependencies: MemberDependencies;
   readonly #state: TokenState;
   #missed = 0;

@@ -112,7 +112,7 @@ export class LateRecords {
     if (!isKeptOut && !isClosed) return;
     const { slot, generation } = verifyProvenRegistration(this.#dependencies, activeRegistration);
     if (isKeptOut) this.#driver.absence.overwritten.add(slot);
-    else this.#driver.absence.closed.set(slot, generation);
+    else this.#driver.absence.closed.add(`${slot} at ${generation}`);
   }
 
   /** @param active the generation that the token counts */

@@ -74,7 +74,7 @@ export class StaleRecords {
     const active = this.#ahead.get(slot)?.target.active ?? 0;
     const precedence = precedenceOf({
       candidate,
-      inForce: countedVersion(active, absence.closed.get(slot) === active),
+      inForce: countedVersion(active, absence.closed.has(`${slot} at ${active}`)),
       // With an older entry, it knows only of restores that came before its own records.
       restore: restore.latest?.entry === absence.missedEntry ? restore.latest : undefined,
       account: await this.#recordsIn(slots),

@@ -190,6 +190,18 @@ test('it brings no deletion because one peer shows an earlier deletion than the 
   expect(await holds(third)).toBe(true);
 });
 
+test('a peer that lags does not hide that the record in force is closed', async () => {
+  const [lateDeletion, lockedFifth] = [
+    await record(4, OLD, { isDeletion: true }),
+    locked(await record(5, OLD)),
+  ];
+  const { stale, lists, service, holds } = await returning([lockedFifth, oldCode], [lateDeletion]);
+  for (const shown of [lateDeletion, deletion]) await service.teach(shown);
+  await stale.dropIfOverwritten(lists[0]!);
+  await stale.dropInChangedAccounts(running);
+  expect([await holds(lockedFifth), await holds(oldCode)]).toEqual([true, true]);
+});
+
 test('a forged change drops nothing', async () => {
   const { service, driver } = await returning([third], []);
   const activeRegistration = { ...change.activeRegistration, votes: newCode.activeRegistration.votes };
