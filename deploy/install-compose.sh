@@ -31,7 +31,9 @@ up() {
 
 # An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
 refuse_older() {
-  cp -R .installed/etc .installed/compose.yaml .
+  rm -f tls.pem
+  cp -R .installed/etc .installed/compose.yaml .installed/install.env .
+  [ ! -f .installed/tls.pem ] || cp .installed/tls.pem .
   chmod -R a+rX etc
   refuse "$1. The installed files are back in this folder, so copy it again before you give that flag"
 }
@@ -39,16 +41,19 @@ refuse_older() {
   refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
+mkdir -p .installed
 if has_acme; then
   # An earlier folder has left it, and it would be installed when ACME ends.
-  rm -f tls.pem
+  rm -f tls.pem .installed/tls.pem
 else
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
-  cp tls.pem etc/
+  # The one in etc may have been renewed on this host.
+  { [ -f etc/tls.pem ] && cmp -s tls.pem .installed/tls.pem; } || cp tls.pem etc/
+  cp tls.pem .installed
 fi
 chmod -R a+rX etc
-mkdir -p .installed
-cp -R etc compose.yaml .installed
+cp -R etc compose.yaml install.env .installed
+rm -f .installed/etc/tls.pem
 echo "$replaced" >.installed/replaced
 ! is_ready >/dev/null 2>&1 || touch .was-ready
 # The image does not know the groups of this host by their names.

@@ -116,16 +116,33 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
     ['a replacement', 'echo 1 >.installed/replaced', 'older than the last replacement'],
     ['a change of custody', 'echo >>.installed/etc/node-3.shares.json', '--overwrite-shares'],
   ] as const)(
-    'a folder from before %s is refused, and the installed files are put back',
+    'a folder from before %s is refused, the installed files are put back, and a flag installs it',
     async ([, later, cause]) => {
-      await fleet.type(at('node-3', `cp -a .installed ~/before && ${later}`));
+      const files = 'etc compose.yaml install.env tls.pem';
+      await fleet.type(
+        at(
+          'node-3',
+          `mkdir ~/older && cp -a ${files} ~/older && ${later} && echo | tee -a .installed/{tls.pem,install.env}`,
+        ),
+      );
       expect(await install('node-3', 1)).toContain(cause);
       await fleet.type(
-        at('node-3', 'diff -r etc .installed/etc && rm -r .installed && mv ~/before .installed'),
+        at('node-3', `for f in ${files}; do diff -r -x tls.pem $f .installed/$f || exit; done`),
       );
-      await fleet.type(at('node-3', 'cp -R .installed/etc .'));
+      await fleet.type(at('node-3', 'cmp tls.pem .installed/tls.pem'));
+      await fleet.type(at('node-3', 'cp -a ~/older/. . && sh install.sh --overwrite-shares'));
+      await fleet.type(at('node-3', 'diff -r etc ~/older/etc && rm -r ~/older'));
+      await install('node-3');
     },
   );
+
+  test('a certificate that was renewed on the host stays, until the folder brings another', async () => {
+    await fleet.type(at('node-3', 'echo >>etc/tls.pem && cp etc/tls.pem ~/renewed.pem'));
+    await install('node-3');
+    await fleet.type(at('node-3', 'cmp etc/tls.pem ~/renewed.pem && printf "\\n\\n" >>tls.pem'));
+    await install('node-3');
+    await fleet.type(at('node-3', 'cmp etc/tls.pem tls.pem'));
+  });
 
   test('switching storePin off revokes the PIN, and says that copies stay valid', async () => {
     fleet.file.sites[0].storePin = 'never';
