@@ -59,7 +59,8 @@ function messageOf(error: unknown): string {
   if (error instanceof DOMException && error.name === 'QuotaExceededError') return texts.failed.full;
   if (error instanceof DOMException && error.name === 'AbortError') return texts.failed.cancelled;
   if (!(error instanceof HoldfastError)) return texts.failed.title;
-  if (error.evidence['mayBeInForce']) return texts.failed.unfinished;
+  const isAnswer = error.code === 'cooling-off' || error.code === 'cancelled';
+  if (error.evidence['mayBeInForce'] && !isAnswer) return texts.failed.unfinished;
   switch (error.code) {
     case 'no-quorum':
     case 'unreachable':
