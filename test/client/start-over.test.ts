@@ -5,6 +5,7 @@ import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
 import { generateKey, type Vault, type VaultPolicy } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { KEY_HISTORY, PASSCODE } from '../../src/protocol/registration/slot.ts';
+import { cutShort } from './cut-short.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
 
 const WEEK_MS = 7 * DAY_MS;
@@ -24,23 +25,6 @@ const backUp = (vault: Vault) =>
 const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
 const fails = (call: Promise<unknown>, code: string, evidence = {}) =>
   expect(call).rejects.toMatchObject({ code, evidence });
-
-/** A device that cannot send this request during a change. By default it so holds the votes. */
-async function cutShort(
-  fleet: MemoryFleet,
-  change: (vault: Vault) => Promise<unknown>,
-  request = 'activate',
-): Promise<Vault> {
-  const { fetch } = fleet.optionsFor('dana');
-  let isCut = true;
-  const vault = await fleet.connect('dana', {
-    fetch: (url, init) =>
-      isCut && url.endsWith(request) ? Promise.reject(new TypeError('offline')) : fetch(url, init),
-  });
-  await fails(change(vault), 'no-quorum');
-  isCut = false;
-  return vault;
-}
 
 test('all works until the person finishes it, and then no earlier key has any power', async () => {
   const { fleet, old, phone } = await account();

@@ -1,6 +1,6 @@
 /** Reads and writes the slots of a whole account, for a move or a rotation. Each write is a compare-and-swap. */
 import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
-import { type Deposited, isAtMost, openKept, ownerOf, type Status } from '#protocol/client';
+import { type Deposited, isAtMost, type Owner, openKept, ownerOf, type Status } from '#protocol/client';
 import {
   ALL_METHODS,
   isRemoval,
@@ -220,16 +220,12 @@ export function overwriteVotes(
   const { at, registration } = slot;
   const maker = keys.find((key) => isMadeWith(registration, key));
   if (maker !== undefined && at.isActive) return writeCopy(slot, registration, maker);
-  return writePlaceholder(slot, registration, approver);
+  return writePlaceholder(slot, registration, ownerOf(approver));
 }
 
 /** Writes what names the owner key of a registration, and opens with nothing. */
-export function writePlaceholder(
-  slot: Target,
-  registration: Registration,
-  approver: BackupKey,
-): Promise<Deposited> {
+export function writePlaceholder(slot: Target, registration: Registration, owner: Owner): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
-    slot.at.client.depositPlaceholder(old, { owner: ownerOf(approver), ...basedOn(slot) }),
+    slot.at.client.depositPlaceholder(old, { owner, ...basedOn(slot) }),
   );
 }

@@ -2,7 +2,7 @@
  * A fleet admits an account only if one key controls it in all other fleets (docs/spec/protocol.md, "Accounts that
  * exist in another fleet"). An unfinished rotation may have left an older fleet with only an earlier key.
  */
-import { hasOpenVote } from '#protocol/client';
+import { hasOpenVote, ownerOf } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
 import { type BackupKey, keeps, requireDeposited } from '../account/account.ts';
 import {
@@ -40,7 +40,7 @@ export async function claimOlderFleets(
     const open = there.filter((slot) => slot !== passcode && hasOpenVote(slot));
     if (unopenedAmong([passcode, ...open], keys).length > 0 && !mayLoseUnopened) continue;
     for (const slot of open) requireDeposited(await overwriteVotes(slot, keys, approver));
-    requireDeposited(await writePlaceholder(passcode, current, approver));
+    requireDeposited(await writePlaceholder(passcode, current, ownerOf(approver)));
   }
 }
 

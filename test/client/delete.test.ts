@@ -1,0 +1,73 @@
+/** Once a deletion with the key has returned, the account is empty, whatever change was cut short before it. */
+import './fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { generateKey, ownerOf, type Vault } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { isLong } from '../sweep.ts';
+import { cutShort } from './cut-short.ts';
+import { NEW_PIN, PIN } from './device.ts';
+import { secret } from './rotation/account.ts';
+
+const [oldKey, key] = [generateKey(), generateKey()];
+
+const CHANGES = {
+  passcode: (vault: Vault) => vault.store(NEW_PIN, key),
+  code: (vault: Vault) => vault.addRecoveryCode(key),
+  secret: (vault: Vault) => vault.setSecret(key, 'seed', Uint8Array.of(1)),
+};
+const DELETIONS = {
+  key: (vault: Vault) => vault.delete(key),
+  'owner key': (vault: Vault) => vault.account.delete({ owners: [ownerOf(secret(key))] }),
+};
+
+/** @param keys with two, a replaced key still has its recovery code */
+async function account(keys: number): Promise<MemoryFleet> {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, keys === 1 ? key : oldKey);
+  if (keys === 1) return fleet;
+  await phone.addRecoveryCode(oldKey);
+  await phone.store(PIN, key, { replace: oldKey });
+  return fleet;
+}
+
+type Case = [keyof typeof CHANGES, number, keyof typeof DELETIONS, 'active' | 'retiring'];
+const ALL = Object.keys(CHANGES).flatMap((change) =>
+  [1, 2].flatMap((keys) =>
+    Object.keys(DELETIONS).flatMap((by) =>
+      ['active', 'retiring'].map((state) => [change, keys, by, state] as Case),
+    ),
+  ),
+);
+const FIRST: Case[] = [
+  ['code', 1, 'key', 'active'],
+  ['passcode', 2, 'owner key', 'active'],
+  ['secret', 2, 'key', 'retiring'],
+];
+
+test.each(isLong ? ALL : FIRST)(
+  'a cut %s, %i keys, deleted by the %s, in a fleet that is %s',
+  async (change, keys, by, state) => {
+    const fleet = await account(keys);
+    const cut = await cutShort(fleet, CHANGES[change]);
+    if (state === 'retiring') fleet.replace();
+    const tablet = await fleet.connect('dana', { fleet: 'active' });
+    await DELETIONS[by](tablet);
+    await cut.account.resume();
+    expect(await tablet.account.methods()).toEqual([]);
+  },
+);
+
+test('a deletion that is cut short does not deal the passcode again, which would give its guesses back', async () => {
+  const fleet = await account(2);
+  await cutShort(fleet, CHANGES.passcode);
+  const thief = await fleet.connect('dana');
+  const { fetch } = fleet.optionsFor('dana');
+  let writes = 0;
+  const phone = await fleet.connect('dana', {
+    fetch: (url, init) =>
+      url.endsWith('register') && ++writes > 1 ? Promise.reject(new TypeError('offline')) : fetch(url, init),
+  });
+  await expect(phone.delete(key)).rejects.toMatchObject({ code: 'no-quorum' });
+  expect((await thief.recover(PIN)).kind).toBe('wrong');
+});
