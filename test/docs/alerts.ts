@@ -10,7 +10,9 @@ import { ROOT } from './pages.ts';
 
 async function seriesOf(url: string) {
   const text = await (await fetch(`${url}/metrics`)).text();
-  return [...text.matchAll(/^(holdfast_\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
+  // Prometheus adds it to each scrape.
+  const scraped = `up 1\n${text}`;
+  return [...scraped.matchAll(/^(up|holdfast_\w+)(?:\{(.*)\})? (\S+)$/gm)].map(
     ([, name = '', labels = '', value]) => ({
       series: `${name}{job="holdfast",instance="${url}",${labels}}`,
       // The clock of promtool stands at 0.
