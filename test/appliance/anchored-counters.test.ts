@@ -8,6 +8,8 @@ import { limitDevice } from '../../src/appliance/counters/device-counters.ts';
 import type { TokenCounters } from '../../src/hsm/pkcs11/token.ts';
 import { recordReadmission } from '../../src/node/core/counters/readmission.ts';
 import { RESTORE_SLOTS } from '../../src/node/core/counters/token-limits.ts';
+import { RestoreState } from '../../src/node/core/fleet-snapshots/restore-state.ts';
+import type { MemberDependencies } from '../../src/node/core/member/dependencies.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { type Counters, NEW_COUNTERS } from '../../src/protocol/quorum/counters.ts';
 import { refused } from '../refusal.ts';
@@ -262,4 +264,14 @@ test('a voting member records the readmission of another in its token', async ()
   await counters.vouch();
   await recordReadmission({ entry: 3, self: false, othersAbsent: 0 }, counters, true, () => undefined);
   expect(it.readmitted).toBe(3);
+});
+
+test('a spare in quarantine notes its import of a snapshot, and still counts no guess', async () => {
+  const { counters, guess } = await host().boot(0n, { quarantined: true });
+  const restored = { entry: 2, snapshot: OTHER, tokens: [{ node: SLOT, incarnation: 1 }] };
+  const dependencies = { fleet: { nodes: [{ id: SLOT }] }, token: { counters }, restored: () => restored };
+  const state = new RestoreState(dependencies as unknown as MemberDependencies, () => expect.unreachable());
+  await state.markImported(restored, 1000, [77n]);
+  expect((await counters.read(RESTORE_SLOTS.imported)).active).toBe(2);
+  await expect(guess(OTHER)).rejects.toMatchObject({ code: 'quarantined' });
 });

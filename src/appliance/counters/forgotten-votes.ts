@@ -22,9 +22,12 @@ export interface AllowancePort {
 export const LOSS = { none: 0, sinceAnchor: 1, all: 2 } as const;
 export type Loss = (typeof LOSS)[keyof typeof LOSS];
 
-/** Tells whether a commit is this member's own vote for a guess. Only such a commit sets a new guess mark. */
+/**
+ * Tells whether a commit is this member's own vote for a guess. Only such a commit sets a new guess mark for an attempt.
+ * The reserved slots of a restore keep other numbers in that field, and count no attempt.
+ */
 export const isVote = (before: Counters, next: Counters): boolean =>
-  next.guess !== before.guess && next.guess > ALL_SKIPPED;
+  next.tried > 0 && next.guess !== before.guess && next.guess > ALL_SKIPPED;
 
 export const refuseGuess = (): never =>
   fail('quarantined', 'this node counts no guess until its counters are known to be current');
