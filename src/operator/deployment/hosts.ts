@@ -85,13 +85,12 @@ export function hostFiles(
   const installed = withFilesIn(token.token, () => join(INSTALLED_FILES, inForce));
   const environment = moduleEnvironment('/var/lib/holdfast', installed);
   const files = filesOf(made);
+  const tokens = 'softhsm' in made && !held && join(made.softhsm, 'tokens');
   const common: Files = {
     'tls.csr': request,
     ...within('etc', etc),
     ...(files && existsSync(files) && { [`${DELIVERED_FILES}/${inForce}`]: { copyOf: files } }),
-    ...('softhsm' in made &&
-      !held &&
-      existsSync(made.softhsm) && { 'softhsm/tokens': { copyOf: join(made.softhsm, 'tokens') } }),
+    ...(tokens && existsSync(tokens) && { 'softhsm/tokens': { copyOf: tokens } }),
   };
   if (deployment.runtime === 'appliance')
     return {
