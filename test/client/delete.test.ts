@@ -58,10 +58,7 @@ test.each(isLong ? ALL : FIRST)(
   },
 );
 
-test('a deletion that is cut short does not deal the passcode again, which would give its guesses back', async () => {
-  const fleet = await account(2);
-  await cutShort(fleet, CHANGES.passcode);
-  const thief = await fleet.connect('dana');
+async function deleteUntilSecondWrite(fleet: MemoryFleet): Promise<void> {
   const { fetch } = fleet.optionsFor('dana');
   let writes = 0;
   const phone = await fleet.connect('dana', {
@@ -69,5 +66,21 @@ test('a deletion that is cut short does not deal the passcode again, which would
       url.endsWith('register') && ++writes > 1 ? Promise.reject(new TypeError('offline')) : fetch(url, init),
   });
   await expect(phone.delete(key)).rejects.toMatchObject({ code: 'no-quorum' });
+}
+
+test('a deletion that is cut short does not deal the passcode again, which would give its guesses back', async () => {
+  const fleet = await account(2);
+  await cutShort(fleet, CHANGES.passcode);
+  const thief = await fleet.connect('dana');
+  await deleteUntilSecondWrite(fleet);
   expect((await thief.recover(PIN)).kind).toBe('wrong');
+});
+
+test('with one key, a deletion that is cut short leaves the passcode working', async () => {
+  const fleet = await account(1);
+  const tablet = await fleet.connect('dana');
+  await tablet.addRecoveryCode(key);
+  await cutShort(fleet, CHANGES.passcode);
+  await deleteUntilSecondWrite(fleet);
+  expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
