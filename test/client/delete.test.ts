@@ -84,3 +84,10 @@ test('with one key, a deletion that is cut short leaves the passcode working', a
   await deleteUntilSecondWrite(fleet);
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
+
+test('a deletion beside a cut change to a third key is on hold', async () => {
+  const fleet = await account(2);
+  await cutShort(fleet, (vault) => vault.store(NEW_PIN, generateKey(), { replace: key }));
+  const tablet = await fleet.connect('dana');
+  await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off', evidence: { onHold: true } });
+});
