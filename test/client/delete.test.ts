@@ -91,3 +91,12 @@ test('a deletion beside a cut change to a third key is on hold', async () => {
   const tablet = await fleet.connect('dana');
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off', evidence: { onHold: true } });
 });
+
+test('without the key, a deletion closes votes only if it keeps the passcode', async () => {
+  const fleet = await account(1);
+  await cutShort(fleet, CHANGES.code);
+  const stranger = (await fleet.connect('dana')).account;
+  const waits = (kind: string) => [{ method: { kind }, secondsLeft: expect.any(Number) }];
+  expect(await stranger.delete({ owners: [ownerOf(secret(oldKey))] })).toMatchObject(waits('passcode'));
+  expect(await stranger.delete({ keepPasscode: true })).toMatchObject(waits('recovery-code'));
+});
