@@ -100,3 +100,16 @@ test('without the key, a deletion closes votes only if it keeps the passcode', a
   expect(await stranger.delete({ owners: [ownerOf(secret(oldKey))] })).toMatchObject(waits('passcode'));
   expect(await stranger.delete({ keepPasscode: true })).toMatchObject(waits('recovery-code'));
 });
+
+test("votes at a replaced key's code do not keep a third key's secrets from being deleted", async () => {
+  const [fleet, firstKey] = [new MemoryFleet(), generateKey()];
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, firstKey);
+  await phone.setSecret(firstKey, 'seed', Uint8Array.of(1));
+  await phone.store(PIN, oldKey, { replace: true, owner: ownerOf(secret(firstKey)) });
+  await phone.addRecoveryCode(oldKey);
+  await phone.store(PIN, key, { replace: true, owner: ownerOf(secret(oldKey)) });
+  await cutShort(fleet, CHANGES.code);
+  await phone.delete(key);
+  expect(await phone.account.methods()).toEqual([]);
+});
