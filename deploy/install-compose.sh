@@ -7,6 +7,7 @@
 #   --overwrite-shares    installs a folder from before a change of custody or a replacement
 set -eu
 cd "$(dirname "$0")"
+[ -f install.env ] || { echo 'error: install.env is missing: copy the folder again' >&2; exit 1; }
 . ./install.env
 . ./install-common.sh
 is_ready() { docker compose exec -T server node --input-type=module - /etc/holdfast/node.json <ready.mjs; }
@@ -31,30 +32,34 @@ up() {
 
 # An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
 refuse_older() {
-  rm -f tls.pem
-  cp -R .installed/etc .installed/compose.yaml .installed/install.env .
-  [ ! -f .installed/tls.pem ] || cp .installed/tls.pem .
+  cp -R .installed/etc .installed/compose.yaml .
+  # The folder now has files of both, so no run may use it before the next copy.
+  rm install.env
   chmod -R a+rX etc
-  refuse "$1. The installed files are back in this folder, so copy it again before you give that flag"
+  refuse "$1. The installed files are back in this folder, so copy it again before the next try"
 }
 [ -n "$overwrite_shares" ] || [ ! -s .installed/replaced ] || [ "$(cat .installed/replaced)" -le "$replaced" ] ||
   refuse_older "this folder is older than the last replacement of the token. Generate it from the newest copy of the deployment's folder, or give --overwrite-shares"
 ! has_newer_shares .installed/etc || refuse_older "$newer_shares"
 
-mkdir -p .installed
 if has_acme; then
   # An earlier folder has left it, and it would be installed when ACME ends.
-  rm -f tls.pem .installed/tls.pem
+  rm -f tls.pem
 else
   [ -f tls.pem ] || refuse "$PWD/tls.pem is missing: have tls.csr certified, and put the chain there"
   # The one in etc may have been renewed on this host.
   { [ -f etc/tls.pem ] && cmp -s tls.pem .installed/tls.pem; } || cp tls.pem etc/
-  cp tls.pem .installed
 fi
 chmod -R a+rX etc
-cp -R etc compose.yaml install.env .installed
-rm -f .installed/etc/tls.pem
-echo "$replaced" >.installed/replaced
+# Not in place: half a copy of the shares would pass for newer ones.
+rm -rf .installing
+mkdir .installing
+cp -R etc compose.yaml .installing
+rm -f .installing/etc/tls.pem
+has_acme || cp tls.pem .installing
+echo "$replaced" >.installing/replaced
+rm -rf .installed
+mv .installing .installed
 ! is_ready >/dev/null 2>&1 || touch .was-ready
 # The image does not know the groups of this host by their names.
 sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml | while read -r variable group; do

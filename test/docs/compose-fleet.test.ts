@@ -21,10 +21,10 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   const started = (service: string) =>
     fleet.type(`docker inspect -f '{{.State.StartedAt}}' holdfast-node-1-${service}-1`);
 
-  async function install(node: string, code = 0): Promise<string> {
+  async function install(node: string, code = 0, flags = ''): Promise<string> {
     const folder = fleet.vault('hosts', node);
     writeOverride(folder);
-    const ended = await fleet.operator.try(`cp -r ${folder} ~ && sh ~/${node}/install.sh`);
+    const ended = await fleet.operator.try(`cp -r ${folder} ~ && sh ~/${node}/install.sh ${flags}`);
     expect(ended.code, ended.screen).toBe(code);
     return ended.screen;
   }
@@ -118,20 +118,12 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   ] as const)(
     'a folder from before %s is refused, the installed files are put back, and a flag installs it',
     async ([, later, cause]) => {
-      const files = 'etc compose.yaml install.env tls.pem';
-      await fleet.type(
-        at(
-          'node-3',
-          `mkdir ~/older && cp -a ${files} ~/older && ${later} && echo | tee -a .installed/{tls.pem,install.env}`,
-        ),
-      );
+      await fleet.type(at('node-3', later));
       expect(await install('node-3', 1)).toContain(cause);
-      await fleet.type(
-        at('node-3', `for f in ${files}; do diff -r -x tls.pem $f .installed/$f || exit; done`),
-      );
-      await fleet.type(at('node-3', 'cmp tls.pem .installed/tls.pem'));
-      await fleet.type(at('node-3', 'cp -a ~/older/. . && sh install.sh --overwrite-shares'));
-      await fleet.type(at('node-3', 'diff -r etc ~/older/etc && rm -r ~/older'));
+      await fleet.type(at('node-3', 'diff -r -x tls.pem etc .installed/etc'));
+      const again = await fleet.operator.try('sh ~/node-3/install.sh --overwrite-shares');
+      expect(again).toMatchObject({ code: 1, screen: expect.stringContaining('copy the folder again') });
+      await install('node-3', 0, '--overwrite-shares');
       await install('node-3');
     },
   );
@@ -139,8 +131,7 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   test('a certificate that was renewed on the host stays, until the folder brings another', async () => {
     await fleet.type(at('node-3', 'echo >>etc/tls.pem && cp etc/tls.pem ~/renewed.pem'));
     await install('node-3');
-    await fleet.type(at('node-3', 'cmp etc/tls.pem ~/renewed.pem && printf "\\n\\n" >>tls.pem'));
-    await install('node-3');
+    await fleet.type(at('node-3', 'cmp etc/tls.pem ~/renewed.pem && echo new >>tls.pem && sh install.sh'));
     await fleet.type(at('node-3', 'cmp etc/tls.pem tls.pem'));
   });
 

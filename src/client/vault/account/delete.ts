@@ -34,7 +34,7 @@ import {
   skipFleet,
 } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
-import { readSlot, writePlaceholder } from './slots.ts';
+import { overwriteVotes, readSlots } from './slots.ts';
 
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions {
@@ -62,8 +62,6 @@ interface Held {
   readonly method: RecoveryMethodId;
   /** Undefined if the record is lost, or there are only votes. */
   readonly registration: Registration | undefined;
-  /** Nothing is in force, but a change that was cut short could still fill the slot. */
-  readonly hasOnlyVotes: boolean;
 }
 
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
@@ -74,9 +72,19 @@ export async function deleteWithKey(account: Account, key: BackupKey): Promise<v
   const registrations = (current ? [current] : held).flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
+  for (const at of inAllFleets(account)) await closeOpenVotes(at, held, key);
   for (const { secondsLeft, onHold } of await deleteHeld(held, { owners: [ownerOf(key)] }))
     if (secondsLeft !== undefined)
       requireDeposited({ kind: 'waiting', secondsLeft, ...(onHold && { onHold }) });
+}
+
+/** Nodes let no key go while another stays, and a change that was cut short has left votes. */
+async function closeOpenVotes(at: Account, held: readonly Held[], key: BackupKey): Promise<void> {
+  const registrations = held.flatMap((slot) => (slot.at === at && slot.registration) || []);
+  const own = registrations.filter((registration) => keeps(registration, key));
+  if (own.length === 0 || own.length === registrations.length) return;
+  for (const slot of await readSlots(at))
+    if (hasOpenVote(slot)) requireDeposited(await overwriteVotes(slot, [key], key));
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
@@ -85,15 +93,22 @@ export async function deleteAccount(account: Account, given: DeleteOptions): Pro
 }
 
 /** The passcode in this fleet comes last: while it is in force, the status shows that the deletion is not done. */
-async function heldIn(account: Account, { keepPasscode }: DeleteOptions): Promise<readonly Held[]> {
+async function heldIn(
+  account: Account,
+  { resetOrder, keepPasscode }: DeleteOptions,
+): Promise<readonly Held[]> {
   const held: Held[] = [];
   for (const at of keepPasscode ? [account] : inAllFleets(account)) {
     for (const method of TYPED_METHODS) await settle(at, method).catch(unlessLost);
     for (const method of ALL_METHODS.filter((candidate) => candidate !== PASSCODE || !keepPasscode)) {
       const holds = await at.client.holds(method);
-      if (holds === 'nothing') continue;
-      const registration = holds === 'registration' ? await at.client.registration(method) : undefined;
-      held.push({ at, method, registration, hasOnlyVotes: holds === 'votes' });
+      // Nodes give an account to another key only if no votes are open.
+      if (holds === 'nothing' || (holds === 'votes' && !resetOrder && !keepPasscode)) continue;
+      held.push({
+        at,
+        method,
+        registration: holds === 'registration' ? await at.client.registration(method) : undefined,
+      });
     }
   }
   return held.reverse();
@@ -101,7 +116,7 @@ async function heldIn(account: Account, { keepPasscode }: DeleteOptions): Promis
 
 async function deleteHeld(
   held: readonly Held[],
-  { owners = [], resetOrder, keepPasscode }: DeleteOptions,
+  { owners = [], resetOrder }: DeleteOptions,
 ): Promise<readonly Deletion[]> {
   const deletions: Deletion[] = [];
   for (const at of new Set(held.map((slot) => slot.at))) {
@@ -111,43 +126,16 @@ async function deleteHeld(
     const owner = owners.find((owner) => namedBy(owner).length > 0) ?? owners[0];
     const statements = resetOrder?.statementsFor(at.fleet.id);
     const by = { ...(owner && { owner }), ...(statements && { resetOrder: statements }) };
-    // Nodes give an account to another key only if no votes are open. A mere login cannot close all of them.
-    let slots: readonly Held[] =
-      resetOrder || keepPasscode ? here : here.filter((slot) => !slot.hasOnlyVotes);
-    if (owner !== undefined && !statements && namedBy(owner).length > 0)
-      slots = await prepareAsOwner(at, here, namedBy(owner), owner);
-    for (const { method } of slots)
+    // A key approves only while a registration names it.
+    const last = owner === undefined || statements ? [] : namedBy(owner);
+    if (last.length > 0 && (await at.client.holds(KEY_HISTORY)) !== 'nothing')
+      await remove(at, KEY_HISTORY, by);
+    for (const { method } of [...here.filter((slot) => !last.includes(slot)), ...last])
       deletions.push(
         withOldMethodName({ method, fleet: at.fleet.id, ...(await remove(at, method, by).catch(timeLeft)) }),
       );
   }
   return deletions;
-}
-
-/**
- * Deletes the earlier keys, and closes the votes that would block the deletion.
- * @param own the slots that name this owner. They come last, because a key approves only while one of them is left.
- * @returns all slots, in the order in which to delete them
- */
-async function prepareAsOwner(
-  at: Account,
-  all: readonly Held[],
-  own: readonly Held[],
-  owner: Owner,
-): Promise<readonly Held[]> {
-  if ((await at.client.holds(KEY_HISTORY)) !== 'nothing') await remove(at, KEY_HISTORY, { owner });
-  const votes = all.filter((slot) => slot.hasOnlyVotes);
-  const others = all.filter((slot) => !slot.hasOnlyVotes && !own.includes(slot));
-  if (others.some((slot) => slot.registration !== undefined))
-    for (const { method } of [...others, ...own]) await closeOpenVote(at, method, owner);
-  return [...votes, ...others, ...own];
-}
-
-/** Nodes let no key go beside another while votes are open. A copy of the method would give its guesses back. */
-async function closeOpenVote(at: Account, method: RecoveryMethodId, owner: Owner): Promise<void> {
-  const slot = await readSlot(at, method);
-  if (slot.registration !== undefined && hasOpenVote(slot))
-    requireDeposited(await writePlaceholder(slot, slot.registration, owner));
 }
 
 async function remove(at: Account, method: RecoveryMethodId, by: RemoveOptions): Promise<undefined> {
