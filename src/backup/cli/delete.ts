@@ -66,13 +66,13 @@ export function deletion(): Command {
       const deletions = await deleteKey(homeOf(common), reset ? {} : ask, say, reset);
       if (common.json) return printJson(deletions.map(withOldMethodName));
       if (deletions.length === 0) print('The fleet holds no backup key for this account.');
-      for (const { method, done } of deletions) {
-        const name = methodName({ kind: method });
-        print(
-          done
-            ? `Deleted the backup key under your ${name}.`
-            : `Announced the deletion of the backup key under your ${name}.`,
-        );
+      for (const { method, done, onHold } of deletions) {
+        const what = `the backup key under your ${methodName({ kind: method })}`;
+        if (done) print(`Deleted ${what}.`);
+        else
+          print(
+            onHold ? `Did not delete ${what}: changes are on hold.` : `Announced the deletion of ${what}.`,
+          );
       }
     });
 }

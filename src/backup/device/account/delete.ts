@@ -14,8 +14,10 @@ import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts'
 export interface Deletion {
   readonly method: RecoveryMethodId['kind'];
   readonly done: boolean;
-  /** For an announced deletion. */
+  /** For a deletion that must wait. */
   readonly secondsLeft?: number;
+  /** Set if it waits without being announced, as after a restore. */
+  readonly onHold?: true;
 }
 
 /**
@@ -51,7 +53,7 @@ export async function deleteKey(
             ? describeHold(secondsLeft)
             : `announced: to delete the backup key under your ${methodName(method)}, run this command again in ${describeSeconds(secondsLeft)}`,
         );
-        return { method: method.kind, done: false, secondsLeft };
+        return { method: method.kind, done: false, secondsLeft, ...(onHold && { onHold }) };
       },
     );
     await forgetDeleted(home, deletions, log);
