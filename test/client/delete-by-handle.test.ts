@@ -5,11 +5,11 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
 import { Coordinator } from '../../src/client/testing/coordinator.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
-import { MemoryNode } from '../../src/client/testing/node.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+import { watchNodes } from './watch-nodes.ts';
 
 const WEEK_MS = 7 * DAY_MS;
 const key = generateKey();
@@ -50,13 +50,6 @@ test('it waits, deletes everything in all fleets, and never touches a later key'
   expect([await finish(), await newPhone.announced()]).toEqual(['changed', []]);
 });
 
-/** @returns a function that gives the nodes that have answered so far */
-function watchNodes(): () => readonly MemoryNode[] {
-  const handle = vi.spyOn(MemoryNode.prototype, 'handle');
-  onTestFinished(() => handle.mockRestore());
-  return () => [...new Set(handle.mock.contexts as MemoryNode[])];
-}
-
 test.for([
   ['lost', RECOVERY_CODE],
   ['lost', PASSCODE],
@@ -81,6 +74,21 @@ test.for([
   fleet.advance(365 * DAY_MS);
   expect(await finish()).toBe('cancelled');
   expect((await (isPasscode ? tablet.recoverWithCode(code) : tablet.recover(PIN))).kind).toBe('opened');
+});
+
+test('the owner can object with a record that only lacks its later recoveries', async () => {
+  const nodes = watchNodes();
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana', { policy: { guesses: 3 } });
+  await phone.store(PIN, key);
+  const slot = phone.client.slot(PASSCODE);
+  const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
+  for (let i = 0; i < 3; i++) await phone.recover(PIN);
+  for (const [{ records }, record] of earlier) records.set(slot, record);
+  const tablet = await fleet.connect('dana');
+  await tablet.account.announceDeletion('1');
+  expect((await tablet.client.status(PASSCODE)).lost).toBe(true);
+  expect(await tablet.cancel(key)).toBe(1);
 });
 
 test('if the only record is lost, the objection says so', async () => {

@@ -1,7 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, type Id, requireRecord } from '#protocol/base';
+import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
 import { type Owner, ownerOf } from '#protocol/client';
-import { PASSCODE } from '#protocol/registration';
+import { ALL_METHODS, PASSCODE, type Registration } from '#protocol/registration';
 import {
   type Cancellation,
   cancelChanges,
@@ -13,7 +13,6 @@ import { isFleetFailure } from '../../transport/fleet-failure.ts';
 import type { CallOptions } from '../results.ts';
 import { readEarlierKeys } from '../rotation/earlier-keys.ts';
 import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from './account.ts';
-import { methodsIn } from './overview.ts';
 
 /** A change that still waits, in another fleet where the account has only other keys. */
 export interface SkippedChange extends PendingChange {
@@ -109,12 +108,11 @@ async function cancelIn(
 ): Promise<readonly CancelResult[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
-  // Any method of the key can object, so a lost record does not matter.
-  const methods = await methodsIn(at);
+  const registrations = await possibleObjectors(at);
   const objectorsOf = (objector: Owner) =>
-    methods
-      .filter(({ registration }) => equalBytes(registration.core.ownerKey, objector.publicKey))
-      .map(({ registration }) => ({ registration, owner: objector }));
+    registrations
+      .filter(({ core }) => equalBytes(core.ownerKey, objector.publicKey))
+      .map((registration) => ({ registration, owner: objector }));
   const [own] = objectorsOf(owner);
   if (own === undefined && at === account) {
     // The key may be the right one, and its only record lost.
@@ -125,4 +123,12 @@ async function cancelIn(
   if (objector === undefined)
     return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
   return cancelChanges(at.client, waiting, objector);
+}
+
+/** Any method of a key can object. Records that have gone back come last, because nodes may refuse those. */
+async function possibleObjectors({ client }: Account): Promise<readonly Registration[]> {
+  const statuses = await Promise.all(ALL_METHODS.map((method) => client.status(method).catch(unlessLost)));
+  return [...statuses.filter((status) => !status?.lost), ...statuses.filter((status) => status?.lost)]
+    .flatMap((status) => status?.registration ?? [])
+    .filter(({ core }) => !core.tombstone);
 }

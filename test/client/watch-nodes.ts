@@ -1,0 +1,9 @@
+import { onTestFinished, vi } from 'vitest';
+import { MemoryNode } from '../../src/client/testing/node.ts';
+
+/** @returns a function that gives the nodes that have answered so far */
+export function watchNodes(): () => readonly MemoryNode[] {
+  const handle = vi.spyOn(MemoryNode.prototype, 'handle');
+  onTestFinished(() => handle.mockRestore());
+  return () => [...new Set(handle.mock.contexts as MemoryNode[])];
+}
