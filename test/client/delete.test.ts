@@ -1,12 +1,13 @@
-/** Once a deletion with the key has returned, the account is empty, whatever change was cut short before it. */
+/** A change that was cut short neither blocks a deletion with the key, nor adds a method to the empty account. */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, type Vault } from '../../src/client/index.ts';
+import { generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { isLong } from '../sweep.ts';
 import { cutShort } from './cut-short.ts';
 import { NEW_PIN, PIN } from './device.ts';
 import { secret } from './rotation/account.ts';
+import { watchNodes } from './watch-nodes.ts';
 
 const [oldKey, key] = [generateKey(), generateKey()];
 
@@ -58,12 +59,15 @@ test.each(isLong ? ALL : FIRST)(
   },
 );
 
-async function deleteUntilSecondWrite(fleet: MemoryFleet): Promise<void> {
+/** @param reaching how many of its writes reach the nodes */
+async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> {
   const { fetch } = fleet.optionsFor('dana');
   let writes = 0;
   const phone = await fleet.connect('dana', {
     fetch: (url, init) =>
-      url.endsWith('register') && ++writes > 1 ? Promise.reject(new TypeError('offline')) : fetch(url, init),
+      url.endsWith('register') && ++writes > reaching
+        ? Promise.reject(new TypeError('offline'))
+        : fetch(url, init),
   });
   await expect(phone.delete(key)).rejects.toMatchObject({ code: 'no-quorum' });
 }
@@ -72,7 +76,8 @@ test('a deletion that is cut short does not deal the passcode again, which would
   const fleet = await account(2);
   await cutShort(fleet, CHANGES.passcode);
   const thief = await fleet.connect('dana');
-  await deleteUntilSecondWrite(fleet);
+  // The first write is refused.
+  await deleteUntil(2, fleet);
   expect((await thief.recover(PIN)).kind).toBe('wrong');
 });
 
@@ -81,7 +86,7 @@ test('with one key, a deletion that is cut short leaves the passcode working', a
   const tablet = await fleet.connect('dana');
   await tablet.addRecoveryCode(key);
   await cutShort(fleet, CHANGES.passcode);
-  await deleteUntilSecondWrite(fleet);
+  await deleteUntil(1, fleet);
   expect((await tablet.recover(PIN)).kind).toBe('opened');
 });
 
@@ -112,4 +117,42 @@ test("votes at a replaced key's code do not keep a third key's secrets from bein
   await cutShort(fleet, CHANGES.code);
   await phone.delete(key);
   expect(await phone.account.methods()).toEqual([]);
+});
+
+test('an account is deleted although the tokens are full, and one has voted for a new slot', async () => {
+  const nodes = watchNodes();
+  const fleet = await account(1);
+  for (const node of nodes().slice(0, 2)) {
+    const conditions = node.conditions.bind(node);
+    node.conditions = (slot) => ({ ...conditions(slot), hasRoom: false });
+  }
+  const phone = await fleet.connect('dana');
+  await expect(CHANGES.code(phone)).rejects.toMatchObject({ code: 'token-full' });
+  await phone.delete(key);
+  expect(await phone.account.methods()).toEqual([]);
+});
+
+test("the key deletes although the passcode's record has gone back to a replaced key", async () => {
+  const nodes = watchNodes();
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, oldKey);
+  const slot = phone.client.slot(PASSCODE);
+  const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
+  await phone.store(PIN, key, { replace: oldKey });
+  await phone.addRecoveryCode(key);
+  for (const [{ records }, record] of earlier) records.set(slot, record);
+  const tablet = await fleet.connect('dana');
+  await tablet.delete(key);
+  expect(await tablet.account.methods()).toEqual([]);
+});
+
+test('a deletion that keeps the passcode leaves it working, if open votes refuse it', async () => {
+  const fleet = await account(2);
+  const phone = await fleet.connect('dana');
+  await CHANGES.secret(phone);
+  await cutShort(fleet, CHANGES.passcode);
+  const deletion = phone.account.delete({ owners: [ownerOf(secret(key))], keepPasscode: true });
+  await expect(deletion).rejects.toMatchObject({ code: 'not-allowed' });
+  expect((await phone.recover(PIN)).kind).toBe('opened');
 });

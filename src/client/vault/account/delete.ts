@@ -34,7 +34,7 @@ import {
   skipFleet,
 } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
-import { overwriteVotes, readSlots } from './slots.ts';
+import { readSlots, writePlaceholder } from './slots.ts';
 
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions {
@@ -62,29 +62,23 @@ interface Held {
   readonly method: RecoveryMethodId;
   /** Undefined if the record is lost, or there are only votes. */
   readonly registration: Registration | undefined;
+  /** The record has gone back, so `registration` may have been replaced. */
+  readonly isStale: boolean;
 }
 
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
   const held = await heldIn(account, {});
   // Nodes also obey a replaced key while its recovery code is left. The newest passcode says which key is current.
-  const passcodes = held.filter(({ method, registration }) => method === PASSCODE && registration).reverse();
+  const passcodes = held
+    .filter((slot) => slot.method === PASSCODE && slot.registration && !slot.isStale)
+    .reverse();
   const current = passcodes.find(({ at }) => at.isActive) ?? passcodes[0];
   const registrations = (current ? [current] : held).flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
-  for (const at of inAllFleets(account)) await closeOpenVotes(at, held, key);
   for (const { secondsLeft, onHold } of await deleteHeld(held, { owners: [ownerOf(key)] }))
     if (secondsLeft !== undefined)
       requireDeposited({ kind: 'waiting', secondsLeft, ...(onHold && { onHold }) });
-}
-
-/** Nodes let no key go while another stays, and a change that was cut short has left votes. */
-async function closeOpenVotes(at: Account, held: readonly Held[], key: BackupKey): Promise<void> {
-  const registrations = held.flatMap((slot) => (slot.at === at && slot.registration) || []);
-  const own = registrations.filter((registration) => keeps(registration, key));
-  if (own.length === 0 || own.length === registrations.length) return;
-  for (const slot of await readSlots(at))
-    if (hasOpenVote(slot)) requireDeposited(await overwriteVotes(slot, [key], key));
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
@@ -104,11 +98,9 @@ async function heldIn(
       const holds = await at.client.holds(method);
       // Nodes give an account to another key only if no votes are open.
       if (holds === 'nothing' || (holds === 'votes' && !resetOrder && !keepPasscode)) continue;
-      held.push({
-        at,
-        method,
-        registration: holds === 'registration' ? await at.client.registration(method) : undefined,
-      });
+      const status = holds === 'registration' ? await at.client.status(method) : undefined;
+      const registration = status?.registration?.core.tombstone ? undefined : status?.registration;
+      held.push({ at, method, registration, isStale: status?.lost === true });
     }
   }
   return held.reverse();
@@ -116,7 +108,7 @@ async function heldIn(
 
 async function deleteHeld(
   held: readonly Held[],
-  { owners = [], resetOrder }: DeleteOptions,
+  { owners = [], resetOrder, keepPasscode }: DeleteOptions,
 ): Promise<readonly Deletion[]> {
   const deletions: Deletion[] = [];
   for (const at of new Set(held.map((slot) => slot.at))) {
@@ -130,12 +122,31 @@ async function deleteHeld(
     const last = owner === undefined || statements ? [] : namedBy(owner);
     if (last.length > 0 && (await at.client.holds(KEY_HISTORY)) !== 'nothing')
       await remove(at, KEY_HISTORY, by);
+    const removeSlot = (method: RecoveryMethodId): Promise<undefined> =>
+      owner !== undefined && last.length > 0 && !keepPasscode
+        ? removeDespiteVotes(at, method, owner)
+        : remove(at, method, by);
     for (const { method } of [...here.filter((slot) => !last.includes(slot)), ...last])
       deletions.push(
-        withOldMethodName({ method, fleet: at.fleet.id, ...(await remove(at, method, by).catch(timeLeft)) }),
+        withOldMethodName({ method, fleet: at.fleet.id, ...(await removeSlot(method).catch(timeLeft)) }),
       );
   }
   return deletions;
+}
+
+/** Nodes let no key go beside another while a change that was cut short has left votes. */
+async function removeDespiteVotes(at: Account, method: RecoveryMethodId, owner: Owner): Promise<undefined> {
+  try {
+    return await remove(at, method, { owner });
+  } catch (error) {
+    if (!(error instanceof HoldfastError) || error.code !== 'not-allowed') throw error;
+  }
+  for (const slot of (await readSlots(at)).filter(hasOpenVote)) {
+    if (slot.registration === undefined) await remove(at, slot.method, { owner });
+    // A copy would give a passcode its guesses back.
+    else requireDeposited(await writePlaceholder(slot, slot.registration, owner));
+  }
+  return remove(at, method, { owner });
 }
 
 async function remove(at: Account, method: RecoveryMethodId, by: RemoveOptions): Promise<undefined> {

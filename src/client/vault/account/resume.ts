@@ -1,8 +1,8 @@
 /** Continues the changes that this device began. `AccountManager` documents this call. */
 import { type AboutMethod, HoldfastError, withOldMethodName } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { ALL_METHODS, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
-import { loadNote, saveNote } from '../interrupted.ts';
+import { ALL_METHODS, PASSCODE, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
+import { forgetChange, loadNote, saveNote } from '../interrupted.ts';
 import type { Account } from './account.ts';
 
 /** What became of a change that this device had begun. After an error it stays saved. */
@@ -18,6 +18,7 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
     try {
       // First, because the app also hears of a change that fails here.
       if (TYPED_METHODS.includes(method)) await dropNote(account, method);
+      if (await isOrphaned(account, method)) await forgetChange(account, method);
       await client.push(method);
       const outcome = await client.finish(method);
       if (outcome !== undefined) all.push(withOldMethodName({ method, outcome }));
@@ -28,6 +29,11 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
     }
   }
   return all;
+}
+
+/** The account was deleted since. With the votes that it holds, this device would bring the deleted key back. */
+async function isOrphaned({ client }: Account, method: RecoveryMethodId): Promise<boolean> {
+  return method !== PASSCODE && (await client.hasUnfinished(method)) && (await client.hasOwner()) === false;
 }
 
 /** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */
