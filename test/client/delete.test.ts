@@ -122,7 +122,7 @@ test("votes at a replaced key's code do not keep a third key's secrets from bein
 test('an account is deleted although the tokens are full, and one has voted for a new slot', async () => {
   const nodes = watchNodes();
   const fleet = await account(1);
-  for (const node of nodes().slice(0, 2)) {
+  for (const node of nodes().slice(0, 2) as unknown as { conditions(slot: string): object }[]) {
     const conditions = node.conditions.bind(node);
     node.conditions = (slot) => ({ ...conditions(slot), hasRoom: false });
   }
