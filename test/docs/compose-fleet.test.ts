@@ -114,25 +114,27 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
 
   test.for([
     ['a replacement', 'echo 1 >.installed/replaced', 'older than the last replacement'],
-    ['a change of custody', 'echo >>.installed/etc/node-3.shares.json', '--overwrite-shares'],
+    ['a change of custody', 'echo >>.installed/etc/node-1.shares.json', '--overwrite-shares'],
   ] as const)(
     'a folder from before %s is refused, the installed files are put back, and a flag installs it',
     async ([, later, cause]) => {
-      await fleet.type(at('node-3', later));
-      expect(await install('node-3', 1)).toContain(cause);
-      await fleet.type(at('node-3', 'diff -r -x tls.pem etc .installed/etc'));
-      const again = await fleet.operator.try('sh ~/node-3/install.sh --overwrite-shares');
+      await fleet.type(at('node-1', later));
+      expect(await install('node-1', 1)).toContain(cause);
+      await fleet.type(at('node-1', 'diff -r -x tls.pem etc .installed/etc'));
+      const again = await fleet.operator.try('sh ~/node-1/install.sh --overwrite-shares');
       expect(again).toMatchObject({ code: 1, screen: expect.stringContaining('copy the folder again') });
-      await install('node-3', 0, '--overwrite-shares');
-      await install('node-3');
+      await install('node-1', 0, '--overwrite-shares');
+      await install('node-1');
     },
   );
 
   test('a certificate that was renewed on the host stays, until the folder brings another', async () => {
-    await fleet.type(at('node-3', 'echo >>etc/tls.pem && cp etc/tls.pem ~/renewed.pem'));
-    await install('node-3');
-    await fleet.type(at('node-3', 'cmp etc/tls.pem ~/renewed.pem && echo new >>tls.pem && sh install.sh'));
-    await fleet.type(at('node-3', 'cmp etc/tls.pem tls.pem'));
+    await fleet.type(at('node-1', 'echo >>etc/tls.pem && cp etc/tls.pem ~/renewed.pem'));
+    await install('node-1');
+    await fleet.type(
+      at('node-1', 'cmp etc/tls.pem ~/renewed.pem && echo >>tls.pem && echo >>tls.pem && sh install.sh'),
+    );
+    await fleet.type(at('node-1', 'cmp etc/tls.pem tls.pem'));
   });
 
   test('switching storePin off revokes the PIN, and says that copies stay valid', async () => {
