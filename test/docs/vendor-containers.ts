@@ -46,7 +46,7 @@ export async function prepareHosts(settings: object) {
   if (file.runtime === 'kubernetes')
     for (const preset of Object.values(presets)) preset.groups = [String(GROUPS[preset.groups[0]])];
   file.login.issuer = 'https://127.0.0.1:8000';
-  await writeFiles(await load({ file: save(world.folder, file) }));
+  await writeFiles(await load({ file: save(world.folder, file) }), { hidesAccounts: true });
   return { world, luna, nshield };
 }
 
