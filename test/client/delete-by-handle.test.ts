@@ -9,6 +9,7 @@ import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
 import { runs } from '../sweep.ts';
 import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+import { secret } from './rotation/account.ts';
 import { watchNodes } from './watch-nodes.ts';
 
 const WEEK_MS = 7 * DAY_MS;
@@ -74,6 +75,31 @@ test.for([
   fleet.advance(365 * DAY_MS);
   expect(await finish()).toBe('cancelled');
   expect((await (isPasscode ? tablet.recoverWithCode(code) : tablet.recover(PIN))).kind).toBe('opened');
+});
+
+test.for([
+  ['lost at one node while another is down', PASSCODE],
+  ['lost at one node while another is down', RECOVERY_CODE],
+  ['back at an earlier removal', RECOVERY_CODE],
+] as const)('the owner stops the deletion although a record is %s: %o', async ([fate, method]) => {
+  const nodes = watchNodes();
+  const { fleet, finish } = await announced(async (phone) => {
+    if (fate !== 'back at an earlier removal') return;
+    await phone.account.delete({ owners: [ownerOf(secret(key))], keepPasscode: true });
+    const slot = phone.client.slot(method);
+    const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
+    await phone.addRecoveryCode(key);
+    for (const [{ records }, record] of earlier) records.set(slot, record);
+  });
+  const tablet = await fleet.connect('dana');
+  if (fate !== 'back at an earlier removal') {
+    nodes()[0]!.records.delete(tablet.client.slot(method));
+    fleet.stop(3);
+  }
+  expect(await tablet.cancel(key)).toBe(2);
+  fleet.start(3);
+  fleet.advance(365 * DAY_MS);
+  expect(await finish()).toBe('cancelled');
 });
 
 test('the owner can object with a record that only lacks its later recoveries', async () => {

@@ -1,7 +1,14 @@
 /** A change that was cut short neither blocks a deletion with the key, nor adds a method to the empty account. */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey, ownerOf, PASSCODE, type Vault } from '../../src/client/index.ts';
+import {
+  choosePasscode,
+  generateKey,
+  ownerOf,
+  PASSCODE,
+  RECOVERY_CODE,
+  type Vault,
+} from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { isLong } from '../sweep.ts';
 import { cutShort } from './cut-short.ts';
@@ -58,6 +65,26 @@ test.each(isLong ? ALL : FIRST)(
     expect(await tablet.account.methods()).toEqual([]);
   },
 );
+
+test('resume tells the app that a deletion has ended its change, and does so once', async () => {
+  const fleet = await account(1);
+  const cut = await cutShort(fleet, CHANGES.code);
+  await (await fleet.connect('dana')).delete(key);
+  expect(await cut.account.resume()).toMatchObject([
+    { method: RECOVERY_CODE, outcome: { kind: 'superseded' } },
+  ]);
+  expect(await cut.account.resume()).toEqual([]);
+});
+
+test('resume keeps a change while too few nodes say whether the account is empty', async () => {
+  const fleet = await account(1);
+  const cut = await cutShort(fleet, CHANGES.code);
+  fleet.stop(1, 2);
+  expect(await cut.account.resume()).toMatchObject([{ outcome: { error: { code: 'no-quorum' } } }]);
+  fleet.start(1, 2);
+  await cut.account.resume();
+  expect(await cut.client.holds(RECOVERY_CODE)).toBe('registration');
+});
 
 /** @param reaching how many of its writes reach the nodes */
 async function deleteUntil(reaching: number, fleet: MemoryFleet): Promise<void> {
@@ -145,6 +172,23 @@ test("the key deletes although the passcode's record has gone back to a replaced
   const tablet = await fleet.connect('dana');
   await tablet.delete(key);
   expect(await tablet.account.methods()).toEqual([]);
+});
+
+test("the key deletes although its passcode's record is lost, and a retiring fleet has an older key", async () => {
+  const nodes = watchNodes();
+  const fleet = new MemoryFleet();
+  await (await fleet.connect('dana')).store(PIN, oldKey);
+  const retiring = nodes();
+  fleet.replace();
+  const phone = await fleet.connect('dana', { fleet: 'active' });
+  const owner = ownerOf(secret(oldKey));
+  await phone.client.deposit(PASSCODE, secret(key), await choosePasscode(PIN, []), { owner });
+  await phone.addRecoveryCode(key);
+  for (const node of nodes()) if (!retiring.includes(node)) node.records.delete(phone.client.slot(PASSCODE));
+  const tablet = await fleet.connect('dana', { fleet: 'active' });
+  // The older key's registration and the lost one wait for objections.
+  await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off' });
+  expect(await tablet.client.holds(RECOVERY_CODE)).toBe('nothing');
 });
 
 test('a deletion that keeps the passcode leaves it working, if open votes refuse it', async () => {

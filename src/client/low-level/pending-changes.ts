@@ -1,6 +1,6 @@
 /** Finds in an account's events what waits for the owner's objection, and objects. */
 
-import { type AboutMethod, fail, HoldfastError, unlessLost, withOldMethodName } from '#protocol/base';
+import { type AboutMethod, fail, HoldfastError, withOldMethodName } from '#protocol/base';
 import {
   type Announced,
   type Authority,
@@ -34,8 +34,8 @@ export async function pendingChanges(
     const slot = client.slot(method);
     const own = events.filter((event) => event.slot === slot);
     if (!own.some(({ kind }) => kind === 'announced')) continue;
-    // One lost record must not hide what is announced.
-    const status = await client.status(method).catch(unlessLost);
+    // A record that no node shows must not hide what is announced.
+    const status = (await client.holds(method)) === 'lost' ? undefined : await client.status(method);
     all.push(
       ...pendingAnnouncements(own, status?.registration?.generation ?? 0).map((announced) =>
         withOldMethodName({ method, ...announced }),

@@ -1,7 +1,7 @@
 /** What waits for the owner's objection, in all fleets of the account. `Vault` documents these calls. */
-import { equalBytes, type Id, requireRecord, unlessLost } from '#protocol/base';
-import { type Owner, ownerOf } from '#protocol/client';
-import { ALL_METHODS, PASSCODE, type Registration } from '#protocol/registration';
+import { equalBytes, type HoldfastError, type Id, requireRecord, unlessLost } from '#protocol/base';
+import { type Objector, type Owner, ownerOf } from '#protocol/client';
+import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import {
   type Cancellation,
   cancelChanges,
@@ -37,7 +37,7 @@ const objectionsIn = (results: readonly CancelResult[]): readonly Cancellation[]
 type EarlierOwners = () => Promise<readonly Owner[]>;
 
 export async function announced(account: Account): Promise<readonly PendingChange[]> {
-  const { results, errors } = await inEachFleet(account, (at) => announcedIn(at, account));
+  const { results, errors } = await despiteFailures(inAllFleets(account), (at) => announcedIn(at, account));
   // An empty list would say that all is well.
   if (results.length === 0 && errors.length > 0) throw errors[0];
   return results;
@@ -48,7 +48,9 @@ export async function cancelAll(
   owner: Owner,
   earlierOwners: EarlierOwners,
 ): Promise<readonly CancelResult[]> {
-  const { results, errors } = await inEachFleet(account, (at) => cancelIn(at, account, owner, earlierOwners));
+  const { results, errors } = await despiteFailures(inAllFleets(account), (at) =>
+    cancelIn(at, account, owner, earlierOwners),
+  );
   if (errors.length === 0) return results;
   // The next try would no longer list what was late.
   failIfLate(objectionsIn(results));
@@ -68,16 +70,16 @@ export async function cancelWithKey(
   return done.length;
 }
 
-/** A fleet that fails must not hide, or hold up, what waits in the others. */
-async function inEachFleet<T>(
-  account: Account,
-  work: (at: Account) => Promise<readonly T[]>,
+/** A fleet or a slot that fails must not hide what waits in the others, or hold up an objection. */
+async function despiteFailures<Item, T>(
+  items: readonly Item[],
+  work: (item: Item) => Promise<readonly T[]>,
 ): Promise<{ results: readonly T[]; errors: readonly Error[] }> {
   const results: T[] = [];
   const errors: Error[] = [];
-  for (const at of inAllFleets(account)) {
+  for (const item of items) {
     try {
-      results.push(...(await work(at)));
+      results.push(...(await work(item)));
     } catch (error) {
       if (!isFleetFailure(error)) throw error;
       errors.push(error);
@@ -108,27 +110,43 @@ async function cancelIn(
 ): Promise<readonly CancelResult[]> {
   const waiting = await announcedIn(at, account);
   if (waiting.length === 0) return [];
-  const registrations = await possibleObjectors(at);
-  const objectorsOf = (objector: Owner) =>
+  const { results: registrations, errors } = await despiteFailures(ALL_METHODS, (method) =>
+    registrationIn(at, method),
+  );
+  const objectorsOf = (objector: Owner): readonly Objector[] =>
     registrations
       .filter(({ core }) => equalBytes(core.ownerKey, objector.publicKey))
       .map((registration) => ({ registration, owner: objector }));
-  const [own] = objectorsOf(owner);
-  if (own === undefined && at === account) {
-    // The key may be the right one, and its only record lost.
-    requireRecord(await at.client.status(PASSCODE));
-    refuseKey();
-  }
-  const objector = own ?? (await earlierOwners()).flatMap(objectorsOf)[0];
-  if (objector === undefined)
-    return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
-  return cancelChanges(at.client, waiting, objector);
+  const own = objectorsOf(owner);
+  const objectors = own.length > 0 || at === account ? own : (await earlierOwners()).flatMap(objectorsOf);
+  if (objectors.length > 0) return objectWithAny(at, waiting, objectors);
+  // The key may be the right one, and its only record out of reach.
+  if (errors.length > 0) throw errors[0];
+  if (at !== account) return waiting.map((change) => ({ ...change, outcome: 'skipped', fleet: at.fleet.id }));
+  requireRecord(await at.client.status(PASSCODE));
+  return refuseKey();
 }
 
-/** Any method of a key can object. Records that have gone back come last, because nodes may refuse those. */
-async function possibleObjectors({ client }: Account): Promise<readonly Registration[]> {
-  const statuses = await Promise.all(ALL_METHODS.map((method) => client.status(method).catch(unlessLost)));
-  return [...statuses.filter((status) => !status?.lost), ...statuses.filter((status) => status?.lost)]
-    .flatMap((status) => status?.registration ?? [])
-    .filter(({ core }) => !core.tombstone);
+async function registrationIn({ client }: Account, method: RecoveryMethodId): Promise<Registration[]> {
+  const registration = await client.registration(method).catch(unlessLost);
+  return registration === undefined ? [] : [registration];
+}
+
+/** Any method of a key can object, but a node takes only one whose record it has. */
+async function objectWithAny(
+  { client }: Account,
+  waiting: readonly PendingChange[],
+  objectors: readonly Objector[],
+): Promise<readonly Cancellation[]> {
+  const errors: HoldfastError[] = [];
+  for (const objector of objectors) {
+    try {
+      return await cancelChanges(client, waiting, objector);
+    } catch (error) {
+      if (!isFleetFailure(error)) throw error;
+      errors.push(error);
+    }
+  }
+  // The next call would no longer list what was late.
+  throw errors.find(({ code }) => code === 'stale-generation') ?? errors[0];
 }

@@ -69,11 +69,10 @@ interface Held {
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
   const held = await heldIn(account, {});
   // Nodes also obey a replaced key while its recovery code is left. The newest passcode says which key is current.
-  const passcodes = held
-    .filter((slot) => slot.method === PASSCODE && slot.registration && !slot.isStale)
-    .reverse();
-  const current = passcodes.find(({ at }) => at.isActive) ?? passcodes[0];
-  const registrations = (current ? [current] : held).flatMap(({ registration }) => registration ?? []);
+  const passcodes = held.filter(({ method }) => method === PASSCODE).reverse();
+  const newest = passcodes.find(({ at }) => at.isActive) ?? passcodes[0];
+  const deciding = newest?.registration && !newest.isStale ? [newest] : held;
+  const registrations = deciding.flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
   for (const { secondsLeft, onHold } of await deleteHeld(held, { owners: [ownerOf(key)] }))

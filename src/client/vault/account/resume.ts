@@ -11,16 +11,13 @@ export interface Resumed extends AboutMethod<RecoveryMethodId> {
 }
 
 export async function resume(account: Account): Promise<readonly Resumed[]> {
-  const { client } = account;
   const all: Resumed[] = [];
   // The passcode last. A new one has another owner, and then the others would have to wait again.
   for (const method of [...ALL_METHODS].reverse()) {
     try {
       // First, because the app also hears of a change that fails here.
       if (TYPED_METHODS.includes(method)) await dropNote(account, method);
-      if (await isOrphaned(account, method)) await forgetChange(account, method);
-      await client.push(method);
-      const outcome = await client.finish(method);
+      const outcome = await continueChange(account, method);
       if (outcome !== undefined) all.push(withOldMethodName({ method, outcome }));
     } catch (error) {
       if (!(error instanceof HoldfastError) || error.code === 'alarm' || error.code === 'aborted')
@@ -31,9 +28,25 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
   return all;
 }
 
-/** The account was deleted since. With the votes that it holds, this device would bring the deleted key back. */
-async function isOrphaned({ client }: Account, method: RecoveryMethodId): Promise<boolean> {
-  return method !== PASSCODE && (await client.hasUnfinished(method)) && (await client.hasOwner()) === false;
+async function continueChange(account: Account, method: RecoveryMethodId): Promise<Deposited | undefined> {
+  const { client } = account;
+  // With the votes that it holds, this device would bring the key of a deleted account back.
+  if (method !== PASSCODE && (await client.hasUnfinished(method)) && (await isEmpty(account))) {
+    const { registration } = await client.status(method);
+    await forgetChange(account, method);
+    return { kind: 'superseded', generation: registration?.generation ?? 0 };
+  }
+  await client.push(method);
+  return client.finish(method);
+}
+
+/** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
+async function isEmpty({ client }: Account): Promise<boolean> {
+  for (const method of ALL_METHODS) {
+    const holds = await client.holds(method);
+    if (holds === 'registration' || holds === 'lost') return false;
+  }
+  return true;
 }
 
 /** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */
