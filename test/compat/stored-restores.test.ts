@@ -124,7 +124,7 @@ describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
     );
 
     if (isTestedInDepth(version))
-      describe('restored from two of the three spares', () => {
+      describe('restored from two of the three spares', { tags: 'long' }, () => {
         beforeAll(async () => {
           const nodes = NODES.slice(0, 2);
           const replaced = await stored.holdfast(`fleet ${nodes.join(' ')}`, [], {}, SPARES_PROGRAM);

@@ -12,7 +12,7 @@ test('each attack has a test in CI', () => {
 });
 
 test.for([
-  ['CI', 5_000, IN_CI],
+  ['CI', 4_750, IN_CI],
   ['all suites', 25_000, filesOf(['quick', 'full', 'nightly', 'vm'])],
 ] as const)('the files of %s take at most %i CPU seconds', ([, budget, files]) => {
   const rows = readTable().filter(({ file }) => files.includes(file));
