@@ -31,10 +31,12 @@ up() {
 }
 
 # An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
+[ -d .installed ] || [ ! -d .previous ] || mv .previous .installed
 refuse_older() {
+  # The folder will have files of both, so no run may use it before the next copy.
+  rm -f install.env tls.pem
   cp -R .installed/etc .installed/compose.yaml .
-  # The folder now has files of both, so no run may use it before the next copy.
-  rm install.env
+  [ ! -f .installed/tls.pem ] || cp .installed/tls.pem .
   chmod -R a+rX etc
   refuse "$1. The installed files are back in this folder, so copy it again before the next try"
 }
@@ -52,14 +54,15 @@ else
 fi
 chmod -R a+rX etc
 # Not in place: half a copy of the shares would pass for newer ones.
-rm -rf .installing
+rm -rf .installing .previous
 mkdir .installing
 cp -R etc compose.yaml .installing
 rm -f .installing/etc/tls.pem
 has_acme || cp tls.pem .installing
 echo "$replaced" >.installing/replaced
-rm -rf .installed
+[ ! -d .installed ] || mv .installed .previous
 mv .installing .installed
+rm -rf .previous
 ! is_ready >/dev/null 2>&1 || touch .was-ready
 # The image does not know the groups of this host by their names.
 sed -n 's/.*\${\(HOLDFAST_GID_[A-Za-z0-9_]*\):-\(.*\)}.*/\1 \2/p' compose.yaml | while read -r variable group; do

@@ -115,12 +115,15 @@ describe('a fleet in Compose', { timeout: 1_800_000 }, () => {
   test.for([
     ['a replacement', 'echo 1 >.installed/replaced', 'older than the last replacement'],
     ['a change of custody', 'echo >>.installed/etc/node-1.shares.json', '--overwrite-shares'],
+    ['a run that was cut', 'echo 1 >.installed/replaced && mv .installed .previous', 'the last replacement'],
   ] as const)(
     'a folder from before %s is refused, the installed files are put back, and a flag installs it',
     async ([, later, cause]) => {
-      await fleet.type(at('node-1', later));
+      await fleet.type(at('node-1', `echo >>.installed/tls.pem && ${later}`));
       expect(await install('node-1', 1)).toContain(cause);
-      await fleet.type(at('node-1', 'diff -r -x tls.pem etc .installed/etc'));
+      await fleet.type(
+        at('node-1', 'diff -r -x tls.pem etc .installed/etc && cmp tls.pem .installed/tls.pem'),
+      );
       const again = await fleet.operator.try('sh ~/node-1/install.sh --overwrite-shares');
       expect(again).toMatchObject({ code: 1, screen: expect.stringContaining('copy the folder again') });
       await install('node-1', 0, '--overwrite-shares');
