@@ -1,6 +1,14 @@
 /** One objection that fails does not hold up the others. */
-import { expect, test } from 'vitest';
-import { cancelChanges, ownerOf, PASSCODE, RECOVERY_CODE, Secret } from '../../src/client/index.ts';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import {
+  cancelChanges,
+  HoldfastError,
+  ownerOf,
+  PASSCODE,
+  RECOVERY_CODE,
+  Secret,
+  VaultClient,
+} from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { DAY_MS, Device, PIN } from './device.ts';
 
@@ -26,7 +34,7 @@ async function twoDeletions(lost?: number) {
   for (const method of [PASSCODE, RECOVERY_CODE]) await stranger.client.remove(method);
   const by = { registration: (await vault.client.registration(PASSCODE))!, owner: ownerOf(new Secret(key)) };
   const waiting = await vault.announced();
-  return { fleet, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
+  return { fleet, key, stranger, vault, waiting, cancel: () => cancelChanges(vault.client, waiting, by) };
 }
 
 test('all changes are cancelled', async () => {
@@ -52,4 +60,22 @@ test('a change that got through is reported, although another objection failed',
     code: 'stale-generation',
     message: expect.stringContaining('1 of 2 announced changes are not cancelled yet'),
   });
+});
+
+const SILENCE = new HoldfastError('no-quorum', 'too few nodes answer');
+
+test('a late change is reported, although the objection of another method failed first', async () => {
+  const { vault, key } = await twoDeletions();
+  const registration = (await vault.client.registration(PASSCODE))!;
+  const cancel = vi.spyOn(VaultClient.prototype, 'cancel').mockRejectedValue(SILENCE);
+  onTestFinished(() => cancel.mockRestore());
+  cancel.mockRejectedValueOnce(SILENCE).mockResolvedValueOnce({ kind: 'late', registration });
+  await expect(vault.cancel(key)).rejects.toMatchObject({ code: 'stale-generation' });
+});
+
+test('a key whose records are out of reach is not called wrong', async () => {
+  const { vault, key } = await twoDeletions();
+  const registration = vi.spyOn(VaultClient.prototype, 'registration').mockRejectedValue(SILENCE);
+  onTestFinished(() => registration.mockRestore());
+  await expect(vault.cancel(key)).rejects.toMatchObject({ code: 'no-quorum' });
 });

@@ -117,6 +117,19 @@ test('the owner can object with a record that only lacks its later recoveries', 
   expect(await tablet.cancel(key)).toBe(1);
 });
 
+test('a record that no reachable coordinator shows hides no announcement', async () => {
+  const nodes = watchNodes();
+  const { fleet, phone } = await announced();
+  const { id, records } = nodes()[0]!;
+  records.delete(phone.client.slot(RECOVERY_CODE));
+  const { fetch } = fleet.optionsFor('dana');
+  const tablet = await fleet.connect('dana', {
+    fetch: (url, init) =>
+      url.includes(id.slice(0, 16)) ? fetch(url, init) : Promise.reject(new TypeError('offline')),
+  });
+  expect(await tablet.announced()).toHaveLength(2);
+});
+
 test('if the only record is lost, the objection says so', async () => {
   const nodes = watchNodes();
   const { fleet } = await announced(async ({ client }) => {

@@ -1,6 +1,6 @@
 /** A change that was cut short neither blocks a deletion with the key, nor adds a method to the empty account. */
 import './fast-signatures.ts';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   choosePasscode,
   generateKey,
@@ -74,6 +74,58 @@ test('resume tells the app that a deletion has ended its change, and does so onc
     { method: RECOVERY_CODE, outcome: { kind: 'superseded' } },
   ]);
   expect(await cut.account.resume()).toEqual([]);
+});
+
+test('resume finishes a first store', async () => {
+  const cut = await cutShort(new MemoryFleet(), CHANGES.passcode);
+  await cut.account.resume();
+  expect(await cut.client.holds(PASSCODE)).toBe('registration');
+});
+
+test('resume does not take an account whose passcode is lost for an empty one', async () => {
+  const nodes = watchNodes();
+  const fleet = await account(1);
+  const cut = await cutShort(fleet, CHANGES.code);
+  await CHANGES.passcode(await fleet.connect('dana'));
+  for (const { records } of nodes()) records.delete(cut.client.slot(PASSCODE));
+  expect((await cut.account.resume()).map(({ outcome }) => outcome.kind)).not.toContain('superseded');
+});
+
+describe.each([1, 2, 3])('node %i has missed a change, and the next node is down', (number) => {
+  const next = (number % 3) + 1;
+
+  async function missed(change: () => Promise<unknown>, fleet: MemoryFleet): Promise<void> {
+    const nodes = watchNodes();
+    await (await fleet.connect('dana')).status();
+    fleet.stop(number);
+    await change();
+    // Unlike `fleet.start`, this does not let it catch up.
+    for (const node of nodes()) node.isUp = true;
+    fleet.stop(next);
+  }
+
+  test('delete does not succeed without the new recovery code', async () => {
+    const fleet = await account(1);
+    const phone = await fleet.connect('dana');
+    await missed(() => CHANGES.code(phone), fleet);
+    const tablet = await fleet.connect('dana');
+    const failure = await tablet.delete(key).catch(({ code }) => code);
+    fleet.start(next);
+    const left = await tablet.client.holds(RECOVERY_CODE);
+    expect([failure, left]).toBeOneOf([
+      [undefined, 'nothing'],
+      ['no-quorum', 'registration'],
+    ]);
+  });
+
+  test('resume does not bring the deleted key back', async () => {
+    const fleet = await account(1);
+    const cut = await cutShort(fleet, CHANGES.code);
+    await missed(async () => (await fleet.connect('dana')).delete(key), fleet);
+    await cut.account.resume();
+    fleet.start(next);
+    expect(await cut.client.holds(RECOVERY_CODE)).not.toBe('registration');
+  });
 });
 
 test('resume keeps a change while too few nodes say whether the account is empty', async () => {
@@ -189,6 +241,19 @@ test("the key deletes although its passcode's record is lost, and a retiring fle
   // The older key's registration and the lost one wait for objections.
   await expect(tablet.delete(key)).rejects.toMatchObject({ code: 'cooling-off' });
   expect(await tablet.client.holds(RECOVERY_CODE)).toBe('nothing');
+});
+
+test("the active fleet's passcode says which key is current, also to a vault in the retiring fleet", async () => {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, oldKey);
+  fleet.replace();
+  const { client } = await fleet.connect('dana', { fleet: 'active' });
+  await client.deposit(PASSCODE, secret(key), await choosePasscode(PIN, []), {
+    owner: ownerOf(secret(oldKey)),
+  });
+  const retiring = await fleet.connect('dana', { fleet: phone.client.fleet });
+  await expect(retiring.delete(oldKey)).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
 test('a deletion that keeps the passcode leaves it working, if open votes refuse it', async () => {

@@ -14,7 +14,6 @@ import {
   KEY_HISTORY,
   PASSCODE,
   type RecoveryMethodId,
-  type Registration,
   type ResetOrder,
   TYPED_METHODS,
 } from '#protocol/registration';
@@ -34,7 +33,7 @@ import {
   skipFleet,
 } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
-import { readSlots, writePlaceholder } from './slots.ts';
+import { isOccupied, readSlot, readSlots, type Slot, writePlaceholder } from './slots.ts';
 
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions {
@@ -57,21 +56,12 @@ export interface Deletion extends AboutMethod<RecoveryMethodId> {
   readonly onHold?: true;
 }
 
-interface Held {
-  readonly at: Account;
-  readonly method: RecoveryMethodId;
-  /** Undefined if the record is lost, or there are only votes. */
-  readonly registration: Registration | undefined;
-  /** The record has gone back, so `registration` may have been replaced. */
-  readonly isStale: boolean;
-}
-
 export async function deleteWithKey(account: Account, key: BackupKey): Promise<void> {
   const held = await heldIn(account, {});
   // Nodes also obey a replaced key while its recovery code is left. The newest passcode says which key is current.
   const passcodes = held.filter(({ method }) => method === PASSCODE).reverse();
   const newest = passcodes.find(({ at }) => at.isActive) ?? passcodes[0];
-  const deciding = newest?.registration && !newest.isStale ? [newest] : held;
+  const deciding = newest?.registration ? [newest] : held;
   const registrations = deciding.flatMap(({ registration }) => registration ?? []);
   if (registrations.length > 0 && !registrations.some((registration) => keeps(registration, key)))
     refuseKey();
@@ -89,30 +79,27 @@ export async function deleteAccount(account: Account, given: DeleteOptions): Pro
 async function heldIn(
   account: Account,
   { resetOrder, keepPasscode }: DeleteOptions,
-): Promise<readonly Held[]> {
-  const held: Held[] = [];
+): Promise<readonly Slot[]> {
+  const held: Slot[] = [];
   for (const at of keepPasscode ? [account] : inAllFleets(account)) {
     for (const method of TYPED_METHODS) await settle(at, method).catch(unlessLost);
     for (const method of ALL_METHODS.filter((candidate) => candidate !== PASSCODE || !keepPasscode)) {
-      const holds = await at.client.holds(method);
+      const slot = await readSlot(at, method);
       // Nodes give an account to another key only if no votes are open.
-      if (holds === 'nothing' || (holds === 'votes' && !resetOrder && !keepPasscode)) continue;
-      const status = holds === 'registration' ? await at.client.status(method) : undefined;
-      const registration = status?.registration?.core.tombstone ? undefined : status?.registration;
-      held.push({ at, method, registration, isStale: status?.lost === true });
+      if (isOccupied(slot) || ((resetOrder || keepPasscode) && hasOpenVote(slot))) held.push(slot);
     }
   }
   return held.reverse();
 }
 
 async function deleteHeld(
-  held: readonly Held[],
+  held: readonly Slot[],
   { owners = [], resetOrder, keepPasscode }: DeleteOptions,
 ): Promise<readonly Deletion[]> {
   const deletions: Deletion[] = [];
   for (const at of new Set(held.map((slot) => slot.at))) {
     const here = held.filter((slot) => slot.at === at);
-    const namedBy = ({ publicKey }: Owner): readonly Held[] =>
+    const namedBy = ({ publicKey }: Owner): readonly Slot[] =>
       here.filter(({ registration }) => registration && equalBytes(registration.core.ownerKey, publicKey));
     const owner = owners.find((owner) => namedBy(owner).length > 0) ?? owners[0];
     const statements = resetOrder?.statementsFor(at.fleet.id);

@@ -4,6 +4,7 @@ import type { Deposited } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
 import { forgetChange, loadNote, saveNote } from '../interrupted.ts';
 import type { Account } from './account.ts';
+import { isOccupied, readSlot } from './slots.ts';
 
 /** What became of a change that this device had begun. After an error it stays saved. */
 export interface Resumed extends AboutMethod<RecoveryMethodId> {
@@ -41,11 +42,8 @@ async function continueChange(account: Account, method: RecoveryMethodId): Promi
 }
 
 /** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
-async function isEmpty({ client }: Account): Promise<boolean> {
-  for (const method of ALL_METHODS) {
-    const holds = await client.holds(method);
-    if (holds === 'registration' || holds === 'lost') return false;
-  }
+async function isEmpty(account: Account): Promise<boolean> {
+  for (const method of ALL_METHODS) if (isOccupied(await readSlot(account, method))) return false;
   return true;
 }
 
