@@ -34,6 +34,7 @@ interface StoredFleetOptions {
 export class StoredFleet {
   readonly folder: string;
   readonly madeMs: number;
+  readonly #version: string;
   readonly #ports = new Map<string, number>();
   readonly #running = new Map<string, ChildProcess>();
   /** The fleets that commands can reach, and the one whose time they have. */
@@ -42,6 +43,7 @@ export class StoredFleet {
   #aheadMs = 0;
 
   private constructor(version: string, part: FleetPart) {
+    this.#version = version;
     this.folder = unpack(version, part);
     const made = this.readJson('made.json');
     this.madeMs = made.madeMs;
@@ -220,8 +222,9 @@ export class StoredFleet {
     this.edit(patterns, (text) => {
       const moved = text.replace(PORT, this.#movedPort).replace(/"intervalMs": 500\b/, '"intervalMs": 5000');
       const config = JSON.parse(moved);
-      const isNode = 'peers' in config;
-      return isNode ? JSON.stringify(economical(config), null, 2) : moved;
+      // Nodes of 0.1 run on their own release, which refuses these settings.
+      const takesSettings = 'peers' in config && this.#version !== '0.1';
+      return takesSettings ? JSON.stringify(economical(config), null, 2) : moved;
     });
   }
 
