@@ -8,6 +8,7 @@ export { announceDeletion, finishDeletion } from './account/delete-by-handle.ts'
 export { readHealth } from './account/health.ts';
 export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './account/key-state.ts';
 export { readMethods, readOverview } from './account/overview.ts';
+export { isEmpty } from './account/slots.ts';
 export { finishStartOver, pendingStartOver, startOver } from './account/start-over.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
 export { move } from './move/move.ts';

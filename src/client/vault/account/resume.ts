@@ -2,9 +2,9 @@
 import { type AboutMethod, HoldfastError, withOldMethodName } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
+import { changes } from '../connection.ts';
 import { forgetChange, loadNote, saveNote } from '../interrupted.ts';
 import type { Account } from './account.ts';
-import { isOccupied, readSlot } from './slots.ts';
 
 /** What became of a change that this device had begun. After an error it stays saved. */
 export interface Resumed extends AboutMethod<RecoveryMethodId> {
@@ -31,20 +31,15 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
 
 async function continueChange(account: Account, method: RecoveryMethodId): Promise<Deposited | undefined> {
   const { client } = account;
+  const needsAccount = method !== PASSCODE && (await client.hasUnfinished(method));
   // With the votes that it holds, this device would bring the key of a deleted account back.
-  if (method !== PASSCODE && (await client.hasUnfinished(method)) && (await isEmpty(account))) {
+  if (needsAccount && (await (await changes()).isEmpty(account))) {
     const { registration } = await client.status(method);
     await forgetChange(account, method);
     return { kind: 'superseded', generation: registration?.generation ?? 0 };
   }
   await client.push(method);
   return client.finish(method);
-}
-
-/** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
-async function isEmpty(account: Account): Promise<boolean> {
-  for (const method of ALL_METHODS) if (isOccupied(await readSlot(account, method))) return false;
-  return true;
 }
 
 /** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */

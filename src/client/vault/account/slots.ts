@@ -90,6 +90,12 @@ export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
 
+/** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
+export async function isEmpty(account: Account): Promise<boolean> {
+  for (const method of ALL_METHODS) if (isOccupied(await readSlot(account, method))) return false;
+  return true;
+}
+
 export const isCodeSlot = ({ kind }: RecoveryMethodId): boolean =>
   kind === 'recovery-code' || kind === 'contacts';
 
