@@ -18,7 +18,12 @@ import { Database, storesInDatabase } from './stores.ts';
  * @example
  * const vault = await connect({ profile, login: () => login() });
  */
-export async function connect(options: ConnectOptions): Promise<Vault> {
+export function connect(options: ConnectOptions): Promise<Vault> {
+  // Released as a plain function, which has a `prototype`. An async one has none.
+  return connectInBrowser(options);
+}
+
+async function connectInBrowser(options: ConnectOptions): Promise<Vault> {
   const send = fetchUnder(options.profile, (url, init) => fetch(url, init));
   return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, { fetch: send, ...options });
 }
