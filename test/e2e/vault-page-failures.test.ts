@@ -155,6 +155,27 @@ describe('a passkey', () => {
   );
 });
 
+it(
+  'a link that is followed while the page starts opens its place',
+  async () => {
+    await protectedKey('ingrid');
+    const page = await devices.new();
+    await signIn(page, url, 'ingrid');
+    await heading(page, texts.overview.title);
+    await page.addInitScript(() => {
+      const listen = window.addEventListener.bind(window);
+      window.addEventListener = (...given: Parameters<typeof listen>) => {
+        // The last moment at which the page hears of no change.
+        if (given[0] === 'hashchange') history.replaceState(undefined, '', '#account');
+        listen(...given);
+      };
+    });
+    await page.reload();
+    await heading(page, texts.account.methods);
+  },
+  BUSY_MS,
+);
+
 /** No visit finishes it: the person must confirm again. */
 async function finishStartOver(page: Page): Promise<void> {
   const isDue = async (): Promise<boolean> => {

@@ -132,6 +132,8 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     };
     session.onUnreached = () => setPartial(true);
     window.addEventListener('hashchange', turned);
+    // The address may have changed since the first render, when nothing listened.
+    setHash(location.hash);
     void reload();
     return () => window.removeEventListener('hashchange', turned);
   }, []);
