@@ -1,35 +1,7 @@
 package app
 
-import kotlinx.coroutines.runBlocking
-import kotlinx.serialization.json.JsonArray
-import kotlinx.serialization.json.JsonElement
-import kotlinx.serialization.json.JsonObject
-import kotlinx.serialization.json.JsonPrimitive
-import java.io.File
-
-typealias Report = Map<String, Any?>
-
-val scenarioSteps = mapOf<String, suspend Phone.() -> Report>(
-    "tour" to Phone::tour,
-    "backup" to Phone::backup,
-    "nights" to Phone::nights,
-    "restore" to Phone::restore,
-    "samples" to Phone::samples,
-    "cancel" to Phone::cancelBackup,
-)
-
 /** The app of scenario.ts. */
-fun main(args: Array<String>) = runStep(scenarioSteps, args)
-
-fun runStep(steps: Map<String, suspend Phone.() -> Report>, args: Array<String>) = runBlocking {
-    val (step, settingsFile) = args
-    println(toJson(steps.getValue(step)(Phone(File(settingsFile)))))
-}
-
-private fun toJson(value: Any?): JsonElement = when (value) {
-    is Map<*, *> -> JsonObject(value.entries.associate { "${it.key}" to toJson(it.value) })
-    is List<*> -> JsonArray(value.map(::toJson))
-    is Number -> JsonPrimitive(value)
-    is Boolean -> JsonPrimitive(value)
-    else -> JsonPrimitive(value?.toString())
+fun main(args: Array<String>) {
+    val steps = mapOf<String, suspend Phone.() -> Report>("samples" to Phone::samples)
+    runStep(scenarioSteps + steps, args)
 }
