@@ -30,8 +30,10 @@ up() {
   docker compose up -d --no-recreate "$@"
 }
 
-# An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
+# A run that is cut between its two renames leaves only .previous.
 [ -d .installed ] || [ ! -d .previous ] || mv .previous .installed
+
+# An older folder has overwritten etc before this script runs. So .installed has a copy of what the containers need.
 refuse_older() {
   # The folder will have files of both, so no run may use it before the next copy.
   rm -f install.env tls.pem
