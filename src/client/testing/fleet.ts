@@ -39,8 +39,15 @@ export interface MemoryFleetOptions {
   readonly nodes?: 3 | 5 | 7;
   /** The wait after one wrong guess, after two, and so on, in milliseconds. Default: none. */
   readonly guessDelaysMs?: readonly number[];
-  /** The waiting times that the tenant allows. Default, as at a node: 0 to 30 days. */
-  readonly coolingOff?: { readonly minSeconds?: number; readonly maxSeconds?: number };
+  /**
+   * The waiting times that the tenant allows, and how long after its wait an announcement expires. Default, as at
+   * a node: 0 to 30 days, and no expiry.
+   */
+  readonly coolingOff?: {
+    readonly minSeconds?: number;
+    readonly maxSeconds?: number;
+    readonly expirySeconds?: number;
+  };
 }
 
 interface Site {

@@ -117,7 +117,12 @@ export function isRefusal(reply: object): reply is Refusal {
 /** What a tenant decides for its accounts. */
 export interface TenantRules {
   /** The tenant's bounds for how long a registration that the owner did not approve waits. */
-  readonly coolingOff: { readonly minSeconds: number; readonly maxSeconds: number };
+  readonly coolingOff: {
+    readonly minSeconds: number;
+    readonly maxSeconds: number;
+    /** How long after the end of its wait an announcement expires. By default it never does. */
+    readonly expirySeconds?: number | undefined;
+  };
   /** Maximum number of accounts that members take on. By default there is no limit. */
   readonly accountsMax?: number | undefined;
   /** Compressed points, 33 bytes each. Two of these keys together can reset an account. */

@@ -22,7 +22,13 @@ export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 't
    * The nodes that report it, and when it happened first and last by their own clocks, in milliseconds since
    * 1970. A time is 0 if the node does not know it, because it learned of the event later.
    */
-  readonly seen: readonly { readonly node: Id; readonly firstTimeMs: number; readonly timeMs: number }[];
+  readonly seen: readonly {
+    readonly node: Id;
+    readonly firstTimeMs: number;
+    readonly timeMs: number;
+    /** The announcement has expired at this node. If it is sent again, its wait begins anew there. */
+    readonly isExpired?: true;
+  }[];
   /**
    * True if more nodes report it than may lie. Events with false can be true as well: only the nodes that
    * took part in a guess record it.

@@ -97,7 +97,8 @@ export function* voteForRegistration(
   }
   if (!isWithinTenantLimits(member, registration))
     return refuse('not-allowed', 'the waiting time is outside the limits of the tenant', {
-      ...member.coolingOff,
+      minSeconds: member.coolingOff.minSeconds,
+      maxSeconds: member.coolingOff.maxSeconds,
     });
   const account = yield* loadAccount(member, caller.place, peersSynced);
   if (isRefusal(account)) return account;
