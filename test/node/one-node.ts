@@ -57,7 +57,7 @@ export class OneNode {
   #bank = openPages(newBank());
 
   static async make(
-    rules: Partial<Pick<TenantRules, 'guessDelaysMs' | 'accountsMax'>> = {},
+    rules: Partial<Pick<TenantRules, 'guessDelaysMs' | 'accountsMax' | 'coolingOff'>> = {},
   ): Promise<OneNode> {
     const folder = await mkdtemp(join(tmpdir(), 'holdfast-one-node-'));
     return new OneNode(

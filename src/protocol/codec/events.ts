@@ -27,12 +27,25 @@ const u32 = v.int(0, 0xffff_ffff);
 /** Milliseconds since 1970, up to the largest time of a Date. */
 const time = v.int(0, 8_640_000_000_000_000);
 
-const members = { kind, generation: u32, digest: id, attempt: u32, count: u32, firstTime: time, time };
+const change = v.exactOptional(v.picklist(['deletion', 'replacement', 'recovery']));
+
+const members = {
+  kind,
+  generation: u32,
+  digest: id,
+  attempt: u32,
+  count: u32,
+  firstTime: time,
+  time,
+  change,
+};
 export const slotEvent: v.Schema<SlotEvent> = v.strictObject(members);
 export const history: v.Schema<readonly SlotEvent[]> = v.array(slotEvent);
 
+const details = { readyTime: v.exactOptional(time), expired: v.exactOptional(v.literal(true)) };
+
 const accountEvents: v.Schema<readonly AccountEvent[]> = v.pipe(
-  v.array(v.strictObject({ slot: id, ...members })),
+  v.array(v.strictObject({ slot: id, ...members, ...details })),
   v.maxLength(512),
 );
 

@@ -70,6 +70,7 @@ export {
   type SlotStatus,
   type Status,
 } from '../quorum/client/status.ts';
+export type { ChangeKind } from '../quorum/record.ts';
 export { openAttachment, sealAttachment } from '../registration/attachment.ts';
 export {
   type ContactList,

@@ -211,6 +211,12 @@ export type EventKind =
   /** The signature counter of a passkey did not rise: somebody may have copied it. */
   | 'copied';
 
+/**
+ * What an announcement asks for. A `deletion` removes a recovery method, as a reset does. A `replacement` sets
+ * one, also where none was. A `recovery` asks for the key with the codes of contacts.
+ */
+export type ChangeKind = 'deletion' | 'replacement' | 'recovery';
+
 /** In place of the time of an event that a member learned of later, from another member's proof. */
 export const UNKNOWN_TIME = 0;
 
@@ -232,9 +238,21 @@ export interface SlotEvent {
   readonly firstTime: number;
   /** When it happened last; 0 if unknown. */
   readonly time: number;
+  /** For an announcement: what it asks for. Missing if an earlier release recorded it. */
+  readonly change?: ChangeKind;
 }
 
-/** One line of an account's event feed. */
+/** One line of an account's event feed. Only a detailed feed has the optional members. */
 export interface AccountEvent extends SlotEvent {
   readonly slot: Id;
+  /** For an announcement: when its wait ends at the earliest, or has ended, by this member's clock. */
+  readonly readyTime?: number;
+  /** For an announcement: it has expired, and would wait anew. */
+  readonly expired?: true;
 }
+
+/**
+ * A client sends this as the generation of its events request to get a detailed feed. Nodes of earlier releases
+ * ignore it. Clients of earlier releases send 0, and refuse a line with a member that they do not know.
+ */
+export const DETAILED_FEED = 1;

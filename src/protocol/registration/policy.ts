@@ -19,6 +19,9 @@ const YEAR_SECONDS = 365 * 86_400;
 /** The waiting times that a tenant allows, unless it sets others. People choose up to a month. */
 export const DEFAULT_COOLING_OFF = { minSeconds: 0, maxSeconds: 30 * 86_400 };
 
+/** How long after its wait an announcement expires in a new fleet: a person on a long holiday can still finish. */
+export const RECOMMENDED_EXPIRY_SECONDS = 30 * 86_400;
+
 function within(name: string, got: number, min: number, max: number): void {
   if (got < min || got > max) fail('malformed', `${name}: expected ${min} to ${max}`, { got });
 }

@@ -195,7 +195,7 @@ export class Bench {
   elsewhere: readonly Fleet[] = [];
   tenantKeys: readonly Uint8Array[] = [];
   guessDelaysMs: readonly number[] = [];
-  coolingOff = { minSeconds: 0, maxSeconds: 86_400 };
+  coolingOff: Member['coolingOff'] = { minSeconds: 0, maxSeconds: 86_400 };
   accountsMax: number | undefined;
   lockDelayMs = 0;
   readonly #client = this.keys.make('client');

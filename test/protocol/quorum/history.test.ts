@@ -102,10 +102,12 @@ describe('the history of a slot', () => {
         waiting(1, 2, 3, 4, 5, 6, 7, 8),
         method,
       );
+    const details = { change: 'replacement', readyTime: 1e13, expired: true };
     const methods: readonly MethodKind[] = ALL_METHODS.map(({ kind }) => kind);
     const events = methods
       .flatMap(full)
-      .map((event) => ({ slot: NO_ID, ...event, firstTime: 1e13, time: 1e13 }));
+      .map((event) => ({ slot: NO_ID, ...event, firstTime: 1e13, time: 1e13 }))
+      .map((event) => (event.kind === 'announced' ? { ...event, ...details } : event));
     const text = JSON.stringify(events);
     expect(text.length).toBeLessThanOrEqual(EVENTS_LENGTH_MAX);
     expect(parseEvents(text)).toEqual(events);

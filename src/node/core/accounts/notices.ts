@@ -36,7 +36,9 @@ export function noticeOf(
       : vote?.element;
   const followsRaise =
     kind === 'guess' && raised?.generation === generation && event.attempt === raised.tried + 1;
-  const id = hash(utf8(JSON.stringify([slot, kind, generation, digest, attempt, use ?? ''])));
+  // A change that is announced again after it expired is a new event, of which the owner must hear.
+  const round = kind === 'announced' && count > 1 ? count : '';
+  const id = hash(utf8(JSON.stringify([slot, kind, generation, digest, attempt, use ?? round])));
   return JSON.stringify({
     id,
     account: place.account,

@@ -170,6 +170,11 @@ const tenant = v.strictObject({
           'Longest waiting time. Nobody can keep the owner out for longer by a registration.',
           'make this node take registrations that ask for more. A registration still needs a quorum of nodes',
         ),
+        expirySeconds: documented(
+          v.optional(v.int(1, 365 * 86_400)),
+          'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. We recommend 2592000, which is 30 days. Without this key, announcements never expire.',
+          'make this node keep an announcement for longer, or begin its wait anew. No wait gets shorter',
+        ),
       }),
       v.forward(
         v.check(({ minSeconds, maxSeconds }) => minSeconds <= maxSeconds, 'expected at most maxSeconds'),

@@ -393,6 +393,7 @@ export class Driver {
       now: this.#now(),
       lockDelayMs,
       waitMaxMs: coolingOff.maxSeconds * 1000,
+      expiryMs: (coolingOff.expirySeconds ?? 0) * 1000,
     });
   }
 }

@@ -26,6 +26,8 @@ export interface DueRules {
   readonly lockDelayMs: number;
   /** The longest waiting time of any announcement. */
   readonly waitMaxMs: number;
+  /** How long after its wait an announcement expires; 0 or absent if it never does. */
+  readonly expiryMs?: number;
 }
 
 /** @param current the registration in force, if the stored proof verifies */
@@ -59,15 +61,15 @@ function lockOrErase(
 
 /**
  * The owner of a deleted slot may read its history as long as anybody could have objected. Then it is
- * deleted.
+ * deleted. With an announcement it is kept until that has expired, because the owner sees it only there.
  */
 function forgetting(
-  { grace }: SlotRecord,
+  { grace, announcements = [] }: SlotRecord,
   current: Registration | undefined,
-  { now, waitMaxMs }: DueRules,
+  { now, waitMaxMs, expiryMs = 0 }: DueRules,
 ): readonly DueAction[] {
   if (!current?.core.tombstone || grace === undefined) return [];
-  const leftMs = waitMaxMs - passedMs(grace, now);
+  const leftMs = waitMaxMs + (announcements.length > 0 ? expiryMs : 0) - passedMs(grace, now);
   if (leftMs <= 0) return [{ what: 'forget', atMs: now.wallMs }];
   return [
     { what: 'forget', atMs: now.wallMs + leftMs },
@@ -87,15 +89,17 @@ function nextNoteMs({ noted }: WaitProgress, now: Moment, eachMs = SAVE_PROGRESS
 
 /**
  * Schedules the saving of each waiting time's progress. A finished wait needs none, because progress never
- * goes back. A tenant's signed order lapses after twice the waiting time (member/tenant-reset.ts).
+ * goes back. An announcement is followed until it expires, and a tenant's signed order until it lapses after twice
+ * the waiting time (member/tenant-reset.ts).
  */
 function notes(
   { announcements = [], lock, grace, erased, pendingReset }: SlotRecord,
-  { now, waitMaxMs }: DueRules,
+  { now, waitMaxMs, expiryMs = 0 }: DueRules,
 ): readonly DueAction[] {
-  const waiting = announcements
-    .map(({ waited }) => waited)
-    .filter((progress) => passedMs(progress, now) < waitMaxMs);
+  // The expiry itself must be saved, or a restart would undo it.
+  const isOpen = (progress: WaitProgress): boolean =>
+    expiryMs > 0 ? progress.passedMs < waitMaxMs + expiryMs : passedMs(progress, now) < waitMaxMs;
+  const waiting = announcements.map(({ waited }) => waited).filter(isOpen);
   const lapsing =
     pendingReset && passedMs(pendingReset.waited, now) < 2 * waitMaxMs ? [pendingReset.waited] : [];
   return [...waiting, ...lapsing, ...(grace && lock && !erased ? [grace] : [])].map((progress) => ({

@@ -12,6 +12,7 @@ import {
   type EventsReply,
   isBehindToken,
   isRefusal,
+  type Member,
   type Proof,
   type ProvenRegistration,
   type Refusal,
@@ -163,7 +164,13 @@ export class MemberService implements MemberPort {
     const slot = slotId(request.caller.place);
     const closed = this.#mayBeClosed && (await refuseWhileClosed(this.#dependencies, this.#driver, slot));
     if (closed) fail(closed.refused, closed.message, closed.evidence);
-    return this.#driver.run([], (member) => reportEvents(member, request));
+    // Each backup reads the events, and few accounts have an announcement. So only those take the locks.
+    const { place } = request.caller;
+    const slots = accountSlots(place).map(slotId);
+    const records = await Promise.all(slots.map((each) => this.#dependencies.store.load(each)));
+    const needsLocks = records.some((record) => record?.history?.some(({ kind }) => kind === 'announced'));
+    const report = (member: Member) => reportEvents(member, request, needsLocks);
+    return this.#driver.run(needsLocks ? slots : [], report, place.tenant);
   }
 
   async teach(proof: Proof): Promise<void> {

@@ -19,7 +19,10 @@ interface SignedCall {
 
 type QueryOperation = Extract<Operation, 'status' | 'events' | 'wait' | 'owners' | 'nonce'>;
 
-/** Signs a request that only reads, and so names no registration. @param generation see `FOR_DEPOSIT` */
+/**
+ * Signs a request that only reads, and so names no registration.
+ * @param generation see `FOR_DEPOSIT` and `DETAILED_FEED`
+ */
 export function* signQuery(client: Client, op: QueryOperation, generation = 0): ClientMachine<SignedCall> {
   const slot = slotId(client.place);
   const fields = { operation: op, slot, generation, digest: NO_ID, attempt: 0, body: NO_ID };

@@ -8,14 +8,14 @@
 import { type Id, utf8 } from '../../base/bytes.ts';
 import { hash } from '../../statements/signed.ts';
 import { maxFaulty } from '../certificate.ts';
-import type { AccountEvent } from '../record.ts';
+import { type AccountEvent, type ChangeKind, DETAILED_FEED } from '../record.ts';
 import { send, signQuery, verifiedStatements } from './calls.ts';
 import { type CallResult, type Client, type ClientMachine, type Feed, switchCoordinator } from './effects.ts';
 import { medianTimeMs } from './median-time.ts';
 import { explainRefusals, failWithCause } from './refusals.ts';
 
 /** One event, with all nodes that report it. */
-export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 'time'> {
+export interface SeenEvent extends Pick<AccountEvent, 'slot' | 'kind' | 'generation' | 'digest' | 'attempt'> {
   /** How often it happened. Guesses are counted together until the next success. */
   readonly count: number;
   /**
@@ -26,6 +26,10 @@ export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 't
     readonly node: Id;
     readonly firstTimeMs: number;
     readonly timeMs: number;
+    /** What the announcement asks for, if this node tells. */
+    readonly change?: ChangeKind;
+    /** When the announcement's wait ends at the earliest, or has ended, if this node tells. */
+    readonly readyTimeMs?: number;
     /** The announcement has expired at this node. If it is sent again, its wait begins anew there. */
     readonly isExpired?: true;
   }[];
@@ -34,6 +38,10 @@ export interface SeenEvent extends Omit<AccountEvent, 'count' | 'firstTime' | 't
    * took part in a guess record it.
    */
   readonly certain: boolean;
+  /** For an announcement: what it asks for, if more nodes say so than may lie. */
+  readonly change?: ChangeKind;
+  /** For an announcement: it has expired, and without a new wait it gets no quorum, even from nodes that lie. */
+  readonly isExpired?: true;
 }
 
 /** What happened to an account, as its nodes recorded it. */
@@ -49,7 +57,12 @@ export function* fetchEvents(client: Client): ClientMachine<AccountEvents> {
   const { account } = client.place;
   let refusals: CallResult['refused'] = [];
   for (let tries = 0; tries < client.fleet.nodes.length; tries += 1) {
-    const { said, refused, nonce, feeds = [] } = yield* send(yield* signQuery(client, 'events'));
+    const {
+      said,
+      refused,
+      nonce,
+      feeds = [],
+    } = yield* send(yield* signQuery(client, 'events', DETAILED_FEED));
     refusals = [...refused, ...refusals];
     const statements = verifiedStatements(client, 'node/events', said, { account, nonce });
     const signed = new Map(statements.map((statement) => [statement.signer, statement.events]));
@@ -59,7 +72,7 @@ export function* fetchEvents(client: Client): ClientMachine<AccountEvents> {
         .map((feed) => [feed.node, feed]),
     );
     if (byNode.size >= client.fleet.quorum)
-      return { nodes: [...byNode.keys()], events: merge(client, [...byNode.values()]) };
+      return { nodes: [...byNode.keys()], events: mergeFeeds(client.fleet, [...byNode.values()]) };
     yield* switchCoordinator();
   }
   return failWithCause(
@@ -68,7 +81,8 @@ export function* fetchEvents(client: Client): ClientMachine<AccountEvents> {
   );
 }
 
-function merge({ fleet }: Client, feeds: readonly Feed[]): SeenEvent[] {
+/** Merges the feeds of distinct nodes. */
+export function mergeFeeds(fleet: Client['fleet'], feeds: readonly Feed[]): SeenEvent[] {
   const merged = new Map<string, Map<Id, AccountEvent>>();
   for (const { node, events } of feeds) {
     for (const event of events) {
@@ -79,7 +93,10 @@ function merge({ fleet }: Client, feeds: readonly Feed[]): SeenEvent[] {
     }
   }
   return [...merged.values()]
-    .map((byNode) => seenBy(byNode, maxFaulty(fleet)))
+    .map((byNode) => ({
+      ...seenBy(byNode, maxFaulty(fleet)),
+      ...agreedOn(fleet, [...byNode.values()], feeds.length),
+    }))
     .sort((a, b) => timeOf(b) - timeOf(a) || b.generation - a.generation || b.attempt - a.attempt);
 }
 
@@ -93,13 +110,39 @@ function countOf(byNode: readonly AccountEvent[], faultyMax: number): number {
 
 function seenBy(byNode: ReadonlyMap<Id, AccountEvent>, faultyMax: number): SeenEvent {
   const [first] = byNode.values();
-  const { count: _, firstTime: __, time: ___, ...event } = first as AccountEvent;
+  const { slot, kind, generation, digest, attempt } = first as AccountEvent;
   return {
-    ...event,
+    ...{ slot, kind, generation, digest, attempt },
     count: countOf([...byNode.values()], faultyMax),
-    seen: [...byNode].map(([node, { firstTime, time }]) => ({ node, firstTimeMs: firstTime, timeMs: time })),
+    seen: [...byNode].map(([node, { firstTime, time, change, readyTime, expired }]) => ({
+      node,
+      firstTimeMs: firstTime,
+      timeMs: time,
+      ...(change && { change }),
+      ...(readyTime !== undefined && { readyTimeMs: readyTime }),
+      ...(expired && { isExpired: expired }),
+    })),
     certain: byNode.size > faultyMax,
   };
+}
+
+/**
+ * Returns what lying nodes cannot have made up about an announcement. Any node that did not answer may still hold it,
+ * and any liar may vote for it. (Attack: a node calls a deletion a recovery, or calls it expired and then votes.)
+ */
+function agreedOn(
+  fleet: Client['fleet'],
+  lines: readonly AccountEvent[],
+  answered: number,
+): Pick<SeenEvent, 'change' | 'isExpired'> {
+  const faultyMax = maxFaulty(fleet);
+  const change = lines
+    .map((line) => line.change)
+    .find((told, _, all) => told && all.filter((other) => other === told).length > faultyMax);
+  const unexpired = lines.filter(({ expired }) => !expired).length;
+  const votesMax = unexpired + (fleet.nodes.length - answered) + faultyMax;
+  const isExpired = unexpired < lines.length && votesMax < fleet.quorum;
+  return { ...(change && { change }), ...(isExpired && { isExpired }) };
 }
 
 const timeOf = ({ seen }: SeenEvent): number => medianTimeMs(seen.map(({ timeMs }) => timeMs));

@@ -24,11 +24,12 @@ import { storedAttempt, verifyByUnlockKey } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { isSameEpoch } from '../rollback-evidence.ts';
 import { activeRegistrationFor, lacksShare } from './active-registration.ts';
+import { checkCoolingOff } from './announce.ts';
+import { accountOfOne } from './authority.ts';
 import { guessDelayMs, refuseTooSoon } from './guess-delay.ts';
 import { followsOwnNumber, statusesProveCounted, verifiedStatuses } from './next-number.ts';
 import { refuseVote } from './not-voting.ts';
 import { awaitsReadmission } from './readmission.ts';
-import { checkCoolingOff } from './register.ts';
 import { areFromLatestEpochs, mayVoteOn, recordVotes } from './rollback.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { guessEvent } from './slot-events.ts';
@@ -200,14 +201,9 @@ function* awaitObjection(
   const { slot, generation, core } = current;
   if (core.place.method.kind !== 'contacts') return undefined;
   requireProven(member, element);
-  const account = { current, others: [], open: [], isLost: false };
-  const request = { slot, generation: generation + 1, digest: hash(element) };
+  const request = { slot, generation: generation + 1, digest: hash(element), change: 'recovery' } as const;
   const record = { place: core.place, ...state.record };
-  // The request that makes the announcement is always refused, even if the waiting time is 0. If the caller went
-  // on, it would save the record that it loaded earlier, and so overwrite the announcement.
-  const wasAnnounced = record.announcements?.some(({ digest }) => digest === request.digest);
-  const refusal = yield* checkCoolingOff(member, state, record, account, request);
-  return refusal ?? (wasAnnounced ? undefined : refuse('cooling-off', 'it is announced', { secondsLeft: 0 }));
+  return yield* checkCoolingOff(member, state, record, accountOfOne(current), request);
 }
 
 /**

@@ -43,6 +43,11 @@ export interface Account {
   readonly isLost: boolean;
 }
 
+/** Returns the account as a recovery by contacts sees it: only the registration of the contacts counts. */
+export function accountOfOne(current: Registration): Account {
+  return { current, others: [], open: [], isLost: false };
+}
+
 /** Returns all slots of the account. The driver locks them together. */
 export function accountSlots(place: SlotAddress): readonly SlotAddress[] {
   const others = ALL_METHODS.filter(

@@ -6,9 +6,9 @@
 import { fail } from '../../base/errors.ts';
 import { type SlotAddress, slotId } from '../../registration/slot.ts';
 import { decodeMessage, type Message } from '../../statements/message.ts';
-import { type Machine, perform } from '../effects.ts';
+import { type Machine, perform, type SlotState } from '../effects.ts';
 import { verifyByOwner } from '../proofs.ts';
-import type { Cancelled, SlotRecord } from '../record.ts';
+import type { Cancelled } from '../record.ts';
 import { isRefusal, type Member, type Refusal, refuse } from '../requests.ts';
 import { activeRegistration } from './active-registration.ts';
 import { givesAuthority } from './authority.ts';
@@ -46,15 +46,7 @@ export function* cancel(
     });
   // A vote cannot be withdrawn. (Attack: a quorum confirms the owner's objection, but votes from before the
   // objection and votes of members that it did not reach form a quorum for the registration.)
-  // A recovery by contacts needs no such vote, so one for another registration must not protect it.
-  const isRecovery =
-    address.method.kind === 'contacts' &&
-    record?.announcements?.some((announcement) => announcement.digest === digest);
-  if (
-    counters.voted >= generation &&
-    !isRecovery &&
-    !votedForAnother(member, record, { slot, generation, digest })
-  ) {
+  if (mayHaveVotedFor(member, { record, counters }, { slot, generation, digest })) {
     return refuse('stale-generation', 'this member may have voted for that registration before', {
       voted: counters.voted,
     });
@@ -72,15 +64,18 @@ export function* cancel(
   return true;
 }
 
-/**
- * Tells whether this member voted for another registration of this generation. It votes only once in a
- * generation, so it cannot have voted for this one.
- */
-function votedForAnother(
+/** Tells whether this member may have voted for an announced registration. */
+export function mayHaveVotedFor(
   member: Member,
-  record: SlotRecord | undefined,
+  { record, counters }: Pick<SlotState, 'record' | 'counters'>,
   { slot, generation, digest }: Pick<Message<'unlock/cancel'>, 'slot' | 'generation' | 'digest'>,
 ): boolean {
+  // A recovery by contacts needs no such vote, so one for another registration must not protect it.
+  const isRecovery =
+    record?.place.method.kind === 'contacts' &&
+    record.announcements?.some((announcement) => announcement.digest === digest);
+  if (counters.voted < generation || isRecovery) return false;
+  // A member votes only once in a generation, so a vote for another registration rules this one out.
   const vote = storedStatement(member, 'node/register-vote', record?.registerVote, { slot, generation });
-  return vote !== undefined && decodeMessage('node/register-vote', vote.bytes).digest !== digest;
+  return vote === undefined || decodeMessage('node/register-vote', vote.bytes).digest === digest;
 }

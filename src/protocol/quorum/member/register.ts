@@ -4,51 +4,37 @@
  * is activated.
  */
 
-import type { Id } from '../../base/bytes.ts';
 import { fail } from '../../base/errors.ts';
 import type { Registration } from '../../registration/registration.ts';
 import { slotId } from '../../registration/slot.ts';
-import { decodeMessage } from '../../statements/message.ts';
 import { mergeCopies } from '../copies.ts';
 import { afterVote, GENERATION_STEP } from '../counters.ts';
 import { type Machine, perform, type SlotState } from '../effects.ts';
 import { eraOf, inEra } from '../eras.ts';
-import type { Announcement, SlotRecord } from '../record.ts';
+import type { SlotRecord } from '../record.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { votedUpTo } from '../resync/limits.ts';
 import { checkAdmission } from './admission.ts';
+import { checkCoolingOff, coolingOff } from './announce.ts';
 import {
   type Account,
-  coolingOffSeconds,
   firstDepositorKey,
   handoverLeftMs,
   hasKey,
   isApproved,
   loadAccount,
   needsOwnerKey,
-  objectorsId,
   ownersAfter,
   ownersOf,
   successorKeys,
 } from './authority.ts';
-import { passedMs, startWaiting } from './cooling-off.ts';
+import { startWaiting } from './cooling-off.ts';
 import { refuseVote } from './not-voting.ts';
 import { inCurrentEra } from './readmission.ts';
 import { restoreLeftMs } from './restored.ts';
 import { signStatement, storedStatement } from './sign.ts';
 import { isResetByTenant } from './tenant-reset.ts';
 import { verifyRequest } from './verify-request.ts';
-
-/**
- * Maximum number of announcements that wait in a slot. Further ones are refused, so that a stranger's cannot
- * push out the owner's.
- */
-const ANNOUNCEMENTS_MAX = 8;
-/**
- * How long an announcement is kept after its waiting time if nobody uses it. Otherwise eight of them would
- * block the slot for ever.
- */
-const OVERDUE_MS = 86_400_000;
 
 /** @param peersSynced as in `loadAccount` */
 export function* voteForRegistration(
@@ -169,8 +155,10 @@ function* checkAuthority(
   if (refusal !== undefined || isReset) return refusal;
   const open = checkOpenVotes(account, registration);
   if (open !== undefined || isEmpty) return open;
-  if (!approved) return yield* checkCoolingOff(member, state, record, account, registration);
-  return yield* checkApprover(member, request, account);
+  if (approved) return yield* checkApprover(member, request, account);
+  const { slot, generation, digest, core } = registration;
+  const change = core.tombstone ? 'deletion' : 'replacement';
+  return yield* checkCoolingOff(member, state, record, account, { slot, generation, digest, change });
 }
 
 /** @returns a refusal while the key that approves the registration must wait */
@@ -218,51 +206,4 @@ function isWithinTenantLimits(
   { core: { tombstone, policy } }: Registration,
 ): boolean {
   return tombstone || (policy.coolingOffSeconds >= minSeconds && policy.coolingOffSeconds <= maxSeconds);
-}
-
-/** Announces what no owner key approved. @returns undefined once it has waited without an objection */
-export function* checkCoolingOff(
-  member: Member,
-  state: SlotState,
-  record: SlotRecord,
-  account: Account,
-  { slot, generation, digest }: Pick<Registration, 'slot' | 'generation' | 'digest'>,
-): Machine<Refusal | undefined> {
-  if (isCancelled(record, digest)) return refuse('cancelled', 'the owner cancelled this registration');
-  const announcements = record.announcements ?? [];
-  const objectors = objectorsId(account);
-  const announced = announcements.find(
-    (waiting) => waiting.digest === digest && waiting.objectors === objectors,
-  );
-  const waitMs = coolingOffSeconds(member, account) * 1000;
-  if (announced !== undefined) {
-    const leftMs = waitMs - passedMs(announced.waited, member.now);
-    return leftMs > 0 ? coolingOff(leftMs) : undefined;
-  }
-  const later = announcements.filter(
-    (announcement) => announcement.generation > state.counters.active && announcement.digest !== digest,
-  );
-  const isOverdue = (announcement: Announcement) =>
-    passedMs(announcement.waited, member.now) >= waitMs + OVERDUE_MS;
-  const waiting =
-    later.length < ANNOUNCEMENTS_MAX ? later : later.filter((announcement) => !isOverdue(announcement));
-  if (waiting.length >= ANNOUNCEMENTS_MAX)
-    return refuse('overloaded', 'too many replacements wait in this slot: cancel some', {
-      announcements: waiting.length,
-    });
-  const added: Announcement = { digest, generation, waited: startWaiting(member.now), objectors };
-  const event = { kind: 'announced', generation, digest, attempt: 0 } as const;
-  yield* perform('save', { slot, record: { ...record, announcements: [...waiting, added] }, event });
-  return waitMs > 0 ? coolingOff(waitMs) : undefined;
-}
-
-function coolingOff(leftMs: number, why = 'the owner may object until the waiting time is over'): Refusal {
-  return refuse('cooling-off', why, { secondsLeft: Math.ceil(leftMs / 1000) });
-}
-
-function isCancelled(record: SlotRecord, digest: Id): boolean {
-  return (
-    record.cancels?.some(({ cancel }) => decodeMessage('unlock/cancel', cancel.bytes).digest === digest) ??
-    false
-  );
 }

@@ -22,7 +22,7 @@ const OTHER_LINES_KEPT = 2;
 
 /** An event as a machine reports it. The driver adds the time. */
 export type NewEvent = Pick<SlotEvent, 'kind' | 'generation' | 'digest' | 'attempt'> &
-  Partial<Pick<SlotEvent, 'count'>> & {
+  Partial<Pick<SlotEvent, 'count' | 'change'>> & {
     /** True if it happened earlier, and this member does not know when. */
     readonly isLate?: boolean;
   };

@@ -7,7 +7,7 @@ import { slotId } from '../../registration/slot.ts';
 import { hash } from '../../statements/signed.ts';
 import { type Machine, perform } from '../effects.ts';
 import { FOR_DEPOSIT } from '../eras.ts';
-import type { AccountEvent } from '../record.ts';
+import { type AccountEvent, DETAILED_FEED } from '../record.ts';
 import {
   type EventsReply,
   isRefusal,
@@ -18,6 +18,7 @@ import {
 } from '../requests.ts';
 import { votedUpTo } from '../resync/limits.ts';
 import { activeRegistration } from './active-registration.ts';
+import { announcementState } from './announcement-state.ts';
 import { accountSlots } from './authority.ts';
 import { isBehindToken } from './lost-record.ts';
 import { inCurrentEra } from './readmission.ts';
@@ -49,13 +50,26 @@ export function* reportStatus(member: Member, request: MemberRequest & { op: 'st
   });
 }
 
-/** Signs the account's history as this member recorded it. The owner sees there if somebody else guessed. */
-export function* reportEvents(member: Member, request: SignedRequest): Machine<EventsReply> {
-  const { nonce } = verifyRequest(member, request, 'events');
+/**
+ * Signs the account's history as this member recorded it. The owner sees there if somebody else guessed.
+ * @param holdsLocks false if the driver has not locked the account's slots. The feed then leaves out how far
+ *   announcements are.
+ */
+export function* reportEvents(
+  member: Member,
+  request: SignedRequest,
+  holdsLocks = true,
+): Machine<EventsReply> {
+  const { nonce, generation } = verifyRequest(member, request, 'events');
   const { place } = request.caller;
   const feed: AccountEvent[] = [];
-  for (const slot of accountSlots(place).map(slotId)) {
-    for (const event of yield* perform('history', { slot })) feed.push({ slot, ...event });
+  for (const address of accountSlots(place)) {
+    const slot = slotId(address);
+    for (const line of yield* perform('history', { slot })) {
+      const { change: _, ...plain } = line;
+      if (generation !== DETAILED_FEED || line.kind !== 'announced') feed.push({ slot, ...plain });
+      else feed.push({ slot, ...line, ...(holdsLocks && (yield* announcementState(member, address, line))) });
+    }
   }
   const events = JSON.stringify(feed.sort((a, b) => b.time - a.time));
   const fields = { account: place.account, nonce, events: hash(utf8(events)) };
