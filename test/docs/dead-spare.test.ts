@@ -104,6 +104,7 @@ afterAll(async () => {
 
 test('a fleet keeps a key, and devices of three releases know its spares', LONG, async () => {
   const file = parse(codeBlocks(GUIDE, 'yaml')[0]!);
+  file.login.coolingOff = undefined;
   const root = layOut(folder);
   await pipeline(
     packRelease(root, collect(root, { ...FACTS, version: '0.5.0' })),

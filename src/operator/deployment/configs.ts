@@ -76,6 +76,10 @@ export function nodeConfig(
     ...(!listsApps && { clients: [login.clientId] }),
     ...(login.caFile !== undefined && { caFile: LOGIN_CA }),
   };
+  const coolingOff = {
+    ...(login.minWaitSeconds !== undefined && { minSeconds: login.minWaitSeconds }),
+    ...login.coolingOff,
+  };
   const generated = {
     self: site.name,
     entryFile: ENTRY_FILE,
@@ -94,7 +98,7 @@ export function nodeConfig(
       {
         name: login.tenant,
         accountServices: [merged(accountService, login.node)],
-        ...(login.minWaitSeconds !== undefined && { coolingOff: { minSeconds: login.minWaitSeconds } }),
+        ...(Object.keys(coolingOff).length > 0 && { coolingOff }),
       },
     ],
     metrics: { host: site.metrics.replace(/^\[|\]?:\d+$/g, ''), port: ports.metrics },

@@ -18,6 +18,7 @@ import type { CeremonyHistory } from './ceremony-history.ts';
 import { certificateNeed, isCertificateObsolete } from './certificates.ts';
 import { clientProfile } from './configs.ts';
 import { type Deployment, LOGGED_ROLES, type Site } from './deployment.ts';
+import { requireReleaseForExpiry } from './expiry.ts';
 import { clientEntry, newestInService } from './fleet-lineage/entries.ts';
 import {
   type FleetLineage,
@@ -81,6 +82,7 @@ export class Generation {
     requirePublishableUrls(own);
     requireReleaseForPinStore(deployment, release);
     requireReleaseForSecrets(deployment, release);
+    requireReleaseForExpiry(deployment, release);
     const note = noteOf(release, ceremonies);
     if (note === undefined && !isPreview)
       fail('configuration', `${release.file} is not signed yet: run "holdfast deploy sign"`);

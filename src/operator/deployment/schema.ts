@@ -315,6 +315,14 @@ export const deploymentSchema = v.strictObject({
       v.optional(v.int(0)),
       'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts with a shorter one.',
     ),
+    coolingOff: v.optional(
+      v.strictObject({
+        expirySeconds: described(
+          v.int(1, 365 * 86_400),
+          'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. `holdfast init` writes 30 days. Without it, announcements never expire. It needs release 0.8.',
+        ),
+      }),
+    ),
     caFile: described(
       v.optional(path),
       "PEM: the authority of the provider's certificate, if it is your own.",

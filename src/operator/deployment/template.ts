@@ -1,6 +1,8 @@
 /** What `holdfast init` writes: a deployment file with comments, and its JSON Schema for editors. */
+
 import { toJsonSchema } from '@valibot/to-json-schema';
 import { ACCOUNTS_DEFAULT } from '#hsm/provisioning';
+import { RECOMMENDED_EXPIRY_SECONDS } from '#protocol/registration';
 import { FILL_IN } from '../ceremony/plans/parameters.ts';
 import { PINS_FOLDER, PRESETS, type Preset, type PresetName } from './presets.ts';
 import { deploymentSchema } from './schema.ts';
@@ -119,6 +121,7 @@ login: # your backend's signer, or an OpenID provider
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
   minWaitSeconds: 86400 # Owners get at least a day to object to a recovery or a replacement.
+  coolingOff: { expirySeconds: ${RECOMMENDED_EXPIRY_SECONDS} } # A request that nobody finishes expires 30 days after its wait.
   # caFile: ca.pem # if your own authority certifies the provider
 ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves

@@ -28,6 +28,7 @@ import {
   checkVendors,
   listenersOf,
 } from './deployment.ts';
+import { checkExpiry } from './expiry.ts';
 import { checkFleet } from './fleet.ts';
 import { checkFleetLineage } from './fleet-lineage.ts';
 import { checkHost, type HostOptions } from './host.ts';
@@ -110,6 +111,7 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   );
   const profile = deployment.at(`${CLIENTS}/profile.json`);
   if (!(await checkFleetLineage(report, deployment))) return;
+  if (release) await checkExpiry(report, deployment, release);
   if (!existsSync(profile)) return checkPlanned(report, deployment);
   checkCustodians(report, deployment);
   checkVendors(report, deployment);

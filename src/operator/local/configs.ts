@@ -3,6 +3,7 @@
  * Its `node` and `profile` say all that differs: one machine, one user, and a service that trusts everybody.
  */
 
+import { RECOMMENDED_EXPIRY_SECONDS } from '#protocol/registration';
 import {
   type DevelopmentParameters,
   publicHostOf,
@@ -44,6 +45,7 @@ export function developmentDeployment(
       clientId: AUDIENCE,
       audience: AUDIENCE,
       tenant,
+      coolingOff: { expirySeconds: RECOMMENDED_EXPIRY_SECONDS },
       node: { clients: null, jwksUrl: `${issuer}/.well-known/jwks.json` },
       client: {},
     },

@@ -18,6 +18,7 @@ const GROUPS: readonly (readonly object[])[] = [
     { login: { audience: 'other' } },
     { login: { caFile: 'other-ca.pem' } },
     { login: { minWaitSeconds: 60 } },
+    { login: { coolingOff: { expirySeconds: 86_400 } } },
     { login: { client: { scope: 'openid' } } },
   ],
   [

@@ -105,6 +105,7 @@ export const EFFECTS: Rows = {
     'core',
   ),
   'login.minWaitSeconds': warn('Accounts with a shorter waiting time cannot change any more.', 'core'),
+  'login.coolingOff.expirySeconds': row('core'),
   'login.caFile': row('core', 'clients'),
   'login.node': row('core'),
   'login.node.subjectClaim': row('permanent'),
