@@ -88,6 +88,7 @@ export type { LoginRequest } from './login/app-login.ts';
 export { type ClientKey, clientKeyOf, generateClientKey } from './login/client-key.ts';
 export { countGuesses, type GuessCounts } from './low-level/count-guesses.ts';
 export { findFleet } from './low-level/find-fleet.ts';
+export { groupChanges, type PendingRequest } from './low-level/group-changes.ts';
 export type { ClientOptions, SessionOptions } from './low-level/old-options.ts';
 export {
   type ClientSessionOptions,
@@ -101,6 +102,7 @@ export {
   type Cancellation,
   cancelChanges,
   type PendingChange,
+  type PendingKind,
   pendingChanges,
 } from './low-level/pending-changes.ts';
 export { VaultClient } from './low-level/vault-client.ts';

@@ -1,26 +1,47 @@
 /** Finds in an account's events what waits for the owner's objection, and objects. */
 
-import { type AboutMethod, fail, HoldfastError, withOldMethodName } from '#protocol/base';
+import { type AboutMethod, fail, HoldfastError, type Id, withOldMethodName } from '#protocol/base';
 import {
   type Announced,
   type Authority,
+  type ChangeKind,
   failWithCause,
+  medianTimeMs,
   type Objector,
   type Refusals,
   type SeenEvent,
 } from '#protocol/client';
-import { ALL_METHODS, type RecoveryMethodId } from '#protocol/registration';
+import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import type { VaultClient } from './vault-client.ts';
 
-/** A change that somebody asked for without the key. At `CONTACTS` it may also be a recovery. */
-export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> {}
+/**
+ * What a pending change does. A reset is a `deletion` of each recovery method. A `replacement` may also add a method.
+ * A `recovery` gives the key to whoever has the contacts' codes. If too few nodes tell, as those of earlier releases,
+ * it is `unknown`: it can be any of these.
+ */
+export type PendingKind = ChangeKind | 'unknown';
+
+/**
+ * One announcement of a change that somebody asked for without the key. The SDK sets all members. You can leave out
+ * the optional ones in a value that you pass in.
+ */
+export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> {
+  /** What it does. */
+  readonly kind?: PendingKind;
+  /** When it was announced, in milliseconds since 1970. */
+  readonly announcedMs?: number;
+  /** When it can take effect at the earliest, in milliseconds since 1970. That may be in the past. */
+  readonly earliestMs?: number;
+  /** The id of the fleet in which it waits. */
+  readonly fleet?: Id;
+}
 
 /**
  * Lists what is announced for an account, in all recovery methods.
  * @param client of the account
  * @param events from `VaultClient.events`
- * @returns what is neither in force nor cancelled, for `VaultClient.cancel`
+ * @returns what is not in force, cancelled or expired, for `VaultClient.cancel`
  * @throws `no-quorum`
  * @example
  * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
@@ -34,15 +55,53 @@ export async function pendingChanges(
     const slot = client.slot(method);
     const own = events.filter((event) => event.slot === slot);
     if (!own.some(({ kind }) => kind === 'announced')) continue;
-    // A record that no node shows must not hide what is announced.
-    const status = (await client.holds(method)) === 'lost' ? undefined : await client.status(method);
-    all.push(
-      ...pendingAnnouncements(own, status?.registration?.generation ?? 0).map((announced) =>
-        withOldMethodName({ method, ...announced }),
-      ),
+    const inForce = await registrationIn(client, method);
+    const pending = pendingEvents(own, inForce?.generation ?? 0);
+    const needsEstimate = pending.some(({ seen }) =>
+      seen.some(({ readyTimeMs }) => readyTimeMs === undefined),
     );
+    const waitMs = needsEstimate ? await shortestWaitMs(client, inForce) : 0;
+    for (const event of pending)
+      all.push(withOldMethodName({ method, ...describeAnnouncement(event, waitMs), fleet: client.fleet }));
   }
   return all;
+}
+
+/** Takes a lost record for none, so that it does not hide what is announced. */
+async function registrationIn(
+  client: VaultClient,
+  method: RecoveryMethodId,
+): Promise<Registration | undefined> {
+  return (await client.holds(method)) === 'lost' ? undefined : (await client.status(method)).registration;
+}
+
+/** Returns a lower bound of the wait in a slot. An empty slot waits at least as long as the passcode. */
+async function shortestWaitMs(client: VaultClient, inForce: Registration | undefined): Promise<number> {
+  const deciding = inForce?.core.tombstone === false ? inForce : await registrationIn(client, PASSCODE);
+  return deciding?.core.tombstone === false ? 1000 * deciding.core.policy.coolingOffSeconds : 0;
+}
+
+/** The largest time of a `Date`. A lying node must not make the app's formatting throw. */
+const TIME_MAX_MS = 8_640_000_000_000_000;
+
+/**
+ * Dates an announcement by the node whose wait ends first, because that node and those that lie are a quorum.
+ * @param waitMs for the nodes that do not tell when their wait ends
+ */
+export function describeAnnouncement(
+  { generation, digest, change, seen }: SeenEvent,
+  waitMs: number,
+): Announced & Required<Pick<PendingChange, 'kind' | 'announcedMs' | 'earliestMs'>> {
+  return {
+    generation,
+    digest,
+    kind: change ?? 'unknown',
+    announcedMs: medianTimeMs(seen.map(({ timeMs }) => timeMs)),
+    earliestMs: Math.min(
+      TIME_MAX_MS,
+      ...seen.map(({ readyTimeMs, timeMs }) => readyTimeMs ?? timeMs + waitMs),
+    ),
+  };
 }
 
 /** What became of the owner's objection to a change. */
@@ -117,21 +176,24 @@ export function failIfLate(done: readonly Cancellation[], more = ''): void {
 }
 
 /**
- * Returns the announcements above the active generation. It omits one only if so many nodes report it
- * cancelled that at least one of them is honest. One node's report is enough to object, because an objection
+ * Returns the announcements above the active generation. It omits one only if so many nodes report it cancelled that
+ * at least one of them is honest, or if it has expired. One node's report is enough to object, because an objection
  * to something that nobody announced changes nothing.
  */
+function pendingEvents(events: readonly SeenEvent[], generationInForce: number): readonly SeenEvent[] {
+  const cancelled = new Set(
+    events.filter(({ kind, certain }) => kind === 'cancelled' && certain).map(({ digest }) => digest),
+  );
+  return events.filter(
+    ({ kind, generation, digest, isExpired }) =>
+      kind === 'announced' && generation > generationInForce && !cancelled.has(digest) && !isExpired,
+  );
+}
+
+/** Names the pending announcements among the events of one slot. */
 export function pendingAnnouncements(
   events: readonly SeenEvent[],
   generationInForce: number,
 ): readonly Announced[] {
-  const cancelled = new Set(
-    events.filter(({ kind, certain }) => kind === 'cancelled' && certain).map(({ digest }) => digest),
-  );
-  return events
-    .filter(
-      ({ kind, generation, digest }) =>
-        kind === 'announced' && generation > generationInForce && !cancelled.has(digest),
-    )
-    .map(({ generation, digest }) => ({ generation, digest }));
+  return pendingEvents(events, generationInForce).map(({ generation, digest }) => ({ generation, digest }));
 }

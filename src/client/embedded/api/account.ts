@@ -2,6 +2,8 @@
 import { fail, toHex } from '#protocol/base';
 import { medianTimeMs, type Owner, ownerOf } from '#protocol/client';
 import { parseResetOrder } from '#protocol/registration';
+import { groupChanges } from '../../low-level/group-changes.ts';
+import type { PendingChange } from '../../low-level/pending-changes.ts';
 import { secretOf } from '../../vault/account/account.ts';
 import type { AccountManager } from '../../vault/account/account-manager.ts';
 import type { KeyAccess } from '../../vault/account/health.ts';
@@ -85,6 +87,33 @@ function describeAccess(access: KeyAccess): ValueOf<typeof keyAccess> {
 
 const waiting = [list(methodKind), 'What is announced, and the owner can still cancel.'] as const;
 
+const pendingRequest = record('PendingRequest', 'One request that the owner can still cancel.', {
+  kind: enumOf('PendingKind', 'A reset is a `deletion`. An `unknown` change can be any of the others.', [
+    'deletion',
+    'replacement',
+    'recovery',
+    'unknown',
+  ]),
+  announcedMs: [integer, 'When it was announced, in milliseconds since 1970.'],
+  earliestMs: [integer, 'When it can take effect at the earliest. That may be in the past.'],
+  methods: [list(methodKind), 'One for each of its announcements.'],
+});
+
+const requests = [
+  optional(list(pendingRequest)),
+  'All of `waiting` by request, the most urgent first.',
+] as const;
+
+function describeWaiting(changes: readonly PendingChange[]): {
+  readonly waiting: ReturnType<typeof kindsOf>;
+  readonly requests: ValueOf<typeof pendingRequest>[];
+} {
+  return {
+    waiting: kindsOf(changes),
+    requests: groupChanges(changes).map((request) => ({ ...request, methods: kindsOf(request.changes) })),
+  };
+}
+
 /** With the backup key, `methods`, `usesKey`, `vault.checkKey` and `vault.cancel` do the same. */
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';
 /** A device deletes an account with `delete`. */
@@ -110,13 +139,14 @@ export const accountMethods: Record<
       unmoved: [list(string), 'Retiring fleets that still have something of the key.'],
       unreached: [list(string), 'Retiring fleets that did not answer.'],
       conflicts,
+      requests,
     }),
     async run({ vault }, args) {
       const overview = await vault.account.overview(args);
       return {
         ...overview,
         methods: overview.methods.map(describeMethod),
-        waiting: kindsOf(overview.waiting),
+        ...describeWaiting(overview.waiting),
         events: overview.events.map(describeEvent),
       };
     },
@@ -149,10 +179,11 @@ export const accountMethods: Record<
       access: keyAccess,
       waiting,
       conflicts,
+      requests,
     }),
     async run({ vault }, { key, signal }) {
       const health = await vault.account.health(ownerOfKey(key), { signal });
-      return { ...health, access: describeAccess(health.access), waiting: kindsOf(health.waiting) };
+      return { ...health, access: describeAccess(health.access), ...describeWaiting(health.waiting) };
     },
   }),
   requireWritable: method({

@@ -1,0 +1,159 @@
+/** With the tenant's setting, a request that nobody finished is of no use to a login later. */
+import { expect, test } from 'vitest';
+import { generateKey, PASSCODE } from '../../src/client/index.ts';
+import { generateClientScalar } from '../../src/client/login/client-key.ts';
+import { nonceFor } from '../../src/client/login/id-token.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { decodeJson, encodeText, envelope, requests } from '../../src/protocol/exports/api.ts';
+import { clientKeyId } from '../../src/protocol/exports/registration.ts';
+import {
+  decodeMessage,
+  publicKeyOf,
+  signMessage,
+  signWithUnlock,
+} from '../../src/protocol/exports/statements.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+
+const WEEK_MS = 7 * DAY_MS;
+const EXPIRY_MS = 30 * DAY_MS;
+const newFleet = () => new MemoryFleet({ coolingOff: { expirySeconds: EXPIRY_MS / 1000 } });
+
+/**
+ * Sends a recorded registration again, with a new login and a new device key.
+ * @returns what the nodes answer: `vote`, or the code of a refusal
+ */
+async function replay(fleet: MemoryFleet, url: string, text: string): Promise<readonly string[]> {
+  const { fetch, login } = fleet.optionsFor('alice');
+  const scalar = generateClientScalar();
+  const clientKey = publicKeyOf(scalar);
+  const recorded = decodeJson(requests.register, JSON.parse(text), 'the body');
+  const fields = {
+    ...decodeMessage('client/request', recorded.request.bytes),
+    signer: clientKeyId(clientKey),
+    expiry: BigInt(Math.floor(fleet.nowMs / 1000) + 60),
+  };
+  const request = signMessage('client/request', fields, (bytes) => signWithUnlock(scalar, bytes));
+  const accessToken = await (login as (asked: { nonce: string }) => string)({ nonce: nonceFor(clientKey) });
+  const response = await fetch(url, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${accessToken}` },
+    body: encodeText(requests.register, { ...recorded, clientKey, request }),
+  });
+  const { said, refused } = decodeJson(
+    envelope,
+    JSON.parse(await (response as Response).text()),
+    'the answer',
+  );
+  return [...said.map(() => 'vote'), ...refused.map(({ refusal }) => refusal.refused)];
+}
+
+/** A backend announces the deletion of an account with a code and a secret, and never finishes it. */
+async function abandonedDeletion(fleet: MemoryFleet) {
+  const [owner, key] = [await fleet.connect('alice'), generateKey()];
+  await owner.store(PIN, key);
+  const code = await owner.addRecoveryCode(key);
+  await owner.setSecret(key, 'identity', Uint8Array.of(1, 2, 3));
+  const { fetch } = fleet.optionsFor('alice');
+  const tombstones: (readonly [url: string, body: string])[] = [];
+  const backend = await fleet.connect('alice', {
+    fetch(url, init) {
+      if (url.endsWith('/register')) tombstones.push([url, String(init.body)]);
+      return fetch(url, init);
+    },
+  });
+  await backend.account.announceDeletion('request 4711');
+  expect(await owner.announced()).toHaveLength(3);
+  async function resend(): Promise<readonly string[]> {
+    const answers = await Promise.all(tombstones.map((sent) => replay(fleet, ...sent)));
+    return [...new Set(answers.flat())].sort();
+  }
+  return { owner, key, code, resend };
+}
+
+test('without the setting, a login gets votes for an abandoned deletion 200 days later', async () => {
+  const fleet = new MemoryFleet();
+  const { resend } = await abandonedDeletion(fleet);
+  fleet.advance(200 * DAY_MS);
+  expect(await resend()).toEqual(['vote']);
+});
+
+test('a login that resends an abandoned deletion 200 days later only announces it anew', async () => {
+  const fleet = newFleet();
+  const { owner, key, resend } = await abandonedDeletion(fleet);
+  fleet.advance(200 * DAY_MS);
+  expect(await owner.announced()).toEqual([]);
+  expect(await resend()).toEqual(['cooling-off']);
+  const anew = { kind: 'deletion', announcedMs: fleet.nowMs, earliestMs: fleet.nowMs + WEEK_MS };
+  expect(await owner.announced()).toMatchObject([anew, anew, anew]);
+  fleet.advance(WEEK_MS - 1);
+  expect(await resend()).toEqual(['cooling-off']);
+  expect(await owner.cancel(key)).toBe(3);
+  fleet.advance(200 * DAY_MS);
+  expect(await resend()).toEqual(['cancelled']);
+});
+
+test('a login that repeats the id of an abandoned request deletes nothing', async () => {
+  const fleet = newFleet();
+  await abandonedDeletion(fleet);
+  fleet.advance(200 * DAY_MS);
+  const other = await fleet.connect('alice');
+  await other.account.announceDeletion('request 4711');
+  expect((await other.recover(PIN)).kind).toBe('opened');
+});
+
+test('what is left of a deletion after a new passcode deletes nothing 200 days later', async () => {
+  const fleet = newFleet();
+  const { owner, key, code, resend } = await abandonedDeletion(fleet);
+  await owner.store(NEW_PIN, key);
+  fleet.advance(200 * DAY_MS);
+  expect(await resend()).toEqual(['cooling-off', 'stale-generation']);
+  expect((await owner.secrets(key)).get('identity')).toEqual(Uint8Array.of(1, 2, 3));
+  expect((await (await fleet.connect('alice')).recoverWithCode(code)).kind).toBe('opened');
+});
+
+test('a deletion is pending and gets votes until the last moment before it expires', async () => {
+  const fleet = newFleet();
+  const { owner, resend } = await abandonedDeletion(fleet);
+  fleet.advance(WEEK_MS + EXPIRY_MS - 1);
+  expect(await owner.announced()).toHaveLength(3);
+  expect(await resend()).toEqual(['vote']);
+  fleet.advance(200 * DAY_MS);
+  expect(await owner.announced(), 'votes never expire').toHaveLength(3);
+});
+
+test('while a node is down, the others say that it has expired, but it stays listed and can be cancelled', async () => {
+  const fleet = newFleet();
+  const { owner, key } = await abandonedDeletion(fleet);
+  fleet.advance(WEEK_MS + EXPIRY_MS);
+  fleet.stop(3);
+  const { events } = await owner.client.events(PASSCODE);
+  const expired = { isExpired: true };
+  expect(events.find(({ kind }) => kind === 'announced')?.seen).toMatchObject([expired, expired]);
+  expect(await owner.cancel(key)).toBe(3);
+});
+
+async function expiredRecovery(waitMs: number) {
+  const fleet = newFleet();
+  const [owner, asker, key] = [await fleet.connect('alice'), await fleet.connect('alice'), generateKey()];
+  await owner.store(PIN, key);
+  const codes: string[] = [];
+  await owner.addContact(key, 'Bob', { show: (code) => codes.push(code), waitSeconds: waitMs / 1000 });
+  await asker.recoverWithContacts(codes);
+  fleet.advance(waitMs + EXPIRY_MS);
+  expect(await owner.announced()).toEqual([]);
+  return { fleet, owner, ask: () => asker.recoverWithContacts(codes) };
+}
+
+test('an expired recovery by contacts waits anew', async () => {
+  const { fleet, owner, ask } = await expiredRecovery(WEEK_MS);
+  expect(await ask()).toEqual({ kind: 'waiting', waitMs: WEEK_MS });
+  expect(await owner.announced()).toMatchObject([{ kind: 'recovery', earliestMs: fleet.nowMs + WEEK_MS }]);
+  fleet.advance(WEEK_MS);
+  expect((await ask()).kind).toBe('opened');
+});
+
+test('an expired recovery by contacts is announced anew even if it need not wait', async () => {
+  const { fleet, owner, ask } = await expiredRecovery(0);
+  await ask();
+  expect(await owner.announced()).toMatchObject([{ kind: 'recovery', announcedMs: fleet.nowMs }]);
+});
