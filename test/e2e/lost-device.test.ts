@@ -202,7 +202,7 @@ it('commands see what is announced in a retiring fleet, and name it if it is sil
   await device('kim', fleets.profiles.both, laptop.home);
   await laptop.json(['passcode', 'set', '--new-key'], { passcode: NEW_PIN });
   await thief.run(['passcode', 'set', '--new-key'], { passcode: THIRD_PIN });
-  expect((await laptop.run(backUp('kim', 'first'))).err).toContain('somebody announced');
+  expect((await laptop.run(backUp('kim', 'first'))).err).toContain('was requested on');
   for (const command of [['cancel'], ['key', '--adopt'], ['recovery-code', 'generate']])
     expect(await cutOff(laptop).run(command, { passcode: NEW_PIN })).toMatchObject({
       code: 0,

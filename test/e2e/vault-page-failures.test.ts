@@ -230,7 +230,7 @@ it(
     await heading(page, texts.saved);
     await page.goto(`${url}/#overview`);
     await page.getByText(texts.overview.noCode).waitFor();
-    expect(await page.getByText(texts.overview.announced).count()).toBe(0);
+    expect(await page.getByText('was requested on').count()).toBe(0);
 
     await press(page, texts.overview.makeCode);
     await type(page, PIN);

@@ -206,7 +206,7 @@ it(
       'ANNOUNCED: a recovery with the help of your contacts',
     );
     await page.goto(`${url}/#overview`);
-    await page.getByText(words.announced).waitFor();
+    await page.getByText('A recovery with the help of your contacts was requested on').waitFor();
     await press(page, texts.change.object.action);
     await type(page, PIN, texts.change.object.action);
     await heading(page, texts.saved);
@@ -218,7 +218,9 @@ it(
     await page.getByText(/^Asked/).waitFor();
     await page.goto(`${url}/#overview`);
     await page.getByText(/^You asked your contacts for help. Come back/).waitFor();
-    expect(await page.getByText(words.announced).count()).toBe(0);
+    expect(await page.getByText('A recovery with the help of your contacts was requested on').count()).toBe(
+      0,
+    );
     await terminal.json(['contact', 'add', 'Max', '--wait', '1'], { passcode: PIN });
     await expect.poll(() => recover(`${link},${code}`), { timeout: BUSY_MS, interval: 1000 }).toBe('');
 

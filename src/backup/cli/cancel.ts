@@ -1,10 +1,11 @@
 /** `holdfast cancel`. */
 
 import type { Command } from 'commander';
+import { groupChanges } from '#client';
 import { EXIT, print, printJson, say } from '#platform/output';
-import { withOldMethodName } from '#protocol/base';
+import { sentence, systemClock, withOldMethodName } from '#protocol/base';
 import { cancelAnnounced } from '../device/account/cancel.ts';
-import { describeAnnounced, methodName } from '../device/format.ts';
+import { describeRequest, nameRequest } from '../device/format-requests.ts';
 import { type CommonOptions, command, homeOf, type UnlockOptions, withUnlockOptions } from './options.ts';
 import { unlockOf } from './unlock.ts';
 
@@ -30,7 +31,8 @@ export function cancel(): Command {
       homeOf(options),
       unlockOf(options),
       (waiting) => {
-        for (const { method } of waiting) say(`announced: ${describeAnnounced(method)}`);
+        for (const request of groupChanges(waiting))
+          say(`announced: ${describeRequest(request, systemClock())}`);
       },
       say,
     );
@@ -42,9 +44,8 @@ export function cancel(): Command {
     if (options.json)
       return printJson(done.map((change) => withOldMethodName({ ...change, method: change.method.kind })));
     if (done.length === 0) print('Nothing is announced for your account.');
-    for (const { method, outcome } of done)
-      print(
-        `The ${method.kind === 'contacts' ? 'recovery by' : 'replacement of'} your ${methodName(method)} ${OUTCOMES[outcome]}.`,
-      );
+    for (const [outcome, text] of Object.entries(OUTCOMES))
+      for (const request of groupChanges(done.filter((change) => change.outcome === outcome)))
+        print(sentence(`${nameRequest(request)} ${text}`));
   });
 }

@@ -1,19 +1,15 @@
 /** Prints what the nodes say of an account, for `holdfast status`. */
 
+import { groupChanges } from '#client';
 import { plainLine, print, printTable } from '#platform/output';
 import { systemClock } from '#protocol/base';
 import { type AccountEvent, pendingReset, readableEvents } from '../device/account/events.ts';
 import type { AccountStatus } from '../device/account/status.ts';
 import { splitAnnounced } from '../device/contacts/request.ts';
 import { ownRequest } from '../device/contacts/request-note.ts';
-import {
-  describeAnnounced,
-  describeSkipped,
-  describeUnsettled,
-  describeWait,
-  formatDate,
-} from '../device/format.ts';
+import { describeSkipped, describeUnsettled, describeWait, formatDate } from '../device/format.ts';
 import { describeEvent, describeEventGaps, TIME_UNKNOWN } from '../device/format-events.ts';
+import { describeRequest } from '../device/format-requests.ts';
 import type { DeviceHome } from '../device/home.ts';
 import type { Profile } from '../device/state.ts';
 
@@ -109,8 +105,8 @@ function printAnnounced(waiting: AccountStatus['waiting'], home: DeviceHome): vo
       `You asked your contacts for help. Go on ${when}, here and with the same codes: holdfast contact recover`,
     );
   }
-  for (const { method } of others)
-    print(`ANNOUNCED: ${describeAnnounced(method)}. If it is not yours: holdfast cancel`);
+  for (const request of groupChanges(others))
+    print(`ANNOUNCED: ${describeRequest(request, systemClock())}. If it is not yours: holdfast cancel`);
 }
 
 function describe(event: AccountEvent): string {

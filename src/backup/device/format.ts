@@ -87,13 +87,6 @@ export function describeUnsettled(nodes: GuessCounts['lockAwaits']): string {
   return `${nodes.missing} of ${nodes.of} nodes ${are} missing, so the others cannot settle whether the last one was right`;
 }
 
-/** Says what may be announced for a recovery method. At the contacts, the events do not tell which of two it is. */
-export function describeAnnounced(method: Pick<RecoveryMethodId, 'kind'>): string {
-  return method.kind === 'contacts'
-    ? 'a recovery with the help of your contacts, or their deletion'
-    : `a replacement of your ${methodName(method)}, or its deletion`;
-}
-
 /** Says how many contacts must help after a change. */
 export function describeThreshold(neededBefore: number, needed: number, contacts: number): string {
   if (contacts === 0) return 'Then you have no recovery contacts.';

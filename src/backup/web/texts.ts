@@ -8,6 +8,7 @@ import { type HoldfastError, sentence } from '#protocol/base';
 import { describeItem, describeSeconds, describeThreshold, methodName } from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
+import { announcedText } from './texts-requests.ts';
 import { restoredTexts } from './texts-restored.ts';
 
 const number = new Intl.NumberFormat('en');
@@ -124,7 +125,7 @@ export const texts = {
     haveIt: 'I have it',
     makeCode: 'Make a recovery code',
     choose: 'Choose a new passcode',
-    announced: 'Somebody asked to replace your key. Unless you stop it, you lose your backups.',
+    announced: announcedText,
     retiring: 'This vault is closing. Move your key to the new one.',
     unreached:
       'An earlier vault does not answer. What you remove or cancel now may go on there, so check again later.',
@@ -366,7 +367,6 @@ export const texts = {
       `Asked. Come back in this browser in ${describeSeconds(seconds)}, with the same codes.`,
     cancelled: 'The owner of this account stopped the recovery.',
     nothing: 'This account has no recovery contacts.',
-    announced: 'Somebody asked to get in with the help of your contacts. If it was not you, stop it.',
   },
   terminal: {
     title: 'A command asks for your key',

@@ -1,11 +1,12 @@
 /** Decides from `AccountManager.health` whether this device may make a backup, and words the warnings. */
 
-import type { AccountHealth, GuessCounts, RecoveryMethodId } from '#client';
-import { HoldfastError, RECORD_LOST } from '#protocol/base';
+import { type AccountHealth, type GuessCounts, groupChanges, type RecoveryMethodId } from '#client';
+import { HoldfastError, RECORD_LOST, systemClock } from '#protocol/base';
 import { pendingReset } from '../account/events.ts';
 import type { OwnRequest } from '../contacts/request.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
-import { describeAnnounced, describeSkipped, methodName } from '../format.ts';
+import { describeSkipped, methodName } from '../format.ts';
+import { describeRequest } from '../format-requests.ts';
 import { conflictWarning, describeConflicts } from '../format-restore.ts';
 
 export interface KeyHealth {
@@ -101,10 +102,8 @@ function pendingChangeRisks(
   own: OwnRequest | undefined,
 ): readonly string[] {
   const others = waiting.filter(({ digest }) => digest !== own?.digest);
-  const methods = new Map(others.map(({ method }) => [method.kind, method]));
-  const risks = [...methods.values()].map(
-    (method) =>
-      `somebody announced ${method.kind === 'contacts' ? describeAnnounced(method) : `a replacement or deletion of your ${methodName(method)}`}. If it was not you: holdfast cancel`,
+  const risks = groupChanges(others).map(
+    (request) => `${describeRequest(request, systemClock())}. If it was not you: holdfast cancel`,
   );
   return pendingReset(events)
     ? [...risks, 'your organisation announced that it erases the key of this account: see holdfast status']

@@ -1,7 +1,7 @@
 /** What needs the person's attention, the most urgent first, each with what to do about it. */
 
 import type { ComponentChildren } from 'preact';
-import type { StartOver } from '#client';
+import { groupChanges, type StartOver } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { splitAnnounced } from '../../device/contacts/request.ts';
 import { now } from '../clock.ts';
@@ -29,30 +29,32 @@ export function Notices() {
   const canOpen = !isUsedUp || recoveryCode || relyingParty !== undefined;
   const { others: waiting, secondsLeft } = splitAnnounced(status.waiting, ownRequest.read(session), now());
   // Starting over has announced one deletion for each method that the account has.
-  const isOwn = ({ method }: (typeof waiting)[number], i: number): boolean =>
+  const deletions = waiting.filter(({ kind }) => kind === 'deletion' || kind === 'unknown');
+  const isOwn = (change: (typeof waiting)[number]): boolean =>
     startOver !== undefined &&
-    (recoveryCode || method.kind !== 'recovery-code') &&
-    waiting.findIndex((change) => change.method === method) === i;
+    (recoveryCode || change.method.kind !== 'recovery-code') &&
+    deletions.find(({ method }) => method === change.method) === change;
   const startOverNotice = ({ untilMs }: StartOver) => {
     const stop = link(texts.change.object.action, 'change/object');
     return untilMs > now()
       ? advice('info', strings.begun(Math.ceil((untilMs - now()) / 1000)), stop)
       : advice('warn', texts.anew.due, link(texts.next, 'anew'), stop);
   };
-  const others = waiting.filter((change, i) => !isOwn(change, i));
-  const isRecovery = others.every(({ method }) => method.kind === 'contacts');
+  const others = waiting.filter((change) => !isOwn(change));
   const makeCode = !retiring && link(strings.makeCode, 'change/code');
   return (
     <>
       {startOver && startOverNotice(startOver)}
       {unfinishedRotation.read(session) &&
         advice('bad', texts.lost.unfinished, link(texts.lost.finish, 'lost-device'))}
-      {others.length > 0 &&
-        advice(
-          'bad',
-          isRecovery ? texts.contacts.announced : strings.announced,
-          link(texts.change.object.action, 'change/object'),
-        )}
+      {others.length > 0 && (
+        <Notice tone="bad">
+          {groupChanges(others).map((request) => (
+            <p key={request.changes[0]?.digest}>{strings.announced(request, now())}</p>
+          ))}
+          {link(texts.change.object.action, 'change/object')}
+        </Notice>
+      )}
       {secondsLeft !== undefined &&
         advice(
           'info',

@@ -1,0 +1,43 @@
+/** The CLI and the web client name a pending request, give its dates, and leave out none of its methods. */
+import { expect, test } from 'vitest';
+import { describeRequest } from '../../../src/backup/device/format-requests.ts';
+import { announcedText } from '../../../src/backup/web/texts-requests.ts';
+import {
+  CONTACTS,
+  PASSCODE,
+  type PendingKind,
+  type PendingRequest,
+  RECOVERY_CODE,
+  type RecoveryMethodId,
+} from '../../../src/client/index.ts';
+import { NO_ID } from '../../../src/protocol/base/bytes.ts';
+
+const january = (day: number): number => new Date(2027, 0, day, 14, 5).getTime();
+const request = (kind: PendingKind, ...methods: RecoveryMethodId[]): PendingRequest => ({
+  kind,
+  announcedMs: january(4),
+  earliestMs: january(11),
+  changes: methods.map((method) => ({ method, way: method, generation: 2, digest: NO_ID })),
+});
+
+test.each([
+  [request('deletion', RECOVERY_CODE, PASSCODE), 'a reset or deletion of your passcode and recovery code'],
+  [request('deletion', RECOVERY_CODE), 'a deletion of your recovery code'],
+  [request('replacement', PASSCODE), 'a replacement of your passcode'],
+  [request('recovery', CONTACTS), 'a recovery with the help of your contacts'],
+  [request('unknown', PASSCODE), 'a replacement or deletion of your passcode'],
+  [request('unknown', CONTACTS), 'a recovery with the help of your contacts (or their deletion)'],
+])('the CLI names request %#', (pending, name) => {
+  expect(describeRequest(pending, january(5))).toBe(
+    `${name} was requested on 2027-01-04 14:05, and can take effect on 2027-01-11 14:05`,
+  );
+});
+
+test('the web client gives the deadline, and both say when it has passed', () => {
+  const reset = request('deletion', PASSCODE);
+  expect(announcedText(reset, january(5))).toMatch(
+    /^A reset .* on Jan 4, 2027\. .* cancel it by Jan 11, 2027/,
+  );
+  expect(announcedText(reset, january(11))).toContain('cancel it now');
+  expect(describeRequest(reset, january(11))).toContain('can take effect at any moment');
+});
