@@ -205,6 +205,8 @@ export class Person {
         return undefined;
       case 'deal':
         return deal?.(effect.generation, effect.spares);
+      case 'precondition':
+        return true;
       case 'blind':
         return blindInput(typed(passcode), systemRandom, effect.blind);
       case 'open':

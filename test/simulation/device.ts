@@ -145,6 +145,8 @@ export class Device {
         const owner = intent.authorised ? { owner: deal.owner } : {};
         return { registration: deal.registration.bytes, sign: deal.unlock.sign, ...owner };
       }
+      case 'precondition':
+        return true;
       case 'blind': {
         const blind = effect.blind ?? world.chance.bytes(32);
         return { blind, element: vault.blind(intent.passcode, blind) };

@@ -24,6 +24,7 @@ const deposit = v.strictObject({
   told: v.exactOptional(v.literal(true)),
   note: v.exactOptional(v.string()),
   announced: v.exactOptional(v.literal(true)),
+  replaces: v.exactOptional(v.union([id, v.picklist(['unused', 'lost'])])),
 });
 
 /** Fleets of format version 1 take a plain point. */
@@ -57,6 +58,7 @@ export const pendingSchema = v.strictObject({
   withdrawals: v.exactOptional(withdrawals),
   reconciled: v.exactOptional(reconciled),
   untilMs: v.exactOptional(v.int()),
+  resetHandle: v.exactOptional(v.string()),
   begun: v.exactOptional(
     v.strictObject({
       before: v.exactOptional(v.int()),

@@ -35,10 +35,12 @@ export type {
   PendingDeposit,
   PendingOperations,
   Reconciled,
+  SlotVersion,
   UnreportedOwner,
 } from '../quorum/client/effects.ts';
 export { type AccountEvents, fetchEvents, type SeenEvent } from '../quorum/client/events.ts';
 export { fetchGuessDelay } from '../quorum/client/guess-delay.ts';
+export { failInDoubt } from '../quorum/client/in-doubt.ts';
 export {
   type Comparison,
   compareWithKept,
@@ -60,6 +62,7 @@ export {
 export { pushActivation, pushConfirmation, sendActivation } from '../quorum/client/resend.ts';
 export { confirmRestore, isSameRestore, type Restore, readRestored } from '../quorum/client/restored.ts';
 export { hasOpenVote, isSettled } from '../quorum/client/settled.ts';
+export { versionOf } from '../quorum/client/slot-version.ts';
 export {
   credibleMax,
   type FromSnapshot,

@@ -100,6 +100,8 @@ export class Phone {
         const { registration, unlock, owner } = this.#deal(effect.generation);
         return { registration: registration.bytes, sign: unlock.sign, owner };
       }
+      case 'precondition':
+        return true;
       case 'blind': {
         this.#blinds += effect.blind === undefined ? 1 : 0;
         const blind = effect.blind ?? new Uint8Array(32).fill(this.#blinds);

@@ -10,13 +10,20 @@ import { assert, fail } from '../../base/errors.ts';
 import type { Spares } from '../../fleet/spares.ts';
 import { parseRegistration, type Registration } from '../../registration/registration.ts';
 import { incarnationOf } from '../../statements/chain.ts';
-import type { Message } from '../../statements/message.ts';
 import { keyId, type Sign, type Signed, signMessage } from '../../statements/signed.ts';
 import { maxFaulty, weakQuorum } from '../certificate.ts';
 import { GENERATION_STEP } from '../counters.ts';
 import { FOR_DEPOSIT } from '../eras.ts';
 import type { Refusal } from '../requests.ts';
 import { mergeSpares } from '../spares.ts';
+import {
+  activateIfUnchanged,
+  type Conditions,
+  type Deposited,
+  finishActivation,
+  giveUp,
+  savePending,
+} from './activation.ts';
 import { verifiedStatements } from './calls.ts';
 import {
   type CallResult,
@@ -27,11 +34,14 @@ import {
   type Owner,
   type PendingDeposit,
   perform,
+  type SlotVersion,
   switchCoordinator,
-  updatePending,
 } from './effects.ts';
-import { explainRefusals, type Refusals } from './refusals.ts';
-import { fetchStatus, isAtMost, nextWithin, type SlotStatus, type Status } from './status.ts';
+import { explainRefusals } from './refusals.ts';
+import { versionOf } from './slot-version.ts';
+import { fetchStatus, nextWithin, type SlotStatus } from './status.ts';
+
+export type { Deposited };
 
 /** What a recovery method gave when it was opened. Its owner key decides about the whole account. */
 export interface Authority {
@@ -39,38 +49,10 @@ export interface Authority {
   readonly opened: Pick<Opened, 'owner'>;
 }
 
-/** Result of a deposit or a deletion. */
-export type Deposited =
-  | {
-      readonly kind: 'deposited';
-      readonly generation: number;
-      readonly acknowledged: number;
-      /**
-       * Number of guesses at the previous registration that were counted after this deposit began. If it is
-       * not 0, somebody else is guessing.
-       */
-      readonly strangeGuesses: number;
-      /**
-       * The note with which this registration was made. If the call finished an earlier deposit, it is the
-       * earlier call's note.
-       */
-      readonly note?: string;
-    }
-  /** A later registration by another device is in force. */
-  | { readonly kind: 'superseded'; readonly generation: number }
-  /**
-   * The registration is announced, and the owner can object during this time. Then call again: it sends the
-   * same registration. With `onHold` nothing is announced or saved: the owner key approves no change for this time.
-   */
-  | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
-  | ({ readonly kind: 'refused' } & Refusals)
-  /** The registration is saved. The next call finishes it. */
-  | ({ readonly kind: 'unfinished' } & Refusals);
-
 const ROUNDS_MAX = 24;
 
 /** What lets a registration come into force without waiting. */
-export interface Permission {
+export interface Permission extends Conditions {
   readonly authority?: Authority | undefined;
   /**
    * The owner key, if the device keeps it. Default: the one of `authority`, or of the secret that is
@@ -82,11 +64,8 @@ export interface Permission {
    * (member/tenant-reset.ts).
    */
   readonly resetOrder?: readonly Signed[] | undefined;
-  /**
-   * The generation from which the new registration was made. Then the deposit is done only if it overwrites no
-   * other that was reported as done, and none that is under way can overwrite it unseen.
-   */
-  readonly basedOn?: number | undefined;
+  /** Sends no approval, so that the registration is announced although nodes would obey one of these keys. */
+  readonly withoutApproval?: boolean;
 }
 
 /** @param mayDeal false if the call only finishes what this device began, and deals nothing in its place */
@@ -95,7 +74,7 @@ export function* deposit(
   permission: Permission = {},
   mayDeal = true,
 ): ClientMachine<Deposited> {
-  const { authority, resetOrder, owner, basedOn } = permission;
+  const { authority, resetOrder, owner, replaces } = permission;
   let { deposit: pending } = yield* loadPending();
   // An earlier call has reported this one as active, so this call is a new deposit. (The old one may
   // wait for ever for a node that is lost for good.)
@@ -109,13 +88,28 @@ export function* deposit(
     yield* savePending(undefined);
     pending = undefined;
   }
-  if (pending?.votes !== undefined) return yield* resume(client, pending);
+  if (pending?.votes !== undefined) {
+    const finished = yield* finishActivation(client, pending);
+    // A caller that has seen what superseded the saved deposit goes on with its own.
+    if (finished.kind !== 'superseded' || finished.mayBeInForce || replaces === undefined || !mayDeal)
+      return finished;
+    pending = undefined;
+  }
   const earlier = mayDeal ? pending : undefined;
   let overtaken: CallResult['refused'] | undefined;
   let owners: readonly Signed[] | undefined;
   for (let round = 0; round < ROUNDS_MAX; round += 1) {
     const status = yield* fetchStatus(client, FOR_DEPOSIT);
     const { reports, registration: active } = status;
+    const version = versionOf(client, status);
+    const isOutdated = (seen: SlotVersion | undefined): boolean =>
+      seen !== undefined && version !== undefined && seen !== version;
+    if (isOutdated(replaces)) return yield* giveUp(status);
+    if (isOutdated(pending?.replaces)) {
+      const superseded = yield* giveUp(status);
+      if (!mayDeal) return superseded;
+      pending = undefined;
+    }
     if (client.place.method.kind === 'passcode' && active?.core.tombstone !== false)
       owners ??= yield* perform('owners', {});
     const next = generationAfter(client, status);
@@ -139,8 +133,8 @@ export function* deposit(
     pending ??= yield* deal(client, next, yield* fetchSpares(client, status), permission);
     const { votes, refused } = yield* requestVotes(client, pending, owners);
     if (votes.length >= client.fleet.quorum) {
-      const voted = { ...pending, votes };
-      return yield* basedOn === undefined ? activate(client, voted, reports) : swap(client, voted, basedOn);
+      const voted = { ...(replaces && { replaces }), ...pending, votes };
+      return yield* activateIfUnchanged(client, voted, reports, permission);
     }
     const verdict = classifyRefusals(client, refused);
     if (verdict === 'renumber') {
@@ -220,25 +214,11 @@ function isOverruled(
   return begun.slot === slot && begun.generation <= generation;
 }
 
-/**
- * Finishes an activation that may have been seen. Only proof of another registration, of the same or a later
- * generation, ends it. Refusals do not.
- */
-function* resume(client: Client, pending: PendingDeposit): ClientMachine<Deposited> {
-  const { generation, digest } = parseRegistration(pending.registration, client.fleet);
-  const { registration, reports } = yield* fetchStatus(client);
-  const isBeaten =
-    registration !== undefined && registration.generation >= generation && registration.digest !== digest;
-  if (!isBeaten) return yield* activate(client, pending, reports);
-  yield* savePending(undefined);
-  return { kind: 'superseded', generation: registration.generation };
-}
-
 function* deal(
   client: Client,
   generation: number,
   spares: Spares,
-  { authority, owner, resetOrder }: Permission,
+  { authority, owner, resetOrder, replaces, withoutApproval }: Permission,
 ): ClientMachine<PendingDeposit> {
   const {
     registration: encoded,
@@ -252,13 +232,14 @@ function* deal(
   const { slot, digest } = registration;
   const fields = { fleet: client.fleet.id, slot, generation, digest };
   const activation = signActivation(client.fleet, registration, sign);
-  const approver = owner ?? authority?.opened.owner ?? own;
+  const approver = withoutApproval ? undefined : (owner ?? authority?.opened.owner ?? own);
   const approval =
     approver && signMessage('owner/approve', { ...fields, signer: keyId(approver.publicKey) }, approver.sign);
   const proofs = {
     ...(approval && { approval }),
     ...(resetOrder && { freed: resetOrder }),
     ...(copies && { copies }),
+    ...(replaces && { replaces }),
   };
   const pending = { registration: encoded, activation, ...proofs, ...(note !== undefined && { note }) };
   yield* savePending(pending);
@@ -271,73 +252,6 @@ export function signActivation(fleet: Client['fleet'], registration: Registratio
   const fields = { fleet: fleet.id, slot, generation, digest, signer: keyId(core.unlockKey) };
   return signMessage('unlock/activate', fields, sign);
 }
-
-function* activate(
-  client: Client,
-  pending: PendingDeposit,
-  before: readonly Status[],
-): ClientMachine<Deposited> {
-  const { registration: encoded, activation, votes = [], note, copies } = pending;
-  // Save it before sending it: from here on, the client must not make another registration in its place.
-  yield* savePending(pending);
-  const reply = yield* perform('call', {
-    call: {
-      op: 'activate',
-      activeRegistration: { registration: encoded, votes, activation },
-      ...(copies && { copies }),
-    },
-  });
-  const { slot, generation, digest } = parseRegistration(encoded, client.fleet);
-  const acks = verifiedStatements(client, 'node/activation-ack', reply.said, { slot, generation, digest });
-  const opened = acks.filter((ack) => ack.opened).length;
-  if (opened < client.fleet.quorum) {
-    return { kind: 'unfinished', ...explainRefusals(client, reply.refused) };
-  }
-  // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were
-  // down. (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they
-  // would be lost.)
-  const isEverywhere = opened === client.fleet.nodes.length;
-  yield* updatePending({ deposit: isEverywhere ? undefined : { ...pending, told: true } }, pending);
-  const foreignGuesses = guessesByOthers(acks, before);
-  return {
-    kind: 'deposited',
-    generation,
-    acknowledged: acks.length,
-    strangeGuesses: foreignGuesses,
-    ...(note !== undefined && { note }),
-  };
-}
-
-/**
- * Activates a registration as a compare-and-swap (docs/spec/protocol.md, "The app's secrets"). A later writer
- * gets its votes after the second check, so its first check finds this registration.
- */
-function* swap(client: Client, pending: PendingDeposit, basedOn: number): ClientMachine<Deposited> {
-  const before = yield* fetchStatus(client);
-  if (!isAtMost(client, before, 'generation', basedOn))
-    return { kind: 'superseded', generation: basedOn + 1 };
-  const done = yield* activate(client, pending, before.reports);
-  if (
-    done.kind === 'unfinished' &&
-    done.refusals.some(({ refusal }) => refusal.refused === 'stale-generation')
-  )
-    return { kind: 'superseded', generation: basedOn + 1 };
-  if (done.kind !== 'deposited' || isAtMost(client, yield* fetchStatus(client), 'voted', done.generation))
-    return done;
-  return { kind: 'superseded', generation: done.generation + 1 };
-}
-
-function guessesByOthers(acks: readonly Message<'node/activation-ack'>[], before: readonly Status[]): number {
-  const moved = acks.map((ack) => {
-    const seen = before.find(
-      (status) => status.signer === ack.signer && status.generation === ack.oldGeneration,
-    );
-    return seen === undefined ? 0 : ack.oldTried - seen.tried;
-  });
-  return Math.max(0, ...moved);
-}
-
-const savePending = (deposit: PendingDeposit | undefined): ClientMachine<void> => updatePending({ deposit });
 
 function classifyRefusals(client: Client, refused: CallResult['refused']): 'renumber' | Deposited {
   const refusedWith = (code: Refusal['refused']) => refused.filter(({ refusal }) => refusal.refused === code);

@@ -14,6 +14,12 @@ import type { Replies } from '../coordinator/gather.ts';
 import type { AccountEvent, Cancelled, Confirmed, ProvenRegistration } from '../record.ts';
 import type { SiteToken } from '../restore-order.ts';
 
+/**
+ * The digest of a slot's active registration or tombstone. It is `unused` if the slot has never had one, and `lost`
+ * if the nodes have lost its record. A generation would not do, because a restored fleet uses it again.
+ */
+export type SlotVersion = Id | 'unused' | 'lost';
+
 /** Constants of a client. Time and randomness are effects. */
 export interface Client {
   readonly fleet: Fleet;
@@ -71,6 +77,8 @@ export interface PendingDeposit {
   /** The unlock/copies statement, if nodes have spares. */
   readonly copies?: readonly Signed[];
   readonly note?: string;
+  /** What the caller saw in the slot. The deposit takes the place of nothing else. Releases up to 0.7 saved none. */
+  readonly replaces?: SlotVersion;
   /** Set when nodes have announced it: another one would have to wait again. */
   readonly announced?: true;
   /**
@@ -109,6 +117,8 @@ export interface PendingOperations {
   readonly reconciled?: Reconciled;
   /** Only in a record of its own for each account: from when this device can finish starting over. */
   readonly untilMs?: number;
+  /** In another such record: the handle of the reset that this device has requested. */
+  readonly resetHandle?: string;
 }
 
 export interface Reconciled {
@@ -250,6 +260,8 @@ interface Effects {
   turn: { result: undefined };
   /** Makes a registration of this generation: the secret under the passcode, or a tombstone. */
   deal: { generation: number; spares: Spares; result: NewRegistration };
+  /** Asks the caller, between the votes and the activation, whether the registration is still wanted. */
+  precondition: { result: boolean };
   /** Blinds the passcode. The same blind gives the same element again. */
   blind: { blind?: Uint8Array; result: { readonly blind: Uint8Array; readonly element: Uint8Array } };
   /** Checks each answer, combines t right ones and tries to open the secret. */

@@ -1,0 +1,171 @@
+/**
+ * Activates a registration that has the votes of a quorum, as a compare-and-swap if the caller has said what it
+ * replaces (docs/spec/protocol.md, "Compare-and-swap"). A later writer gets its votes after the check that follows
+ * the activation, so its own check before the activation finds this registration.
+ */
+
+import { fail } from '../../base/errors.ts';
+import { parseRegistration } from '../../registration/registration.ts';
+import type { Message } from '../../statements/message.ts';
+import { verifiedStatements } from './calls.ts';
+import {
+  type Client,
+  type ClientMachine,
+  type PendingDeposit,
+  perform,
+  type SlotVersion,
+  updatePending,
+} from './effects.ts';
+import { failInDoubt } from './in-doubt.ts';
+import { explainRefusals, type Refusals } from './refusals.ts';
+import { sendActivation } from './resend.ts';
+import { fetchStatusUntil, fetchVersionedStatus, versionOf } from './slot-version.ts';
+import { fetchStatus, isAtMost, type SlotStatus, type Status } from './status.ts';
+
+/** Result of a deposit or a deletion. */
+export type Deposited =
+  | {
+      readonly kind: 'deposited';
+      readonly generation: number;
+      readonly acknowledged: number;
+      /**
+       * Number of guesses at the previous registration that were counted after this deposit began. If it is
+       * not 0, somebody else is guessing.
+       */
+      readonly strangeGuesses: number;
+      /**
+       * The note with which this registration was made. If the call finished an earlier deposit, it is the
+       * earlier call's note.
+       */
+      readonly note?: string;
+    }
+  /** Another device has written the slot. With `mayBeInForce`, this registration may be active all the same. */
+  | { readonly kind: 'superseded'; readonly generation: number; readonly mayBeInForce?: true }
+  /**
+   * The registration is announced, and the owner can object during this time. Then call again: it sends the
+   * same registration. With `onHold` nothing is announced or saved: the owner key approves no change for this time.
+   */
+  | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
+  | ({ readonly kind: 'refused' } & Refusals)
+  /** The registration is saved, and the next call finishes it. With `mayBeInForce`, its activation was sent. */
+  | ({ readonly kind: 'unfinished'; readonly mayBeInForce?: true } & Refusals);
+
+/** What must hold for a registration to be activated. Otherwise the result is `superseded`. */
+export interface Conditions {
+  /**
+   * What the caller saw in the slot. Then the deposit is done only if it overwrites no other that was reported as
+   * done, and none that is under way can overwrite it unseen. It is saved with the deposit.
+   */
+  readonly replaces?: SlotVersion | undefined;
+  /** The same by the generation. It is not saved. */
+  readonly basedOn?: number | undefined;
+  /** Whether the effect `precondition` has the last word. */
+  readonly hasPrecondition?: boolean;
+}
+
+export const savePending = (deposit: PendingDeposit | undefined): ClientMachine<void> =>
+  updatePending({ deposit });
+
+/** Drops a deposit that can no longer take the place of what the slot holds. */
+export function* giveUp({ reports }: SlotStatus): ClientMachine<Deposited> {
+  yield* savePending(undefined);
+  return { kind: 'superseded', generation: Math.max(...reports.map(({ generation }) => generation)) };
+}
+
+/** @param before the reports from before the votes */
+export function* activateIfUnchanged(
+  client: Client,
+  pending: PendingDeposit,
+  before: readonly Status[],
+  { basedOn, hasPrecondition }: Conditions,
+): ClientMachine<Deposited> {
+  const { replaces } = pending;
+  if (replaces === undefined && basedOn === undefined && !hasPrecondition)
+    return yield* activate(client, pending, before, false);
+  const status = yield* fetchVersionedStatus(client);
+  if (basedOn !== undefined && !isAtMost(client, status, 'generation', basedOn)) return yield* giveUp(status);
+  if (replaces !== undefined) {
+    const version =
+      versionOf(client, status) ??
+      fail('no-quorum', 'the nodes that answer disagree about the latest change');
+    if (version !== replaces) return yield* giveUp(status);
+  }
+  if (hasPrecondition && !(yield* perform('precondition', {}))) return yield* giveUp(status);
+  return yield* activate(client, pending, before, true);
+}
+
+/**
+ * Finishes an activation that may have been seen. Only proof of another registration, of the same or a later
+ * generation, ends it. Refusals do not.
+ */
+export function* finishActivation(client: Client, pending: PendingDeposit): ClientMachine<Deposited> {
+  const { generation, digest } = parseRegistration(pending.registration, client.fleet);
+  const { registration, reports } = yield* fetchStatus(client);
+  const isBeaten =
+    registration !== undefined && registration.generation >= generation && registration.digest !== digest;
+  if (!isBeaten) return yield* activate(client, pending, reports, pending.replaces !== undefined);
+  yield* savePending(undefined);
+  return { kind: 'superseded', generation: registration.generation };
+}
+
+/** @throws with the evidence `mayBeInForce`, once the activation is saved */
+function* activate(
+  client: Client,
+  pending: PendingDeposit,
+  before: readonly Status[],
+  isSwap: boolean,
+): ClientMachine<Deposited> {
+  // Save it before sending it: from here on, the client must not make another registration in its place.
+  yield* savePending(pending);
+  try {
+    const done = yield* collectAcknowledgements(client, pending, before);
+    const { generation } = parseRegistration(pending.registration, client.fleet);
+    const isOvertaken = isSwap && (yield* mayBeOvertaken(client, done, generation));
+    return isOvertaken ? { kind: 'superseded', generation: generation + 1, mayBeInForce: true } : done;
+  } catch (error) {
+    return failInDoubt(error);
+  }
+}
+
+/** Tells whether another writer has a later generation, or the votes for one. It may have checked too early. */
+function* mayBeOvertaken(client: Client, done: Deposited, generation: number): ClientMachine<boolean> {
+  if (done.kind === 'unfinished')
+    return done.refusals.some(({ refusal }) => refusal.refused === 'stale-generation');
+  const isLatest = (status: SlotStatus): boolean => isAtMost(client, status, 'voted', generation);
+  return !isLatest(yield* fetchStatusUntil(client, isLatest));
+}
+
+function* collectAcknowledgements(
+  client: Client,
+  { replaces: _, ...pending }: PendingDeposit,
+  before: readonly Status[],
+): ClientMachine<Deposited> {
+  const reply = yield* sendActivation(pending);
+  const { slot, generation, digest } = parseRegistration(pending.registration, client.fleet);
+  const acks = verifiedStatements(client, 'node/activation-ack', reply.said, { slot, generation, digest });
+  const opened = acks.filter((ack) => ack.opened).length;
+  if (opened < client.fleet.quorum)
+    return { kind: 'unfinished', mayBeInForce: true, ...explainRefusals(client, reply.refused) };
+  // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were
+  // down. (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they
+  // would be lost.)
+  const isEverywhere = opened === client.fleet.nodes.length;
+  yield* updatePending({ deposit: isEverywhere ? undefined : { ...pending, told: true } }, pending);
+  return {
+    kind: 'deposited',
+    generation,
+    acknowledged: acks.length,
+    strangeGuesses: guessesByOthers(acks, before),
+    ...(pending.note !== undefined && { note: pending.note }),
+  };
+}
+
+function guessesByOthers(acks: readonly Message<'node/activation-ack'>[], before: readonly Status[]): number {
+  const moved = acks.map((ack) => {
+    const seen = before.find(
+      (status) => status.signer === ack.signer && status.generation === ack.oldGeneration,
+    );
+    return seen === undefined ? 0 : ack.oldTried - seen.tried;
+  });
+  return Math.max(0, ...moved);
+}
