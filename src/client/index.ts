@@ -27,6 +27,7 @@ export {
   readRecoveryCode,
   type SeenEvent,
   type SlotStatus,
+  type SlotVersion,
 } from '#protocol/client';
 export { type FleetEntry, parseEntry } from '#protocol/fleet';
 export type { VaultPrimitives } from '#protocol/native';
@@ -96,6 +97,7 @@ export {
   type DepositOptions,
   type RecoverOptions,
   type RemoveOptions,
+  type SwapOptions,
   type VaultClientOptions,
 } from './low-level/options.ts';
 export {
@@ -140,8 +142,6 @@ export { isRetryable } from './transport/retryable.ts';
 export type { Key, VaultPolicy } from './vault/account/account.ts';
 export { AccountManager } from './vault/account/account-manager.ts';
 export type { CancelOptions, CancelResult, SkippedChange } from './vault/account/announcements.ts';
-export type { DeleteOptions, Deletion } from './vault/account/delete.ts';
-export type { AnnouncedDeletion, DeletionState } from './vault/account/delete-by-handle.ts';
 export type { AccountHealth, KeyAccess } from './vault/account/health.ts';
 export type { AccountItem } from './vault/account/items.ts';
 export type { Overview, RecoveryMethod } from './vault/account/overview.ts';
@@ -149,6 +149,8 @@ export type { Resumed } from './vault/account/resume.ts';
 export { checkPlatform } from './vault/check-platform.ts';
 export { type ConnectOptions, connect } from './vault/connect.ts';
 export type { ContactRules, Contacts, RecoveredByContacts } from './vault/contacts.ts';
+export type { AnnouncedDeletion, DeletionState } from './vault/deletion/by-handle.ts';
+export type { DeleteOptions, Deletion } from './vault/deletion/delete.ts';
 export type { Interrupted } from './vault/interrupted.ts';
 export type { Moved } from './vault/move/move.ts';
 export type { MovePlan } from './vault/move/move-plan.ts';
@@ -161,9 +163,12 @@ export type {
   KeyState,
   MoveOptions,
   RemoveContactOptions,
+  ReplacedKeyOptions,
+  ResetHandleOptions,
   RotateOptions,
   RotationState,
   StartOver,
+  StartOverWithHandle,
   StoreOptions,
   VaultStatus,
   WithKey,

@@ -57,6 +57,14 @@ export async function forgetUnacknowledged(pendingStore: PendingStore, slot: Id)
     await pendingStore.save(storeKeyOf(slot), {});
 }
 
+/** Drops the deposit that this device has saved in a slot. */
+export async function dropDeposit(pendingStore: PendingStore, slot: Id): Promise<void> {
+  const { deposit, ...rest } = await pendingStore.load(slot);
+  if (deposit === undefined) return;
+  await forgetUnacknowledged(pendingStore, slot);
+  await pendingStore.save(slot, rest);
+}
+
 /** Keeps a deposit of this device that a quorum has acknowledged. */
 export function keepDeposited(
   pendingStore: PendingStore,

@@ -14,6 +14,7 @@ import {
   ownerOf,
   type Permission,
   type SlotStatus,
+  type SlotVersion,
 } from '#protocol/client';
 import {
   ALL_METHODS,
@@ -21,18 +22,19 @@ import {
   isRemoval,
   KDF_MIN,
   PASSCODE,
+  parseRegistration,
   type RecoveryMethodId,
   type Registration,
   type SlotAddress,
 } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
-import { forgetUnacknowledged, loadKept, saveKept } from '../device-state/kept-registration.ts';
+import { dropDeposit, forgetUnacknowledged, loadKept, saveKept } from '../device-state/kept-registration.ts';
 import { memoryPendingStore, type PendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { withResetOrder } from '../old-names.ts';
 import { passcodeSalt } from '../passcode/encoding.ts';
 import { fleetForClosing } from '../vault/move/tombstones.ts';
-import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions } from './options.ts';
+import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions, type SwapOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
 
 /** What a deposit needs of the account's client. */
@@ -46,6 +48,7 @@ interface Account {
 }
 
 type Run = (start: (client: Client) => ClientMachine<Deposited>, inputs: Inputs) => Promise<Deposited>;
+type SendOptions = Permission & Pick<SwapOptions, 'isTransient' | 'precondition'>;
 type Deal = NonNullable<Inputs['deal']>;
 
 const NOT_ANNOUNCED = {
@@ -78,9 +81,8 @@ export class Depositor {
       const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
       return { ...dealt, ...(note !== undefined && { note }) };
     };
-    const { basedOn: _, ...by } = { owner: options.authority?.opened.owner ?? ownerOf(secret), ...options };
     const outcome = await this.#send({ deal }, options);
-    return outcome.kind === 'refused' && (await this.#closeOpenVotes(by))
+    return outcome.kind === 'refused' && (await this.#closeOpenVotes(authorityOf(options, secret)))
       ? this.#send({ deal }, options)
       : outcome;
   }
@@ -89,17 +91,17 @@ export class Depositor {
     old: Registration,
     backupKey: Secret<Uint8Array>,
     note: string | undefined,
-    permission: Permission,
+    options: SwapOptions,
   ): Promise<Deposited> {
     const { fleet, tools } = this.#session;
     const deal: Deal = (generation, spares) => ({
       ...dealAgain(fleet, this.#place, generation, old, backupKey, tools, spares),
       ...(note !== undefined && { note }),
     });
-    return this.#send({ deal }, permission);
+    return this.#send({ deal }, options);
   }
 
-  depositPlaceholder({ core }: Registration, permission: Permission): Promise<Deposited> {
+  depositPlaceholder({ core }: Registration, options: RemoveOptions): Promise<Deposited> {
     const { fleet, tools } = this.#session;
     const { ownerKey, policy, credential } = core;
     const kdf = this.#place.method.kind === 'passcode' ? KDF_MIN : ({ kind: 'none' } as const);
@@ -108,7 +110,7 @@ export class Depositor {
     const what = { secret, input, policy, kdf, credential, ownerKey };
     const deal: Deal = (generation, spares) =>
       dealRegistration(fleet, this.#place, generation, what, tools, spares);
-    return this.#send({ deal }, permission);
+    return this.#send({ deal }, options);
   }
 
   async remove(options: RemoveOptions): Promise<Deposited> {
@@ -118,9 +120,13 @@ export class Depositor {
     const deal: Deal = (generation) => dealTombstone(fleet, this.#place, generation, policy, tools, movedTo);
     if (pendingStore !== undefined) {
       const { deposit: saved } = await pendingStore.load(this.#account.slot(method));
-      return saved && !saved.told ? this.finish(pendingStore) : this.#send({ deal, pendingStore }, options);
+      return saved && !saved.told
+        ? this.finish(pendingStore, options)
+        : this.#send({ deal, pendingStore }, options);
     }
-    const wasUnfinished = options.basedOn === undefined && (await this.#account.hasUnfinished(method));
+    if (isTransient(options)) return this.#send({ deal }, options);
+    if (options.replaces !== undefined) await this.#dropUnlessTombstone();
+    const wasUnfinished = options.replaces === undefined && (await this.#account.hasUnfinished(method));
     const outcome = await this.#send({ deal }, options);
     // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
     const isStillActive =
@@ -128,12 +134,24 @@ export class Depositor {
     return isStillActive ? this.#send({ deal }, options) : outcome;
   }
 
-  async finish(pendingStore = this.#session.pendingStore): Promise<Deposited> {
+  async finish(
+    pendingStore = this.#session.pendingStore,
+    { replaces, precondition }: SwapOptions = {},
+  ): Promise<Deposited> {
     if (await this.#dropUnlisted(pendingStore))
       return { kind: 'refused', refusals: [], agreed: NOT_ANNOUNCED };
     const overtaken = () =>
       fail('stale-generation', 'another registration superseded the one that this device began');
-    return this.#send({ deal: overtaken, pendingStore }, {}, false);
+    return this.#send({ deal: overtaken, pendingStore }, { replaces, precondition }, false);
+  }
+
+  /** Drops an unfinished deposit of this device, which would otherwise be finished in place of the deletion. */
+  async #dropUnlessTombstone(): Promise<void> {
+    const { pendingStore, fleet } = this.#session;
+    const slot = this.#account.slot(this.#place.method);
+    const { deposit: saved } = await pendingStore.load(slot);
+    if (saved && !saved.told && !parseRegistration(saved.registration, fleet).core.tombstone)
+      await dropDeposit(pendingStore, slot);
   }
 
   /**
@@ -153,13 +171,15 @@ export class Depositor {
     return true;
   }
 
-  async #send(inputs: Inputs, permission: Permission = {}, mayDeal = true): Promise<Deposited> {
+  async #send(inputs: Inputs, options: SendOptions, mayDeal = true): Promise<Deposited> {
     const slot = this.#account.slot(this.#place.method);
     await forgetUnacknowledged(this.#session.pendingStore, slot);
-    // Whoever finished it later would not know what it was based on.
-    const forgetful = permission.basedOn !== undefined && { pendingStore: memoryPendingStore() };
-    const outcome = await this.#run((client) => deposit(client, withResetOrder(permission), mayDeal), {
+    const forgetful = isTransient(options) && { pendingStore: memoryPendingStore() };
+    const { precondition } = options;
+    const permission = { ...withResetOrder(options), hasPrecondition: precondition !== undefined };
+    const outcome = await this.#run((client) => deposit(client, permission, mayDeal), {
       ...inputs,
+      precondition,
       ...forgetful,
     });
     const { pendingStore } = { ...this.#session, ...inputs, ...forgetful };
@@ -192,12 +212,24 @@ export class Depositor {
       if ((await account.holds(other)) !== 'votes') continue;
       const { registration } = await account.status(other);
       const movedTo = fleetForClosing(this.#session.fleet.id, isRemoval(registration));
-      if ((await account.remove(other, { ...by, ...(movedTo && { movedTo }) })).kind !== 'deposited')
-        return false;
+      // The registration with those votes may have been activated since the first look.
+      if (registration?.core.tombstone === false) continue;
+      const replaces: SlotVersion = registration?.digest ?? 'unused';
+      const options = { ...by, replaces, ...(movedTo && { movedTo }) };
+      if ((await account.remove(other, options)).kind !== 'deposited') return false;
       hasClosed = true;
     }
     return hasClosed;
   }
+}
+
+const isTransient = (options: SendOptions): boolean =>
+  options.isTransient === true || options.basedOn !== undefined;
+
+/** Returns who approves a deposit, for the deletions that prepare it. */
+function authorityOf(options: DepositOptions, secret: Secret<Uint8Array>): RemoveOptions {
+  const { owner = options.authority?.opened.owner ?? ownerOf(secret), resetOrder } = withResetOrder(options);
+  return { ...(!options.withoutApproval && { owner }), ...(resetOrder && { resetOrder }) };
 }
 
 /** Tells a denial from an outage. A denied registration is not saved, or it could take effect when nobody expects it. */

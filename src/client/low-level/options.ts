@@ -1,6 +1,6 @@
 /** The options of a client: its fleet, its session, and how it deposits. */
 import type { Clock, Id, Random, Secret } from '#protocol/base';
-import type { Argon2id, Authority, FromSnapshot, Owner } from '#protocol/client';
+import type { Argon2id, Authority, FromSnapshot, Owner, SlotVersion } from '#protocol/client';
 import type { FleetEntry } from '#protocol/fleet';
 import { type KdfParameters, PASSCODE_GUESSES_MAX, type Policy } from '#protocol/registration';
 import type { Fork, Signed, Verify } from '#protocol/statements';
@@ -83,8 +83,23 @@ export const DEFAULT_POLICY: Policy = {
   graceSeconds: 30 * 86_400,
 };
 
+/** Makes a write a compare-and-swap. Without these options, it overwrites whatever the slot holds by then. */
+export interface SwapOptions {
+  /**
+   * What you saw in the slot: `status.registration?.digest ?? 'unused'`. The result is `superseded` if another
+   * device has written since, also when `finish` continues the write later.
+   */
+  readonly replaces?: SlotVersion;
+  /** The same by the generation that you saw. The device then saves nothing to finish later. */
+  readonly basedOn?: number;
+  /** @internal With `replaces`: saves nothing to finish later. */
+  readonly isTransient?: boolean;
+  /** @internal Called between the votes and the activation. False gives `superseded`. */
+  readonly precondition?: (() => Promise<boolean>) | undefined;
+}
+
 /** Options of a deposit. */
-export interface DepositOptions {
+export interface DepositOptions extends SwapOptions {
   /** Guesses and waiting times. Default: `DEFAULT_POLICY`. */
   readonly policy?: Policy;
   /** How the device hardens the passcode. Default: `DEFAULT_KDF`. */
@@ -107,11 +122,8 @@ export interface DepositOptions {
   readonly note?: string;
   /** The passkey whose recovery method this is, encoded: `PasskeyClient.addPasskey` gives it. */
   readonly credential?: Uint8Array;
-  /**
-   * For a change of what this generation holds. The result is `superseded` if another device wrote meanwhile,
-   * and the device saves nothing to finish later.
-   */
-  readonly basedOn?: number;
+  /** @internal No owner key approves the deposit. */
+  readonly withoutApproval?: boolean;
   /** @internal The limit with which `choosePasscode` accepted the input. */
   readonly pinDigits?: number;
 }
@@ -135,7 +147,8 @@ export interface RecoverOptions {
 
 /** Options of `remove`. */
 export interface RemoveOptions
-  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'resetOrder' | 'freed' | 'basedOn'> {
+  extends Pick<DepositOptions, 'policy' | 'authority' | 'owner' | 'resetOrder' | 'freed'>,
+    SwapOptions {
   /** The fleet to which the key moved. It tells the operator of this fleet how many people have left. */
   readonly movedTo?: Id;
   /** Where to save the unfinished deletion, in place of the client's store. Only a call with the same store continues it. */

@@ -68,8 +68,16 @@ async function performEffect(
   session: Session,
   client: Client,
   effect: Exclude<ClientEffect, { kind: 'call' }>,
-  { input, deal, blind: fixedBlind, memos, pendingStore = memos ?? session.pendingStore, signal }: Inputs,
+  inputs: Inputs,
 ): Promise<unknown> {
+  const {
+    input,
+    deal,
+    blind: fixedBlind,
+    memos,
+    pendingStore = memos ?? session.pendingStore,
+    signal,
+  } = inputs;
   const { tools, http } = session;
   const slot = slotId(client.place);
   const version1Fleet = version1Of(session);
@@ -88,6 +96,8 @@ async function performEffect(
     case 'deal':
       version1Fleet?.refuseDeposit();
       return required(deal)(effect.generation, effect.spares);
+    case 'precondition':
+      return required(inputs.precondition)();
     case 'blind': {
       const blinded = blindInput(required(input), tools.random, fixedBlind ?? effect.blind);
       return version1Fleet ? { ...blinded, element: elementIn(blinded.element) } : blinded;

@@ -28,6 +28,7 @@ export interface Inputs {
   readonly memos?: PendingStore;
   readonly signal?: AbortSignal | undefined;
   readonly deal?: (generation: number, spares: Spares) => Promise<NewRegistration> | NewRegistration;
+  readonly precondition?: (() => Promise<boolean>) | undefined;
 }
 
 /** Runs a machine for any slot of the account. */

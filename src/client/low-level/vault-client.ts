@@ -35,7 +35,7 @@ import type { Depositor } from './depositor.ts';
 import { loadOnDemand } from './load-on-demand.ts';
 import type { AnyClientOptions } from './old-options.ts';
 import { openSession } from './open-session.ts';
-import type { DepositOptions, RecoverOptions, RemoveOptions } from './options.ts';
+import type { DepositOptions, RecoverOptions, RemoveOptions, SwapOptions } from './options.ts';
 import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';
 import { runMachine, version1Of } from './run-machine.ts';
 import type { Inputs, Session } from './session.ts';
@@ -167,7 +167,7 @@ export class VaultClient {
    * @param old the registration, from `status` at the fleet that holds it
    * @param backupKey 32 bytes
    * @param note a public text that the deposit returns
-   * @param options `basedOn`, as for `deposit`
+   * @param options what the copy replaces, as for `deposit`
    * @returns as `deposit`
    * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
    * @example
@@ -179,7 +179,7 @@ export class VaultClient {
     old: Registration,
     backupKey: Secret<Uint8Array>,
     note?: string,
-    options: Pick<DepositOptions, 'basedOn'> = {},
+    options: SwapOptions = {},
   ): Promise<Deposited> {
     this.requireRegistering();
     return this.#depositor(method).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
@@ -305,6 +305,11 @@ export class VaultClient {
     return this.run(method, (await loadOnDemand()).fetchNextGeneration);
   }
 
+  /** @internal Sends the following requests through another node. */
+  switchCoordinator(): void {
+    this.#session.http.switchCoordinator();
+  }
+
   /** @internal Whether any key controls the account in this fleet; undefined if too few nodes agree. */
   hasOwner(): Promise<boolean | undefined> {
     return this.run(PASSCODE, fetchHasOwner);
@@ -326,6 +331,7 @@ export class VaultClient {
   /**
    * Continues the deposit that this device began.
    * @param method `PASSCODE`, `RECOVERY_CODE`, or the `method` of a passkey
+   * @param options what it replaces, if it was begun without saying so
    * @returns as `deposit`; undefined if there is no such deposit
    * @throws `stale-generation` if another registration overtook it before it was activated: make a new
    *   deposit; `no-quorum`
@@ -333,8 +339,9 @@ export class VaultClient {
    * const done = await client.finish(PASSCODE);
    * if (done?.kind === 'waiting') showWait(done.secondsLeft);
    */
-  async finish(method: RecoveryMethodId): Promise<Deposited | undefined> {
-    return (await this.hasUnfinished(method)) ? (await this.#depositor(method)).finish() : undefined;
+  async finish(method: RecoveryMethodId, options: SwapOptions = {}): Promise<Deposited | undefined> {
+    if (!(await this.hasUnfinished(method))) return undefined;
+    return (await this.#depositor(method)).finish(undefined, options);
   }
 
   /**

@@ -18,6 +18,7 @@ import {
   ownerOf,
   type RecoveredByPasskey,
   recoverWithAssertion,
+  type SlotVersion,
 } from '#protocol/client';
 import {
   ALL_METHODS,
@@ -37,7 +38,7 @@ import { challengeOf } from '#protocol/votes';
 import type { ClientKey } from '../login/client-key.ts';
 import { loadOnDemand } from '../low-level/load-on-demand.ts';
 import type { AnyClientOptions } from '../low-level/old-options.ts';
-import { DEFAULT_POLICY, type DepositOptions } from '../low-level/options.ts';
+import type { DepositOptions } from '../low-level/options.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import {
@@ -188,11 +189,12 @@ export class PasskeyClient extends VaultClient {
         'not-allowed',
         'this passkey would be the only recovery method: add a recovery code first. If you delete a passkey, you lose what it opens',
       );
-    if (!methods.some(({ registration }) => equalBytes(registration.core.ownerKey, approver.publicKey)))
+    const own =
+      methods.find(({ registration }) => equalBytes(registration.core.ownerKey, approver.publicKey)) ??
       fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
     requireFreeName(name, existing);
-    const method = await this.#unusedMethod(existing);
-    const { createPasskey } = await loadOnDemand();
+    const { method, replaces } = await this.#unusedSlot();
+    const { createPasskey, withinLimits } = await loadOnDemand();
     const { credential, value } = await createPasskey(authenticators ?? browserAuthenticators(), {
       rp: relyingParty,
       user: { id: Uint8Array.from(idToBytes(this.slot(PASSCODE))), ...user },
@@ -200,8 +202,16 @@ export class PasskeyClient extends VaultClient {
       origins: (own) => origins ?? [...new Set([own, ...this.#origins])],
       existing: existing.map(({ id }) => id),
     });
-    const policy = { ...DEFAULT_POLICY, guesses: UNLIMITED_GUESSES };
-    return this.deposit(method, key, value, { ...permission, policy, kdf: { kind: 'none' }, credential });
+    // It waits as long as the passcode does, like a recovery code.
+    return withinLimits({ ...own.registration.core.policy, guesses: UNLIMITED_GUESSES }, (policy) =>
+      this.deposit(method, key, value, {
+        ...permission,
+        policy,
+        kdf: { kind: 'none' },
+        credential,
+        replaces,
+      }),
+    );
   }
 
   /**
@@ -283,10 +293,11 @@ export class PasskeyClient extends VaultClient {
     );
   }
 
-  async #unusedMethod(existing: readonly Passkey[]): Promise<RecoveryMethodId> {
+  async #unusedSlot(): Promise<{ readonly method: RecoveryMethodId; readonly replaces: SlotVersion }> {
     for (const method of PASSKEYS) {
-      if (!existing.some((passkey) => passkey.method === method) && !(await this.hasUnfinished(method)))
-        return method;
+      const { registration } = await this.status(method);
+      if (registration?.core.tombstone !== false && !(await this.hasUnfinished(method)))
+        return { method, replaces: registration?.digest ?? 'unused' };
     }
     return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`);
   }

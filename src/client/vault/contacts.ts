@@ -15,7 +15,7 @@ import { CONTACTS, type Policy, type Registration, UNLIMITED_GUESSES } from '#pr
 import { maxFaulty } from '#protocol/votes';
 import { generateClientScalar } from '../login/client-key.ts';
 import { type Account, type BackupKey, keeps, requireKey } from './account/account.ts';
-import { isMadeWith } from './account/slots.ts';
+import { isMadeWith, swapOf } from './account/slots.ts';
 import { type Held, read, rewrite } from './data-slots.ts';
 import { dropFailedActivation, loadNote, saveNote } from './interrupted.ts';
 
@@ -62,17 +62,11 @@ export async function listContacts(account: Account, key: BackupKey): Promise<Co
   return { names: [], needed: 0, waitSeconds, ...(held.registration && { ofEarlierKey: true }) };
 }
 
-function write(
-  { client, tools }: Account,
-  { generation: basedOn }: Held,
-  key: BackupKey,
-  list: ContactList,
-  policy: Policy,
-) {
-  if (list.contacts.length === 0) return client.remove(CONTACTS, { owner: ownerOf(key), basedOn });
+function write({ client, tools }: Account, held: Held, key: BackupKey, list: ContactList, policy: Policy) {
+  if (list.contacts.length === 0) return client.remove(CONTACTS, { owner: ownerOf(key), ...swapOf(held) });
   const { input, credential } = dealToContacts(key, client.slot(CONTACTS), list, tools.random);
   const how = { policy: { ...policy, guesses: UNLIMITED_GUESSES }, kdf: { kind: 'none' } } as const;
-  return client.deposit(CONTACTS, key, input, { ...how, credential, basedOn });
+  return client.deposit(CONTACTS, key, input, { ...how, credential, ...swapOf(held) });
 }
 
 interface Edit extends ContactRules {
@@ -98,8 +92,10 @@ export async function newContactCode(account: Account, key: BackupKey, edit: Edi
 }
 
 export async function editContacts(account: Account, key: BackupKey, edit: Edit): Promise<void> {
-  const ofPasscode = await requireKey(account, key);
-  await rewrite(account, CONTACTS, key, (held, isFirstTry) => {
+  await requireKey(account, key);
+  await rewrite(account, CONTACTS, key, async (held, isFirstTry) => {
+    // Again, after the slot was read: otherwise this could overwrite the contacts of a newer key.
+    const ofPasscode = await requireKey(account, key);
     const list = listIn(held, key);
     const isNamed = list.contacts.some(({ name }) => name === edit.name);
     if (!isNamed && isFirstTry) edit.onUnknown?.();

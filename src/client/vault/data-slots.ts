@@ -3,7 +3,7 @@
  * is a compare-and-swap, so devices that write at the same time lose nothing.
  */
 import { fail } from '#protocol/base';
-import { type Deposited, isAtMost } from '#protocol/client';
+import { type Deposited, failInDoubt, isAtMost } from '#protocol/client';
 import { PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import { mergeAppSecrets, openAppSecrets } from '../attachments/app-secrets.ts';
 import { sleep } from '../transport/abort.ts';
@@ -62,15 +62,36 @@ function isCopied(original: Registration, copy: Registration, key: BackupKey): b
   );
 }
 
+type Write = (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined> | undefined;
+
 /**
- * @param write deposits with the option `basedOn`. It is called again if another device came between, and may
+ * @param write deposits with the options of `swapOf`. It is called again if another device came between, and may
  *   then find its own change. On the first try it can return nothing, to change nothing.
  */
 export async function rewrite(
   account: Account,
   method: RecoveryMethodId,
   key: BackupKey,
-  write: (held: Held, isFirstTry: boolean) => Promise<Deposited | undefined> | undefined,
+  write: Write,
+): Promise<void> {
+  let mayBeInForce = false;
+  try {
+    await repeatWrite(account, method, key, async (held, isFirstTry) => {
+      const done = await write(held, isFirstTry);
+      mayBeInForce ||= done !== undefined && 'mayBeInForce' in done;
+      return done;
+    });
+  } catch (error) {
+    if (mayBeInForce) failInDoubt(error);
+    throw error;
+  }
+}
+
+async function repeatWrite(
+  account: Account,
+  method: RecoveryMethodId,
+  key: BackupKey,
+  write: Write,
 ): Promise<void> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const held = await read(account, method);

@@ -4,19 +4,17 @@ import { fromUtf8, HoldfastError, requireRecord, Secret, utf8 } from '#protocol/
 import {
   guessesLeft,
   type Input,
-  isInputOf,
   type Recovered,
   type RecoveredByPasskey,
   readRecoveryCode,
 } from '#protocol/client';
-import { PASSCODE, parseRegistration, RECOVERY_CODE, type Registration } from '#protocol/registration';
-import { loadKept } from '../device-state/kept-registration.ts';
+import { PASSCODE, RECOVERY_CODE, type Registration } from '#protocol/registration';
 import { conflictsMember } from '../fleet-restore/conflicts.ts';
 import type { RecoverOptions } from '../low-level/options.ts';
 import { hasCode, passcodeInputs, refuseCode, refuseTooShort } from '../passcode/encoding.ts';
 import type { PasskeyOptions } from '../passkeys/passkey-client.ts';
 import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
-import { type Account, type BackupKey, keeps, refuseKey } from './account/account.ts';
+import { type Account, keeps } from './account/account.ts';
 import type { RecoveredByContacts } from './contacts.ts';
 import { refuseIfChanged, settle, told } from './interrupted.ts';
 import type { VaultStatus } from './results.ts';
@@ -119,12 +117,6 @@ export async function markIfReplaced<T extends Recovered | RecoveredByPasskey | 
     : { ...got, replaced: true };
 }
 
-export async function checkPasscode(account: Account, passcode: string, key: BackupKey): Promise<boolean> {
-  const registration = await knownRegistration(account, key);
-  const input = await inputFor(registration, passcode);
-  return input !== undefined && isInputOf(registration, key, input, account.tools);
-}
-
 /** Spells a passcode as `recover` would. @returns undefined if it cannot be the registered one */
 export async function inputFor(registration: Registration, passcode: string): Promise<Input | undefined> {
   const inputs = await passcodeInputs(utf8(passcode), async () => registration).catch((error: unknown) => {
@@ -132,18 +124,4 @@ export async function inputFor(registration: Registration, passcode: string): Pr
     throw error;
   });
   return inputs?.[0];
-}
-
-/** The registration of the passcode as this device last saw it. Asks the fleet only if it has none of this key. */
-async function knownRegistration(account: Account, key: BackupKey): Promise<Registration> {
-  const { client } = account;
-  if (await client.hasUnfinished(PASSCODE)) await settle(account, PASSCODE);
-  const kept = await keptPasscode(account);
-  const registration = keeps(kept, key) ? kept : await client.registration(PASSCODE);
-  return registration !== undefined && keeps(registration, key) ? registration : refuseKey();
-}
-
-async function keptPasscode({ client, pendingStore, fleet }: Account): Promise<Registration | undefined> {
-  const kept = await loadKept(pendingStore, client.slot(PASSCODE));
-  return kept && parseRegistration(kept.registration, fleet);
 }

@@ -6,13 +6,14 @@
 import { fail, HoldfastError, type Id, unlessLost, utf8 } from '#protocol/base';
 import {
   type Deposited,
+  failInDoubt,
   failWithCause,
   type PendingOperations,
   type UnreportedOwner,
 } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
 import { hash } from '#protocol/statements';
-import { forgetUnacknowledged, generationOf } from '../device-state/kept-registration.ts';
+import { dropDeposit, generationOf } from '../device-state/kept-registration.ts';
 import { type Account, requireDeposited } from './account/account.ts';
 
 /** What became of a change whose call threw or never returned. `waiting`: it is announced. */
@@ -55,29 +56,22 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   if (open !== undefined) {
     // A node that is down may have it, so it is kept: only this device is sure to have all its shares.
     await saveNote(account, method, { begun, deposit });
-    await dropDeposit(account, method);
+    await dropDeposit(pendingStore, slot);
   }
   if ((registration?.generation ?? 0) >= generationOf(deposit)) await saveNote(account, method, {});
   return 'no-effect';
 }
 
-async function dropDeposit({ client, pendingStore }: Account, method: RecoveryMethodId): Promise<void> {
-  const slot = client.slot(method);
-  const { deposit, ...rest } = await pendingStore.load(slot);
-  if (deposit === undefined) return;
-  await forgetUnacknowledged(pendingStore, slot);
-  await pendingStore.save(slot, rest);
-}
-
 /** For a slot without notes: drops the activation of a failed call, which the low-level client sends before a guess. */
 export async function dropFailedActivation(account: Account, method: RecoveryMethodId): Promise<void> {
   const { deposit } = await account.pendingStore.load(account.client.slot(method));
-  if (deposit?.votes !== undefined && !deposit.told) await dropDeposit(account, method);
+  if (deposit?.votes !== undefined && !deposit.told)
+    await dropDeposit(account.pendingStore, account.client.slot(method));
 }
 
 /** Drops what this device began in a slot and did not finish. */
 export async function forgetChange(account: Account, method: RecoveryMethodId): Promise<void> {
-  await dropDeposit(account, method);
+  await dropDeposit(account.pendingStore, account.client.slot(method));
   if ((await loadNote(account, method)).begun !== undefined) await saveNote(account, method, {});
 }
 
@@ -137,33 +131,27 @@ export async function change(
   } catch (error) {
     // Without its storage, the device cannot tell how far the change has come.
     const { deposit: saved } = await pendingStore.load(slot).catch(() => failInDoubt(error, ASK_AGAIN));
-    const isOpen = saved !== undefined && !saved.told;
+    const wasSent = error instanceof HoldfastError && error.evidence['mayBeInForce'] === true;
+    const isOpen = wasSent || (saved !== undefined && !saved.told);
     const owners = [...(earlier?.owners ?? []), ...(owner && isOpen ? [owner] : [])].slice(-OWNERS_MAX);
     const note = isOpen || earlier ? { ...setAside, begun: { ...begun, owners } } : {};
     await saveNote(account, method, note).catch(() => undefined);
-    if (!isOpen || saved.votes === undefined) throw error;
+    if (!wasSent && (!isOpen || saved?.votes === undefined)) throw error;
     return failInDoubt(error, ASK_AGAIN);
   }
 }
 
 const ASK_AGAIN = 'The change may be in force: call again, or ask for the status';
 
-/** For `catch`, once a change may have reached the nodes. @param advice is added to the message */
-export function failInDoubt(error: unknown, advice?: string): never {
-  if (!(error instanceof HoldfastError)) throw error;
-  const message = advice === undefined ? error.message : `${error.message}. ${advice}`;
-  return fail(error.code, message, { ...error.evidence, mayBeInForce: true }, error);
-}
-
 /** Settles what was cut short in a slot, and then changes it under a note. */
 export async function changeMethod(
   account: Account,
   method: RecoveryMethodId,
   deposit: Parameters<typeof change>[3],
-): Promise<void> {
+): ReturnType<typeof change> {
   await settle(account, method).catch(unlessLost);
   const status = await account.client.status(method).catch(unlessLost);
-  await change(account, method, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
+  return change(account, method, { before: status?.registration?.generation ?? 0, continues: true }, deposit);
 }
 
 /** Far more than a person tries in a row. */

@@ -8,15 +8,8 @@ import type { PasskeyOptions } from '../passkeys/passkey-client.ts';
 import { type Account, type Key, secretOf, textOf } from './account/account.ts';
 import { type Connection, changes } from './connection.ts';
 import type { RecoveredByContacts } from './contacts.ts';
-import {
-  askPasskey,
-  checkPasscode,
-  guessCode,
-  guessPasscode,
-  markIfReplaced,
-  prepare,
-  readStatus,
-} from './guesses.ts';
+import { askPasskey, guessCode, guessPasscode, markIfReplaced, prepare, readStatus } from './guesses.ts';
+import { checkPasscode } from './reminder.ts';
 import type { CallOptions, VaultStatus, WithKey } from './results.ts';
 
 export abstract class RecoveryCalls {
@@ -73,8 +66,8 @@ export abstract class RecoveryCalls {
   }
 
   /**
-   * Checks a passcode for a reminder. It uses no guess, and no network once this device has stored, recovered
-   * or asked for the status. It knows the passcode of that time.
+   * Checks a passcode for a reminder. It uses no guess. If the fleet does not answer within five seconds, it checks
+   * against the passcode that this device saw last.
    * @param passcode as the person typed it
    * @param key the key that the vault has
    * @returns whether it is the passcode
@@ -82,10 +75,8 @@ export abstract class RecoveryCalls {
    * @example
    * const remembers = await vault.checkPasscode(typed, key);
    */
-  checkPasscode(passcode: string, key: Key, options: CallOptions = {}): Promise<boolean> {
-    return this.#connection.inTurnHere(options, (account) =>
-      checkPasscode(account, textOf(passcode), secretOf(key)),
-    );
+  async checkPasscode(passcode: string, key: Key, options: CallOptions = {}): Promise<boolean> {
+    return checkPasscode(this.#connection, textOf(passcode), secretOf(key), options);
   }
 
   /**

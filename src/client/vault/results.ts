@@ -44,8 +44,17 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of the calls that replace or delete. */
+export interface ReplacedKeyOptions {
+  /**
+   * Lets a key act at once although the passcode opens another one, if it still has a recovery method. The newer key
+   * can be lost that way. By default such a call is announced, and waits.
+   */
+  readonly allowReplacedKey?: boolean;
+}
+
 /** Options of `Vault.store`. */
-export interface StoreOptions extends CallOptions {
+export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   /** What an attacker knows of the person, such as the name. It makes no good passcode. */
   readonly about?: readonly string[];
   /**
@@ -74,8 +83,23 @@ export interface StartOver {
   readonly untilMs: number;
 }
 
+/** A `StartOver`, with what finishes it on any device. */
+export interface StartOverWithHandle extends StartOver {
+  /**
+   * For the person to keep, for example in a link, in case this device loses its storage. It is a secret: with the
+   * login, it resets the account at once when the wait is over.
+   */
+  readonly handle: string;
+}
+
+/** Options of `Vault.pendingStartOver`. */
+export interface ResetHandleOptions extends CallOptions {
+  /** From `startOver`, on any device. Default: the one that this device has saved. */
+  readonly handle?: string | undefined;
+}
+
 /** Options of `Vault.finishStartOver`. */
-export interface FinishStartOverOptions extends CallOptions, Pick<StoreOptions, 'about'> {}
+export interface FinishStartOverOptions extends ResetHandleOptions, Pick<StoreOptions, 'about'> {}
 
 /** Options of `Vault.move`. */
 export interface MoveOptions extends CallOptions {

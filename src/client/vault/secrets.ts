@@ -32,7 +32,7 @@ async function open(
 
 /** @param keys those that are to open the secrets; the first is the owner's */
 function write(
-  slot: Pick<Slot, 'at' | 'generation'>,
+  slot: Pick<Slot, 'at' | 'version'>,
   keys: readonly [BackupKey, ...BackupKey[]],
   secrets: AppSecrets,
   policy: Policy,

@@ -1,17 +1,25 @@
 /** The changes of a `Vault` that concern the key itself. `Vault` documents them. */
 
-import { equalBytes, fail, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
+import { equalBytes, fail, HoldfastError, Secret, toHex, unlessLost, withoutInvisible } from '#protocol/base';
 import {
   credibleMax,
+  type Deposited,
+  failInDoubt,
   type Owner,
   ownerFrom,
   ownerOf,
   ownerScalar,
   readRecoveryCode,
-  type SlotStatus,
   type UnreportedOwner,
 } from '#protocol/client';
-import { isFromRotation, PASSCODE, PASSKEYS, RECOVERY_CODE, UNLIMITED_GUESSES } from '#protocol/registration';
+import {
+  isFromRotation,
+  PASSCODE,
+  PASSKEYS,
+  RECOVERY_CODE,
+  type Registration,
+  UNLIMITED_GUESSES,
+} from '#protocol/registration';
 import { DEFAULT_POLICY } from '../low-level/options.ts';
 import { withResetOrder } from '../old-names.ts';
 import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
@@ -21,17 +29,21 @@ import {
   type Account,
   type BackupKey,
   keeps,
+  refuseKey,
   requireDeposited,
   requireKey,
   skipFleet,
 } from './account/account.ts';
-import { deleteAccount } from './account/delete.ts';
 import { residualAccess } from './account/key-state.ts';
-import { readSlot } from './account/slots.ts';
+import { finishSavedChange } from './account/saved-changes.ts';
+import { isOccupied, readSlot, type Slot } from './account/slots.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
-import { change, changeMethod, failInDoubt, loadNote, settle } from './interrupted.ts';
+import { deleteAccount } from './deletion/delete.ts';
+import { namesOwner } from './deletion/plan.ts';
+import { change, changeMethod, forgetChange, loadNote, settle } from './interrupted.ts';
 import type { StoreOptions } from './results.ts';
+import { deleteLeftoverHistory, noteLeftoverHistory } from './rotation/leftover-history.ts';
 import { handOverSecrets } from './secrets.ts';
 
 interface Storing extends Omit<StoreOptions, 'replace'> {
@@ -63,18 +75,28 @@ export async function store(
   const unreported = (await loadNote(account, PASSCODE)).begun?.owners ?? [];
   const note = toHex(account.tools.random(16));
   const isStored = async (): Promise<boolean> => {
-    const status = (await client.status(PASSCODE).catch(tolerate)) ?? { reports: [], locked: false };
-    const { registration, reports } = status;
+    const slot = await readSlot(account, PASSCODE);
+    // The record of an earlier passcode may be all that is shown.
+    const { registration, reports = [] } =
+      (slot.isLost ? await client.status(PASSCODE).catch(tolerate) : slot) ?? {};
     const core = registration?.core.tombstone === false ? registration.core : undefined;
     const owner =
-      (resetOrder && how.owner) ?? approver(account, status, old ? [key, old] : [key], unreported);
+      (resetOrder && how.owner) ?? approver(account, core, reports, old ? [key, old] : [key], unreported);
     if (core !== undefined && owner === undefined && how.replace !== true)
       fail('not-allowed', 'the vault has another key, which opens the backups so far: recover that one');
+    const signer = owner ?? how.owner ?? ownerOf(key);
+    const current = isOccupied(slot) ? slot : await passcodeInRetiringFleet(account);
+    if (current === undefined && slot.generation > 0) await noteLeftoverHistory(account);
+    // Nodes also obey a replaced key that has a method left.
+    const isReplacedKey = current?.registration !== undefined && !namesOwner(current, signer);
     const isNew = !keeps(registration, key);
     if (old && isNew) await handOverSecrets(account, old, [old, key]);
     const options = {
-      owner: owner ?? how.owner ?? ownerOf(key),
+      ...(isReplacedKey && !how.allowReplacedKey && !resetOrder
+        ? { withoutApproval: true }
+        : { owner: signer }),
       ...(resetOrder && { resetOrder }),
+      replaces: slot.version,
       policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy },
       note,
       pinDigits,
@@ -83,7 +105,7 @@ export async function store(
     };
     const generation = Math.max(0, ...reports.map(({ voted }) => voted)) + 1;
     const what = {
-      before: registration?.generation ?? 0,
+      before: slot.generation,
       owner: isNew ? { scalar: ownerScalar(key).reveal(), generation } : undefined,
       continues: how.replace === true || core === undefined,
     };
@@ -93,8 +115,18 @@ export async function store(
   // The client first finishes an announced deposit, or one that was not made by a `Vault`.
   if (!(await isStored()) && !(await isStored()))
     fail('stale-generation', 'another call stores a key at the same time');
+  await deleteLeftoverHistory(account, key).catch(failInDoubt);
   await (old ? handOver(account, old, key, how) : endRecovery(account, key));
   if (how.replace) how.report?.(await residualAccess(account, key).catch(ignoreFleetFailure));
+}
+
+/** Finds the passcode of an account that has not moved yet. If that fleet does not answer, the nodes admit no key here. */
+async function passcodeInRetiringFleet(account: Account): Promise<Slot | undefined> {
+  for (const at of account.elsewhere('retiring')) {
+    const slot = await readSlot(at, PASSCODE).catch(ignoreFleetFailure);
+    if (slot && isOccupied(slot)) return slot;
+  }
+  return undefined;
 }
 
 /**
@@ -103,13 +135,14 @@ export async function store(
  */
 function approver(
   { fleet }: Account,
-  { registration, reports }: SlotStatus,
+  core: Registration['core'] | undefined,
+  reports: Slot['reports'],
   keys: readonly BackupKey[],
   unreported: readonly UnreportedOwner[],
 ): Owner | undefined {
   const ownersOf = (some: readonly UnreportedOwner[]) =>
     some.map(({ scalar }) => ownerFrom(new Secret(scalar)));
-  if (registration === undefined || registration.core.tombstone) {
+  if (core === undefined) {
     // The first deposit that members voted for decides, although it is not in force.
     const voted = credibleMax(
       reports.map((report) => report.voted),
@@ -119,7 +152,7 @@ function approver(
   }
   const isUnused = reports.every(({ tried }) => tried === 0);
   const known = [...keys.map(ownerOf), ...(isUnused ? ownersOf(unreported) : [])];
-  return known.find(({ publicKey }) => equalBytes(publicKey, registration.core.ownerKey));
+  return known.find(({ publicKey }) => equalBytes(publicKey, core.ownerKey));
 }
 
 async function handOver(
@@ -140,13 +173,23 @@ async function handOver(
 
 export async function storeCode(account: Account, key: BackupKey, code: string): Promise<void> {
   const { client } = account;
-  const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
-  const options = { policy, kdf: { kind: 'none' } } as const;
-  const deposit = () => client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
-  await changeMethod(account, RECOVERY_CODE, async () => {
+  await requireKey(account, key);
+  const deposit = async (): Promise<Deposited> => {
     // The client would finish a deposit of its own in place of this one.
-    await client.finish(RECOVERY_CODE);
-    return deposit();
+    if (await client.hasUnfinished(RECOVERY_CODE)) await finishSavedChange(account, RECOVERY_CODE);
+    const { version } = await readSlot(account, RECOVERY_CODE);
+    // Again, after the slot was read: otherwise this could overwrite the code of a newer key.
+    const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
+    const options = { policy, kdf: { kind: 'none' }, replaces: version } as const;
+    return client.deposit(RECOVERY_CODE, key, readRecoveryCode(code), options);
+  };
+  await changeMethod(account, RECOVERY_CODE, deposit).catch(async (error: unknown) => {
+    const isAnnounced =
+      error instanceof HoldfastError && error.code === 'cooling-off' && !error.evidence['onHold'];
+    if (!isAnnounced || keeps(await client.registration(PASSCODE), key)) throw error;
+    // The key has lost the account meanwhile. A week later this code would give it back.
+    await forgetChange(account, RECOVERY_CODE);
+    refuseKey();
   });
   const retiring = account.elsewhere('retiring');
   if (retiring.length === 0) return;

@@ -26,8 +26,9 @@ import type {
   KeyState,
   MoveOptions,
   RemoveContactOptions,
+  ResetHandleOptions,
   RotateOptions,
-  StartOver,
+  StartOverWithHandle,
   StoreOptions,
 } from './results.ts';
 import type { Rotated } from './rotation/rotate.ts';
@@ -87,7 +88,7 @@ export class Vault extends RecoveryCalls {
    * @param key the backup key
    * @param options what is known of the person, and whether another key may be replaced
    * @throws `weak-passcode`, `malformed`; `not-allowed` if the vault has another key; `cooling-off` if a
-   *   replacement waits. With the evidence `mayBeInForce`, the old passcode may no longer work.
+   *   replacement waits; `stale-generation` if another device came between. With the evidence `mayBeInForce`, the old passcode may no longer work.
    * @example
    * await vault.store(typed, key, { about: [name] });
    */
@@ -95,8 +96,10 @@ export class Vault extends RecoveryCalls {
     const { replace: given = false } = options;
     const secret = secretOf(key);
     const replace = typeof given === 'boolean' ? given : secretOf(given);
-    await this.#connection.call(['store', textOf(passcode), key, given], options, async (account) =>
-      (await changes()).store(account, passcode, secret, { ...options, replace }),
+    await this.#connection.call(
+      ['store', textOf(passcode), key, given, options.allowReplacedKey],
+      options,
+      async (account) => (await changes()).store(account, passcode, secret, { ...options, replace }),
     );
   }
 
@@ -122,24 +125,27 @@ export class Vault extends RecoveryCalls {
   /**
    * For a person who can open nothing any more: announces that the account starts over. It deletes nothing, and
    * the owner can cancel it. If it throws, call it again.
-   * @returns from when this device can call `finishStartOver`. A repeated call gives the same date.
+   * @returns from when `finishStartOver` works, and a handle for the person to keep. A repeated call gives the same.
    * @throws `no-quorum` if any fleet is unreachable
    * @example
    * const date = new Date((await vault.startOver()).untilMs);
    */
-  startOver(options: CallOptions = {}): Promise<StartOver> {
+  startOver(options: CallOptions = {}): Promise<StartOverWithHandle> {
     return this.#connection.inTurn(options, async (account) => (await changes()).startOver(account));
   }
 
   /**
    * Asks what became of this device's `startOver`. Without one, it sends no request.
-   * @returns undefined if there is none, the owner has cancelled it, or the account has changed since
+   * @param options the handle of a `startOver` that this device has not saved
+   * @returns undefined if there is none, it was cancelled or has expired, or the account has changed since
    * @throws as `startOver`
    * @example
    * const isWaiting = (await vault.pendingStartOver()) !== undefined;
    */
-  pendingStartOver(options: CallOptions = {}): Promise<StartOver | undefined> {
-    return this.#connection.inTurnHere(options, async (at) => (await changes()).pendingStartOver(at));
+  pendingStartOver(options: ResetHandleOptions = {}): Promise<StartOverWithHandle | undefined> {
+    return this.#connection.inTurnHere(options, async (at) =>
+      (await changes()).pendingStartOver(at, options),
+    );
   }
 
   /**
@@ -147,8 +153,9 @@ export class Vault extends RecoveryCalls {
    * first. If it throws, call it again with the same key.
    * @param passcode the new one
    * @param key a new key, which opens no earlier backup
-   * @param options as for `store`
-   * @throws `cooling-off` with the evidence `untilMs`; `cancelled`; `not-allowed` without a `startOver`; as `store`
+   * @param options the handle, if this device has not saved it, and what is known of the person
+   * @throws `cooling-off` with the evidence `untilMs`; `cancelled` if the owner has cancelled it or changed the
+   *   account; `not-allowed` if nothing is announced; as `store`
    * @example
    * await vault.finishStartOver(typed, key);
    */
@@ -373,7 +380,8 @@ export class Vault extends RecoveryCalls {
   /**
    * Deletes the key with all its recovery methods and secrets, in all fleets. If it throws, call it again.
    * @param key the key that the vault has
-   * @throws `not-allowed` for another key; `cooling-off` if an older fleet has only an earlier key
+   * @throws `not-allowed` for another key; `cooling-off` if an older fleet has only an earlier key;
+   *   `stale-generation` if a passcode was stored during the call
    * @example
    * await vault.delete(key);
    */

@@ -6,11 +6,11 @@ import type { RecoveryMethodId, Registration } from '#protocol/registration';
 import { loadReconciled } from '../../fleet-restore/conflicts.ts';
 import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { type Connection, changes } from '../connection.ts';
+import type { AnnouncedDeletion, DeletionState } from '../deletion/by-handle.ts';
+import type { DeleteOptions, Deletion } from '../deletion/delete.ts';
 import type { MovePlan } from '../move/move-plan.ts';
-import type { CallOptions, KeyState, RotationState } from '../results.ts';
+import type { CallOptions, KeyState, ReplacedKeyOptions, RotationState } from '../results.ts';
 import type { CancelResult } from './announcements.ts';
-import type { DeleteOptions, Deletion } from './delete.ts';
-import type { AnnouncedDeletion, DeletionState } from './delete-by-handle.ts';
 import type { AccountHealth } from './health.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
 import { type Resumed, resume } from './resume.ts';
@@ -34,8 +34,9 @@ export class AccountManager {
 
   /**
    * Reads the state and the history of the account. It uses no guess.
-   * @returns the guesses, the recovery methods, what is announced, and the events
-   * @throws `record-lost`
+   * @returns the guesses, the recovery methods, what is announced, and the events. If the nodes have lost the
+   *   passcode's record, `passcode.lost` is set: then do not take the account for empty.
+   * @throws only as every call
    * @example
    * const isAttacked = (await vault.account.overview()).waiting.length > 0;
    */
@@ -171,13 +172,16 @@ export class AccountManager {
    * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
    * @param method from `methods`
    * @param owner the owner key
-   * @throws `cooling-off` for another owner key
+   * @param options whether a replaced key acts at once
+   * @throws `cooling-off` for another key than the passcode's: the removal is then announced
    * @example
    * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
    * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
    */
-  remove(method: ActiveMethod, owner: Owner, options: CallOptions = {}): Promise<void> {
-    return this.#connection.inTurn(options, async (at) => (await changes()).removeMethod(at, method, owner));
+  remove(method: ActiveMethod, owner: Owner, options: CallOptions & ReplacedKeyOptions = {}): Promise<void> {
+    return this.#connection.inTurn(options, async (at) =>
+      (await changes()).removeMethod(at, method, owner, options),
+    );
   }
 
   /**
@@ -202,7 +206,7 @@ export class AccountManager {
    * Deletes the account in all fleets, or announces that. If it throws or something waits, call it again.
    * @param options who approves it
    * @returns one item for each recovery method, and one for the secrets
-   * @throws `cancelled` if the owner has objected
+   * @throws `cancelled` if the owner has objected; `stale-generation` if a passcode was stored during the call
    * @example
    * const isGone = (await vault.account.delete()).every(({ secondsLeft }) => secondsLeft === undefined);
    */
@@ -214,12 +218,14 @@ export class AccountManager {
 
   /**
    * Announces the deletion of all that the account has now, for a backend that signs logins. The owner can cancel it.
-   * @param requestId your name for this request, such as the id of its row. If the call throws, repeat it with the
-   *   same id: while nothing changes, that acts as `finishDeletion`. After `cancelled` or `changed`, a new request needs a new id.
+   * @param requestId a random string that you save first, and keep as secret as the handle. If the call throws, repeat
+   *   it with the same id: while nothing changes, that acts as `finishDeletion`. After `cancelled` or `changed`, a new request needs a new id.
    * @returns a handle for `finishDeletion`, and the state; `nothing` if no fleet has a key for this login
    * @throws `no-quorum` if any fleet is unreachable
    * @example
-   * const announced = await vault.account.announceDeletion('request 4711');
+   * const requestId = crypto.randomUUID();
+   * await database.put('request', requestId);
+   * const announced = await vault.account.announceDeletion(requestId);
    * if (announced.kind === 'waiting') await database.put('handle', announced.handle);
    */
   announceDeletion(requestId: string, options: CallOptions = {}): Promise<AnnouncedDeletion> {

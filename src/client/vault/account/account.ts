@@ -10,7 +10,7 @@ import {
   Secret,
   toHex,
 } from '#protocol/base';
-import { type ClientCrypto, type Deposited, failWithCause, ownerOf } from '#protocol/client';
+import { type ClientCrypto, type Deposited, failInDoubt, failWithCause, ownerOf } from '#protocol/client';
 import type { EntryFleet, Fleet } from '#protocol/fleet';
 import { PASSCODE, type Policy, type Registration } from '#protocol/registration';
 import type { PendingStore } from '../../device-state/pending-store.ts';
@@ -90,8 +90,16 @@ export async function requireKey({ client }: Account, key: BackupKey): Promise<P
 
 export function requireDeposited(done: Deposited): Extract<Deposited, { kind: 'deposited' }> {
   if (done.kind === 'deposited') return done;
-  if (done.kind === 'superseded') return fail('stale-generation', 'another device stored a key meanwhile');
-  if (done.kind !== 'waiting') return failWithCause(done, 'the change is not done yet: try again');
+  if (done.kind !== 'waiting') {
+    try {
+      return done.kind === 'superseded'
+        ? fail('stale-generation', 'another device has changed the account meanwhile')
+        : failWithCause(done, 'the change is not done yet: try again');
+    } catch (error) {
+      if ('mayBeInForce' in done) failInDoubt(error);
+      throw error;
+    }
+  }
   const { secondsLeft, onHold } = done;
   if (onHold)
     fail(

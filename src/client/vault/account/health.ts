@@ -13,11 +13,11 @@ import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
 import { type PendingChange, pendingAnnouncements, pendingChanges } from '../../low-level/pending-changes.ts';
 import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
+import { pendingStartOver } from '../deletion/start-over.ts';
 import type { StartOver } from '../results.ts';
 import { type Account, inAllFleets } from './account.ts';
 import { announced } from './announcements.ts';
 import { methodsIn, readMethods } from './overview.ts';
-import { pendingStartOver } from './start-over.ts';
 
 /** What gives a backup key back. */
 export type KeyAccess =
@@ -92,7 +92,7 @@ async function accessIn(
       const waiting =
         (await pendingStartOver(at).catch(ignoreFleetFailure)) ??
         (await pendingReplacement(at, passcode, events, isOwn));
-      return { kind: 'replaced', ...waiting };
+      return { kind: 'replaced', ...(waiting && { untilMs: waiting.untilMs }) };
     }
     const guesses = countGuesses(at.listed, status, events);
     if (!status.locked && guesses.guessesLeft > 0)

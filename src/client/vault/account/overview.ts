@@ -1,12 +1,5 @@
 /** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
-import {
-  type AboutMethod,
-  equalBytes,
-  type Id,
-  requireRecord,
-  unlessLost,
-  withOldMethodName,
-} from '#protocol/base';
+import { type AboutMethod, equalBytes, type Id, unlessLost, withOldMethodName } from '#protocol/base';
 import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId } from '#protocol/registration';
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
@@ -23,7 +16,7 @@ export interface RecoveryMethod extends ActiveMethod {
 
 /** An account as its nodes report it. */
 export interface Overview {
-  /** With the report of each node. */
+  /** With the report of each node. With `lost`, the account has a passcode, and the nodes cannot open it now. */
   readonly passcode: SlotStatus;
   /** Absent without a passcode. `waitMs`: time until the next guess is counted. */
   readonly guesses?: GuessCounts & { readonly waitMs: number };
@@ -65,11 +58,16 @@ export async function readMethods(account: Account): Promise<readonly RecoveryMe
   return withoutCopies(all.flatMap((methods) => methods ?? []));
 }
 
+const LOST: SlotStatus = { reports: [], locked: false, lost: true };
+
 export async function readOverview(account: Account): Promise<Overview> {
   const { client } = account;
   const retiring = account.elsewhere('retiring');
   const [passcode, here, ...others] = await Promise.all([
-    client.status(PASSCODE).then(requireRecord),
+    client
+      .status(PASSCODE)
+      .catch(unlessLost)
+      .then((status) => status ?? LOST),
     readFleet(account),
     ...retiring.map((at) => readFleet(at).catch(skipFleet(at))),
   ]);
@@ -78,7 +76,7 @@ export async function readOverview(account: Account): Promise<Overview> {
   const left = occupied.flatMap(({ methods }) => methods);
   const ownerKey = passcode.registration?.core.ownerKey ?? new Uint8Array();
   const own = left.filter(({ registration }) => equalBytes(registration.core.ownerKey, ownerKey));
-  const hasPasscode = passcode.registration?.core.tombstone === false;
+  const hasPasscode = passcode.registration?.core.tombstone === false && !passcode.lost;
   return {
     passcode,
     ...(hasPasscode && { guesses: await readGuesses(account, passcode, here.events) }),

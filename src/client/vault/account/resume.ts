@@ -1,9 +1,9 @@
 /** Continues the changes that this device began. `AccountManager` documents this call. */
 import { type AboutMethod, HoldfastError, withOldMethodName } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { ALL_METHODS, PASSCODE, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
+import { ALL_METHODS, type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
 import { changes } from '../connection.ts';
-import { forgetChange, loadNote, saveNote } from '../interrupted.ts';
+import { loadNote, saveNote } from '../interrupted.ts';
 import type { Account } from './account.ts';
 
 /** What became of a change that this device had begun. After an error it stays saved. */
@@ -30,16 +30,9 @@ export async function resume(account: Account): Promise<readonly Resumed[]> {
 }
 
 async function continueChange(account: Account, method: RecoveryMethodId): Promise<Deposited | undefined> {
-  const { client } = account;
-  const needsAccount = method !== PASSCODE && (await client.hasUnfinished(method));
-  // With the votes that it holds, this device would bring the key of a deleted account back.
-  if (needsAccount && (await (await changes()).isEmpty(account))) {
-    const { registration } = await client.status(method);
-    await forgetChange(account, method);
-    return { kind: 'superseded', generation: registration?.generation ?? 0 };
-  }
-  await client.push(method);
-  return client.finish(method);
+  if (await account.client.hasUnfinished(method)) return (await changes()).finishSavedChange(account, method);
+  await account.client.push(method);
+  return undefined;
 }
 
 /** This app says that changes go on, so the vault must neither set one aside nor warn of it at the next guess. */

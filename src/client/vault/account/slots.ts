@@ -1,6 +1,14 @@
-/** Reads and writes the slots of a whole account, for a move or a rotation. Each write is a compare-and-swap. */
+/** Reads and writes the slots of a whole account, for a move, a rotation or a deletion. Each write is a compare-and-swap. */
 import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
-import { type Deposited, isAtMost, type Owner, openKept, ownerOf, type Status } from '#protocol/client';
+import {
+  type Deposited,
+  type Owner,
+  openKept,
+  ownerOf,
+  type SlotVersion,
+  type Status,
+  versionOf,
+} from '#protocol/client';
 import {
   ALL_METHODS,
   isRemoval,
@@ -12,11 +20,12 @@ import {
   UNLIMITED_GUESSES,
 } from '#protocol/registration';
 import { publicKeyOf } from '#protocol/statements';
+import type { SwapOptions } from '../../low-level/options.ts';
+import { withinLimits } from '../../low-level/tenant-limits.ts';
 import { sleep } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
-import { forgetChange } from '../interrupted.ts';
 import { fleetForClosing } from '../move/tombstones.ts';
-import { type Account, type BackupKey, keeps } from './account.ts';
+import { type Account, type BackupKey, inAllFleets, keeps } from './account.ts';
 
 /** One slot of an account in one fleet. */
 export interface Slot {
@@ -26,8 +35,8 @@ export interface Slot {
   readonly registration: Registration | undefined;
   /** The generation in force, also of a deletion. */
   readonly generation: number;
-  /** Of what is in force, also of a deletion. */
-  readonly digest?: Id | undefined;
+  /** What a write of this slot replaces. */
+  readonly version: SlotVersion;
   /** The nodes count a registration whose record they have lost. */
   readonly isLost: boolean;
   /** The nodes have settled a lock. */
@@ -38,8 +47,8 @@ export interface Slot {
   readonly reports: readonly Status[];
 }
 
-/** For a coordinator that has missed the latest registration. */
-const CATCH_UP_PAUSES_MS = [0, 500, 2000];
+/** For a coordinator that has missed the latest registration. Each try goes through the next node. */
+const CATCH_UP_PAUSES_MS = [0, 0, 500, 2000];
 
 /** @throws `no-quorum` unless a quorum signs that nothing later is in force than what is shown */
 export async function readSlot(
@@ -49,18 +58,22 @@ export async function readSlot(
 ): Promise<Slot> {
   const status = await at.client.status(method).catch(unlessLost);
   const generation = status?.registration?.generation ?? 0;
-  if (status && (status.reports.length === 0 || isAtMost(at, status, 'generation', generation))) {
+  // Nodes of an earlier release give no reports for a slot that they lack.
+  const version = status?.reports.length === 0 ? 'unused' : status && versionOf(at, status);
+  if (status === undefined || version === 'lost') {
+    const lost = { registration: undefined, version: 'lost', isLost: true, isRemoved: false } as const;
+    return { at, method, generation, ...lost, reports: [] };
+  }
+  if (version !== undefined) {
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
     const { reports, locked: isLocked } = status;
-    const digest = status.registration?.digest;
-    return { at, method, registration, generation, digest, isLost: false, isLocked, isRemoved, reports };
+    return { at, method, registration, generation, version, isLost: false, isLocked, isRemoved, reports };
   }
-  if (status === undefined || status.lost)
-    return { at, method, registration: undefined, generation, isLost: true, isRemoved: false, reports: [] };
   const [pauseMs, ...later] = pausesMs;
   if (pauseMs === undefined)
     fail('no-quorum', `the nodes that answer disagree about the latest ${method.kind}`);
+  at.client.switchCoordinator();
   await sleep(pauseMs, at.signal);
   return readSlot(at, method, later);
 }
@@ -89,6 +102,25 @@ export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =
   slots.find((slot) => slot.method === method) as Slot;
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
+
+/** Returns the slot whose passcode says which key is current. What a retiring fleet still has is older. */
+export function currentPasscodeAmong(slots: readonly Slot[]): Slot | undefined {
+  const passcodes = slots.filter((slot) => slot.method === PASSCODE && isOccupied(slot));
+  return passcodes.sort((a, b) => byAge(a.at, b.at))[0];
+}
+
+/** As `currentPasscodeAmong`. It asks an older fleet only if the newer ones have no passcode. */
+export async function readCurrentPasscode(account: Account): Promise<Slot | undefined> {
+  for (const at of [...inAllFleets(account)].sort(byAge)) {
+    const slot = await readSlot(at, PASSCODE);
+    if (isOccupied(slot)) return slot;
+  }
+  return undefined;
+}
+
+/** Sorts the active fleets first, and then the one that began to retire last. */
+const byAge = (a: Account, b: Account): number =>
+  a.isActive || b.isActive ? Number(b.isActive) - Number(a.isActive) : b.listed.since - a.listed.since;
 
 /** Reading a slot also brings back what a restored fleet lacks. @throws `no-quorum` if the nodes cannot tell */
 export async function isEmpty(account: Account): Promise<boolean> {
@@ -130,42 +162,17 @@ function pointOf(scalar: Secret<Uint8Array>): Uint8Array | undefined {
   }
 }
 
-const DAY_SECONDS = 86_400;
-
-/**
- * Repeats a deposit with the nearest waiting time that the tenant allows: its limits change, and differ between
- * fleets. Refusals are not signed, so they never shorten it to less than a day.
- */
-export async function withinLimits(
-  policy: Policy,
-  deposit: (policy: Policy) => Promise<Deposited>,
-): Promise<Deposited> {
-  const done = await deposit(policy);
-  const coolingOffSeconds = allowedWait(policy, (done.kind === 'refused' && done.agreed?.evidence) || {});
-  return coolingOffSeconds === policy.coolingOffSeconds ? done : deposit({ ...policy, coolingOffSeconds });
-}
-
-/** Returns the nearest waiting time within the limits that a refusal names. */
-export function allowedWait(
-  { coolingOffSeconds }: Policy,
-  { minSeconds, maxSeconds }: Readonly<Record<string, unknown>>,
-): number {
-  if (typeof minSeconds !== 'number' || typeof maxSeconds !== 'number') return coolingOffSeconds;
-  return Math.min(Math.max(coolingOffSeconds, minSeconds), Math.max(maxSeconds, DAY_SECONDS));
-}
-
-function copyWithinLimits(
+export function copyWithinLimits(
   old: Registration,
   deposit: (old: Registration) => Promise<Deposited>,
 ): Promise<Deposited> {
   return withinLimits(old.core.policy, (policy) => deposit({ ...old, core: { ...old.core, policy } }));
 }
 
-type Target = Pick<Slot, 'at' | 'method' | 'generation'> & Partial<Pick<Slot, 'isLost'>>;
+type Target = Pick<Slot, 'at' | 'method' | 'version'>;
 
-/** A lost record has nothing that a write could be based on. */
-export const basedOn = ({ generation, isLost }: Target): { basedOn?: number } =>
-  isLost ? {} : { basedOn: generation };
+/** Returns the options for a compare-and-swap that is one step of a longer call. Only that call can repeat it. */
+export const swapOf = ({ version }: Target): SwapOptions => ({ replaces: version, isTransient: true });
 
 /** Writes a slot that only carries data. Nobody keeps its input, so it recovers nothing. */
 export function writeData(
@@ -175,7 +182,7 @@ export function writeData(
   policy: Policy,
 ): Promise<Deposited> {
   const { client, tools } = slot.at;
-  const options = { kdf: { kind: 'none' }, credential, ...basedOn(slot) } as const;
+  const options = { kdf: { kind: 'none' }, credential, ...swapOf(slot) } as const;
   return withinLimits({ ...policy, guesses: UNLIMITED_GUESSES }, (allowed) =>
     client.deposit(slot.method, key, new Secret(tools.random(32)), { ...options, policy: allowed }),
   );
@@ -184,32 +191,13 @@ export function writeData(
 /** Deals a registration again into this slot. What opened it before opens the copy. */
 export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
-    slot.at.client.depositAgain(slot.method, old, key, undefined, basedOn(slot)),
+    slot.at.client.depositAgain(slot.method, old, key, undefined, swapOf(slot)),
   );
 }
 
 export function deleteSlot(slot: Target, approver: BackupKey, movedTo?: Id): Promise<Deposited> {
-  const options = { owner: ownerOf(approver), ...basedOn(slot), ...(movedTo && { movedTo }) };
+  const options = { owner: ownerOf(approver), ...swapOf(slot), ...(movedTo && { movedTo }) };
   return slot.at.client.remove(slot.method, options);
-}
-
-/**
- * Begins an account with a copy of its passcode. Votes for another first deposit make it wait for an hour, and
- * that time counts only for the same bytes. So then the device saves them.
- */
-export async function beginWithCopy(
-  slot: Slot,
-  registration: Registration,
-  key: BackupKey,
-): Promise<Deposited> {
-  const { client, pendingStore } = slot.at;
-  const note = `copy of ${registration.digest}`;
-  if ((await pendingStore.load(client.slot(PASSCODE))).deposit?.note !== note) {
-    const done = await writeCopy(slot, registration, key);
-    if (done.kind !== 'waiting') return done;
-    await forgetChange(slot.at, PASSCODE);
-  }
-  return copyWithinLimits(registration, (old) => client.depositAgain(PASSCODE, old, key, note));
 }
 
 /**
@@ -232,6 +220,6 @@ export function overwriteVotes(
 /** Writes what names the owner key of a registration, and opens with nothing. */
 export function writePlaceholder(slot: Target, registration: Registration, owner: Owner): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>
-    slot.at.client.depositPlaceholder(old, { owner, ...basedOn(slot) }),
+    slot.at.client.depositPlaceholder(old, { owner, ...swapOf(slot) }),
   );
 }

@@ -3,14 +3,13 @@
  * all before it deletes anything, and keeps no state: after a cut, the next call sees what is left.
  */
 
-import { equalBytes, fail, type Id, RECORD_LOST } from '#protocol/base';
-import type { Deposited } from '#protocol/client';
+import { equalBytes, fail, HoldfastError, type Id, RECORD_LOST } from '#protocol/base';
+import { type Deposited, failInDoubt } from '#protocol/client';
 import { isDataSlot, KEY_HISTORY, PASSCODE, type Registration, SECRETS } from '#protocol/registration';
 import { withEarlierKeys } from '../../attachments/key-history.ts';
 import { type Account, type BackupKey, requireDeposited } from '../account/account.ts';
 import { type AccountItem, itemsOf } from '../account/items.ts';
 import {
-  beginWithCopy,
   deleteSlot,
   endsOriginals,
   isCodeSlot,
@@ -28,6 +27,7 @@ import { unopenedAmong } from '../rotation/consent.ts';
 import { addEarlierKeys } from '../rotation/earlier-keys.ts';
 import { addSecrets, secretsIn } from '../secrets.ts';
 import { claimOlderFleets, isClaim } from './admission.ts';
+import { beginWithCopy } from './first-copy.ts';
 
 /** The result of `Vault.move`. */
 export interface Moved {
@@ -46,12 +46,19 @@ export interface Moved {
   readonly superseded: readonly AccountItem[];
 }
 
-export async function move(
-  account: Account,
+export async function move(account: Account, key: BackupKey, options: MoveOptions): Promise<Moved> {
+  return moveTo(await account.home(), key, options).catch((error: unknown) => {
+    const isRefusal = error instanceof HoldfastError && ['not-allowed', 'record-lost'].includes(error.code);
+    if (isRefusal) throw error;
+    return failInDoubt(error);
+  });
+}
+
+async function moveTo(
+  home: Account,
   key: BackupKey,
   { beforeDeletion, endSuperseded }: MoveOptions,
 ): Promise<Moved> {
-  const home = await account.home();
   await prepareAdmission(home, key);
   const deletable: Slot[] = [];
   const left: Slot[] = [];
@@ -135,8 +142,11 @@ export async function copyAccount(
   for (const slot of own.filter(({ method }) => !isDataSlot(method))) {
     const registration = slot.registration as Registration;
     const place = placeFor(registration, slotOf(target, slot.method), target, successorsOf(slot));
-    const copy = slot.method === PASSCODE ? beginWithCopy : writeCopy;
-    if (place !== undefined && !isOccupied(place)) await write(place, copy(place, registration, key));
+    if (place !== undefined && !isOccupied(place))
+      await write(
+        place,
+        slot.method === PASSCODE ? beginWithCopy(place, slot, key) : writeCopy(place, registration, key),
+      );
     else if (!isMadeWith(place?.registration, key)) stay.push(slot);
   }
 

@@ -11,7 +11,7 @@ import {
   toHex,
   withoutInvisible,
 } from '#protocol/base';
-import { failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
+import { failInDoubt, failWithCause, guessesLeft, type Input, ownerOf } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type Policy, type Registration, TYPED_METHODS } from '#protocol/registration';
 import {
   distinctKeys,
@@ -21,6 +21,7 @@ import {
   withEarlierKeys,
 } from '../../attachments/key-history.ts';
 import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import { withinLimits } from '../../low-level/tenant-limits.ts';
 import { passcodeInputs } from '../../passcode/encoding.ts';
 import { choosePasscode, PIN_DIGITS_MIN } from '../../passcode/passcode.ts';
 import { isFleetFailure } from '../../transport/fleet-failure.ts';
@@ -36,18 +37,18 @@ import {
 } from '../account/account.ts';
 import type { AccountItem } from '../account/items.ts';
 import {
-  basedOn,
-  beginWithCopy,
   isMadeWith,
   overwriteVotes,
+  readSlot,
   readSlots,
   registrationsOf,
   type Slot,
   slotOf,
-  withinLimits,
+  swapOf,
 } from '../account/slots.ts';
-import { failInDoubt, forgetChange } from '../interrupted.ts';
+import { forgetChange } from '../interrupted.ts';
 import { claimOlderFleets } from '../move/admission.ts';
+import { beginFrom, beginWithCopy } from '../move/first-copy.ts';
 import type { RotateOptions } from '../results.ts';
 import { secretsOfAll } from '../secrets.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
@@ -58,6 +59,7 @@ import {
   rememberPasscodes,
   requireOtherPasscode,
 } from './exposed-passcodes.ts';
+import { deleteLeftoverHistory } from './leftover-history.ts';
 import { emptyFleet, openVotes, type Revocation, revokeAtHome } from './revoke.ts';
 
 /** The result of `Vault.rotate`. */
@@ -95,6 +97,7 @@ export async function rotate(
   if (options.oldPasscode !== undefined) requireOtherPasscode(textOf(options.oldPasscode), passcode);
   const home = await account.home();
   home.client.requireRegistering();
+  await deleteLeftoverHistory(home, old);
   const survey = await surveyAccount(home);
   const { slots } = survey;
   const current = currentPasscode(survey, old);
@@ -118,7 +121,7 @@ export async function rotate(
 
   const approver = resumed ? key : old;
   const policy = cautiousPolicy(home, current?.registration);
-  await closeVotes(
+  const closed = await closeVotes(
     slots.filter(({ at }) => at === home),
     revocation,
     approver,
@@ -127,10 +130,15 @@ export async function rotate(
     const elsewhere = slots.filter(({ at }) => at !== home);
     await claimOlderFleets(elsewhere, approver, keys, revocation.deleteUnopened);
   }
-  const generation = await beginAtHome(slotOf(slots, PASSCODE), current, approver, policy);
+  const replaced = await beginAtHome(
+    [...closed, ...slots.filter(({ at }) => at !== home)],
+    current,
+    approver,
+    policy,
+  );
   try {
     // Without a guess it is not known that the passcode in force is this one, and has guesses left.
-    if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, generation });
+    if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, replaced });
     return { key: toHex(key.reveal()), fleet: home.fleet.id, resumed, ...(await revoke(revocation, survey)) };
   } catch (error) {
     if (error instanceof HoldfastError && error.evidence['onHold'] && !resumed) throw error;
@@ -226,15 +234,22 @@ function keysToKeep(
   return distinctKeys([...latest, ...given, ...all]);
 }
 
-/** If the passcode is the old key's only slot, nodes replace it only while no other slot has open votes. */
+/**
+ * Closes the open votes at home. If the passcode is the old key's only slot, nodes replace it only while there are none.
+ * @returns the slots afterwards
+ */
 async function closeVotes(
   slots: readonly Slot[],
   revocation: Revocation,
   approver: BackupKey,
-): Promise<void> {
-  for (const slot of openVotes(revocation.home, slots, revocation))
-    if (slot.method !== PASSCODE && slot.method !== KEY_HISTORY)
-      await overwriteVotes(slot, revocation.keys, approver);
+): Promise<readonly Slot[]> {
+  const after = [...slots];
+  for (const slot of openVotes(revocation.home, slots, revocation)) {
+    if (slot.method === PASSCODE || slot.method === KEY_HISTORY) continue;
+    await overwriteVotes(slot, revocation.keys, approver);
+    after[slots.indexOf(slot)] = await readSlot(slot.at, slot.method);
+  }
+  return after;
 }
 
 /** (Attack: the thief sets the waiting time to nothing. Then a login alone deletes the new key at once.) */
@@ -251,33 +266,43 @@ function cautiousPolicy(
   };
 }
 
-/** @param slot of the passcode at home @returns its generation, once it has this key */
+/** Gives the account a passcode of this key at home, unless it has one. @returns that slot */
 async function beginAtHome(
-  slot: Slot,
+  slots: readonly Slot[],
   current: Slot | undefined,
   key: BackupKey,
   policy: Policy,
-): Promise<number> {
-  if (current === slot) return slot.generation;
+): Promise<Slot> {
+  const slot = slotOf(slots, PASSCODE);
+  if (current === slot) return slot;
   const { client, tools } = slot.at;
+  const source =
+    current ??
+    slots.find((other) => other.method !== KEY_HISTORY && keeps(other.registration, key)) ??
+    refuseKey();
   // Never under the new passcode, which the old key would then reveal.
   const done = isMadeWith(current?.registration, key)
-    ? await beginWithCopy(slot, current.registration, key)
-    : await client.deposit(PASSCODE, key, new Secret(tools.random(32)), { policy, ...basedOn(slot) });
-  return requireDeposited(done).generation;
+    ? await beginWithCopy(slot, source, key)
+    : await beginFrom(slot, source, key, (options) =>
+        client.deposit(PASSCODE, key, new Secret(tools.random(32)), { policy, ...options }),
+      );
+  const { generation } = requireDeposited(done);
+  const begun = await readSlot(slot.at, PASSCODE).catch(failInDoubt);
+  if (begun.generation !== generation)
+    requireDeposited({ kind: 'superseded', generation, mayBeInForce: true });
+  return begun;
 }
 
 interface NewPasscode {
   readonly approver: BackupKey;
   readonly input: Input;
   readonly policy: Policy;
-  /** Of the passcode that it replaces. */
-  readonly generation: number;
+  readonly replaced: Slot;
 }
 
 async function registerNewKey(
   { home, old, key, keys }: Revocation,
-  { approver, input, policy, generation }: NewPasscode,
+  { approver, input, policy, replaced }: NewPasscode,
 ): Promise<void> {
   const { client, tools } = home;
   const options = {
@@ -290,7 +315,7 @@ async function registerNewKey(
       tools.random,
     ),
     pinDigits: home.policy.pinDigits ?? PIN_DIGITS_MIN,
-    basedOn: generation,
+    ...swapOf(replaced),
   };
   const done = await withinLimits(policy, (allowed) =>
     client.deposit(PASSCODE, key, input, { ...options, policy: allowed }),

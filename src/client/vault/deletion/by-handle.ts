@@ -1,0 +1,149 @@
+/**
+ * Announces and finishes a deletion whose caller keeps nothing but a handle: a backend's, or a reset. To the nodes it
+ * is an ordinary announcement. `AccountManager` documents the calls, and docs/integrate/delete-account.md their invariants.
+ *
+ * Only the nodes decide that a wait is over, and they vote for a tombstone that is sent then. So only the first slot
+ * that is left is asked, after a look at the whole account.
+ */
+import { fail, HoldfastError } from '#protocol/base';
+import { KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
+import { type Account, inAllFleets } from '../account/account.ts';
+import { isOccupied, type Slot } from '../account/slots.ts';
+import { type Plan, runDeletion, type Step, type StepResult } from './execute.ts';
+import {
+  encodeHandle,
+  type Handle,
+  parseHandle,
+  REQUEST_ID_MAX,
+  recordOf,
+  type SlotRecord,
+  tombstoneFor,
+} from './handle.ts';
+import { inDeletionOrder, isSameSlot, readAccount } from './plan.ts';
+import { type Announcement, isActive, isAtQuorum, readEvents, review } from './review.ts';
+
+/** How far an announced deletion is. All but `waiting` are final: store them, and call no more. */
+export type DeletionState =
+  /** The owner can still cancel it. Call again after this time. */
+  | { readonly kind: 'waiting'; readonly secondsLeft: number }
+  /** No fleet has a recovery method or secrets of the account. */
+  | { readonly kind: 'done' }
+  /** The owner has objected. */
+  | { readonly kind: 'cancelled' }
+  /** The account is no longer as it was at the announcement, or the nodes have forgotten that. */
+  | { readonly kind: 'changed' };
+
+/** The result of `AccountManager.announceDeletion`. With `nothing`, no fleet has a key for this login. */
+export type AnnouncedDeletion = { readonly kind: 'nothing' } | (DeletionState & { readonly handle: string });
+
+export async function announceDeletion(account: Account, requestId: string): Promise<AnnouncedDeletion> {
+  if (typeof requestId !== 'string' || requestId === '' || requestId.length > REQUEST_ID_MAX)
+    fail('malformed', `the id of a request is a string of 1 to ${REQUEST_ID_MAX} characters`);
+  const slots = await readAccount(inAllFleets(account));
+  const used = slots.filter(({ method, version }) => method !== KEY_HISTORY && version !== 'unused');
+  // The owner can set up any recovery method again, but may have no other copy of the secrets.
+  const ordered = inDeletionOrder(used.filter(isOccupied), ({ method }) => method === SECRETS);
+  const empty = used.filter((slot) => !isOccupied(slot));
+  const handle = await makeHandle(account, 'deletion', requestId, [...empty, ...ordered]);
+  if (handle.slots.every(({ generation }) => generation === undefined)) return { kind: 'nothing' };
+  const state = await advance(account, handle, { mayAnnounce: true, mayDelete: true });
+  return { ...asDeletionState(state), handle: encodeHandle(handle) };
+}
+
+export async function finishDeletion(account: Account, text: string): Promise<DeletionState> {
+  const handle = parseHandle(account, 'deletion', text);
+  return asDeletionState(await advance(account, handle, { mayAnnounce: false, mayDelete: true }));
+}
+
+/** `forgotten`: no node knows the announcement. After a restore, they may have lost its cancellation too. */
+type Progress = DeletionState | { readonly kind: 'forgotten' };
+
+const asDeletionState = (state: Progress): DeletionState =>
+  state.kind === 'forgotten' ? { kind: 'changed' } : state;
+
+/** @param slots in the order of their deletion */
+export async function makeHandle(
+  { client }: Account,
+  purpose: Handle['purpose'],
+  requestId: string,
+  slots: readonly Slot[],
+): Promise<Handle> {
+  const request = { requestId, slots: slots.map(recordOf) };
+  const eventsAt = await readEvents(slots);
+  const records: SlotRecord[] = [];
+  for (const slot of slots) {
+    // A repeated request keeps its tombstone, although votes may have raised the slot's next generation.
+    const announced = eventsAt(slot).events.find(
+      (event) =>
+        (event.kind === 'announced' || event.kind === 'cancelled') &&
+        event.slot === slot.at.client.slot(slot.method) &&
+        event.digest === tombstoneFor(request, slot, event.generation).digest,
+    );
+    const isEmpty = !isOccupied(slot) && isAtQuorum(slot);
+    const generation =
+      announced?.generation ?? (isEmpty ? undefined : await slot.at.client.nextGeneration(slot.method));
+    records.push({ ...recordOf(slot), ...(generation !== undefined && { generation }) });
+  }
+  return { purpose, account: client.slot(PASSCODE), requestId, slots: records };
+}
+
+interface Permissions {
+  /** Whether a tombstone that no node knows is announced. */
+  readonly mayAnnounce: boolean;
+  readonly mayDelete: boolean;
+}
+
+/** Takes the deletion as far as the nodes allow now. */
+export function advance(account: Account, handle: Handle, permissions: Permissions): Promise<Progress> {
+  const plan = async (results: readonly StepResult[]): Promise<Plan<Progress>> => {
+    const last = results.at(-1);
+    if (last?.kind === 'waiting' && last.action === 'delete')
+      return { result: { kind: 'waiting', secondsLeft: last.secondsLeft } };
+    const seen = await review(account, handle);
+    return seen.kind === 'unchanged'
+      ? planNext(seen.left, results, permissions, account.clock())
+      : { result: seen };
+  };
+  return runDeletion(account, plan).catch((error: unknown) => {
+    if (error instanceof HoldfastError && error.code === 'cancelled') return { kind: 'cancelled' };
+    throw error;
+  });
+}
+
+function planNext(
+  left: readonly Announcement[],
+  results: readonly StepResult[],
+  { mayAnnounce, mayDelete }: Permissions,
+  nowMs: number,
+): Plan<Progress> {
+  const resultOf = ({ slot }: Announcement) =>
+    results.filter((result) => isSameSlot(result.slot, slot)).pop()?.kind;
+  const stepFor = ({ slot, deposit }: Announcement, action: Step['action']): Step => ({
+    slot,
+    action,
+    tombstone: deposit,
+  });
+  // Its generation is used up, and not by a second call with this handle.
+  if (left.some((one) => resultOf(one) === 'conflict' && !isActive(one)))
+    return { result: { kind: 'changed' } };
+
+  const unlisted = left.filter((one) => one.state !== 'listed' && resultOf(one) !== 'due');
+  const unknown = unlisted.filter(({ state }) => state === 'unknown');
+  if (unknown.length > 0 && !mayAnnounce) return { result: { kind: 'forgotten' } };
+  if (unlisted.some((one) => resultOf(one) !== undefined || (one.state === 'undecided' && !mayAnnounce)))
+    fail('no-quorum', 'too few of the nodes that answer have the announcement: try again later');
+  // The first slot to be deleted is the last to be announced, so that its wait ends after all others.
+  const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];
+  if (toAnnounce.length > 0) return { steps: toAnnounce.map((one) => stepFor(one, 'announce')) };
+
+  const [first] = left;
+  // The nodes' answer for the first slot says nothing of one that was announced again later.
+  const later = left.filter(({ dueMs }) => !mayDelete || dueMs > (first?.dueMs ?? 0));
+  const answered = results.flatMap((result) => (result.kind === 'waiting' ? result.secondsLeft : []));
+  const estimated = later
+    .filter((one) => resultOf(one) === undefined)
+    .map(({ dueMs }) => Math.ceil((dueMs - nowMs) / 1000));
+  const secondsLeft = Math.max(0, ...answered, ...estimated);
+  if (secondsLeft > 0 || !mayDelete) return { result: { kind: 'waiting', secondsLeft } };
+  return first === undefined ? { result: { kind: 'done' } } : { steps: [stepFor(first, 'delete')] };
+}

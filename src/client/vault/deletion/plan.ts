@@ -1,0 +1,56 @@
+/** Plans every deletion: which slots an account has, and in which order they go. execute.ts carries the plan out. */
+import { equalBytes, toHex } from '#protocol/base';
+import type { Owner } from '#protocol/client';
+import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
+import type { Account } from '../account/account.ts';
+import { isOccupied, readSlots, type Slot } from '../account/slots.ts';
+
+/** Reads all slots of these fleets. @returns those of the first fleet last, and each fleet's passcode last */
+export async function readAccount(fleets: readonly Account[]): Promise<readonly Slot[]> {
+  const slots: Slot[] = [];
+  for (const at of fleets) slots.push(...(await readSlots(at)));
+  return slots.reverse();
+}
+
+/** Tells whether a slot has a recovery method or secrets. The earlier keys control nothing, and only an owner deletes them. */
+export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
+
+export const isSameSlot = (slot: Slot, other: Slot): boolean =>
+  slot.method === other.method && slot.at.fleet.id === other.at.fleet.id;
+
+export const namesOwner = ({ registration }: Slot, owner: Owner | undefined): boolean =>
+  registration !== undefined &&
+  owner !== undefined &&
+  equalBytes(registration.core.ownerKey, owner.publicKey);
+
+/** Returns how long the slot's tombstone must wait. For a lost record, only the nodes know that. */
+export const waitSecondsOf = ({ registration }: Slot): number =>
+  registration?.core.policy.coolingOffSeconds ?? Number.MAX_SAFE_INTEGER;
+
+/** Identifies the owner key of a slot within its fleet. */
+export const ownerIdOf = ({ at, registration }: Slot): string =>
+  `${at.fleet.id} ${registration === undefined ? 'lost' : toHex(registration.core.ownerKey)}`;
+
+/** Moves the chosen slots to the end, and otherwise keeps the order. */
+export const withLast = (slots: readonly Slot[], isChosen: (slot: Slot) => boolean): readonly Slot[] => [
+  ...slots.filter((slot) => !isChosen(slot)),
+  ...slots.filter(isChosen),
+];
+
+/**
+ * Sorts occupied slots for their deletion. The longest wait comes first: once the nodes let that slot go, the others
+ * are due too. Handles depend on this order, so it must not change.
+ * @param occupied of equal slots, the later one stays longer
+ * @param staysLongest chooses the slots that go last, whatever their wait
+ */
+export function inDeletionOrder(
+  occupied: readonly Slot[],
+  staysLongest: (slot: Slot) => boolean = () => false,
+): readonly Slot[] {
+  const byMethod = withLast(occupied, ({ method }) => method === PASSCODE);
+  // When the last slot of an owner key goes, the nodes begin all other waits in that fleet again.
+  const lastOfEachOwner = new Map(withLast(byMethod, staysLongest).map((slot) => [ownerIdOf(slot), slot]));
+  const byOwner = withLast(byMethod, (slot) => lastOfEachOwner.get(ownerIdOf(slot)) === slot);
+  const byWait = [...byOwner].sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a));
+  return withLast(byWait, staysLongest);
+}

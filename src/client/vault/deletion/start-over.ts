@@ -1,0 +1,152 @@
+/**
+ * Resets the account of a person who can open nothing any more: a deletion by handle, and then a new key.
+ * `Vault` documents these calls.
+ */
+import { fail, HoldfastError, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/base';
+import { failInDoubt, isAtMost } from '#protocol/client';
+import { ALL_METHODS, KEY_HISTORY, PASSCODE } from '#protocol/registration';
+import { DEFAULT_POLICY } from '../../low-level/options.ts';
+import { allowedWait } from '../../low-level/tenant-limits.ts';
+import { choosePasscode } from '../../passcode/passcode.ts';
+import { type Account, type BackupKey, inAllFleets } from '../account/account.ts';
+import { deleteSlot, isMadeWith, isOccupied, type Slot } from '../account/slots.ts';
+import { forgetChange } from '../interrupted.ts';
+import type { FinishStartOverOptions, ResetHandleOptions, StartOverWithHandle } from '../results.ts';
+import { store } from '../store.ts';
+import { advance, makeHandle } from './by-handle.ts';
+import { encodeHandle, parseHandle } from './handle.ts';
+import { controlsAccount, inDeletionOrder, readAccount, waitSecondsOf } from './plan.ts';
+import { type Announcement, review } from './review.ts';
+import { loadReset, type SavedReset, saveReset } from './saved-reset.ts';
+
+export async function startOver(account: Account): Promise<StartOverWithHandle> {
+  const saved = await loadReset(account);
+  const seen = saved && (await review(account, saved.handle));
+  const left = seen?.kind === 'unchanged' ? seen.left : undefined;
+  if (saved?.untilMs !== undefined && left?.every(isUnderWay)) {
+    // The saved date is too late if the device's clock was ahead then.
+    const longestMs = 1000 * Math.max(0, ...left.map(({ slot }) => waitSecondsOf(slot)));
+    return confirm(account, saved, Math.min(saved.untilMs, account.clock() + longestMs));
+  }
+  // An announcement that was interrupted or has lapsed goes on. After any other end, this is a new request.
+  const handle = saved && left ? saved.handle : await newHandle(account);
+  await saveReset(account, { handle });
+  const state = await advance(account, handle, { mayAnnounce: true, mayDelete: false });
+  if (state.kind !== 'waiting') return refuseAsCancelled();
+  return confirm(account, { handle }, account.clock() + 1000 * state.secondsLeft);
+}
+
+async function newHandle(account: Account): Promise<SavedReset['handle']> {
+  const slots = (await readAccount(inAllFleets(account))).filter(controlsAccount);
+  return makeHandle(account, 'reset', toHex(account.tools.random(32)), inDeletionOrder(slots));
+}
+
+async function confirm(
+  account: Account,
+  { handle }: SavedReset,
+  untilMs: number,
+): Promise<StartOverWithHandle> {
+  await saveReset(account, { handle, untilMs });
+  return { untilMs, handle: encodeHandle(handle) };
+}
+
+/** A node that does not answer has not lost the announcement. */
+const isUnderWay = ({ state }: Announcement): boolean => state === 'listed' || state === 'undecided';
+
+/** @returns the reset of the given handle, or else the one that this device has announced */
+async function findReset(account: Account, { handle }: ResetHandleOptions): Promise<SavedReset | undefined> {
+  if (handle !== undefined) return { handle: parseHandle(account, 'reset', handle) };
+  const saved = await loadReset(account);
+  return saved?.untilMs === undefined ? undefined : saved;
+}
+
+export async function pendingStartOver(
+  account: Account,
+  options: ResetHandleOptions = {},
+): Promise<StartOverWithHandle | undefined> {
+  const reset = await findReset(account, options);
+  const seen = reset && (await review(account, reset.handle));
+  if (reset === undefined || seen?.kind !== 'unchanged' || !seen.left.every(isUnderWay)) return undefined;
+  const untilMs = reset.untilMs ?? (Math.max(0, ...seen.left.map(({ dueMs }) => dueMs)) || account.clock());
+  return { untilMs, handle: encodeHandle(reset.handle) };
+}
+
+export async function finishStartOver(
+  account: Account,
+  passcode: string,
+  key: BackupKey,
+  { about = [], ...options }: FinishStartOverOptions,
+): Promise<{ readonly fleet: Id }> {
+  // What can keep the new key out must fail before the old one is gone.
+  await choosePasscode(withoutInvisible(passcode), about, account.policy.pinDigits);
+  const home = await account.home();
+  home.client.requireRegistering();
+
+  // An interrupted call may have stored the new key already.
+  const isOld = (slot: Slot): boolean => controlsAccount(slot) && !isMadeWith(slot.registration, key);
+  const hasOldKey = (await readAccount(inAllFleets(account))).some(isOld);
+  if (hasOldKey) await deleteOldKey(account, options);
+  try {
+    // What this device began with the old account must not go on in the new one.
+    if (hasOldKey)
+      for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
+    // An old device may have added a recovery method during the deletions, or hold the votes for one.
+    for (const slot of await readAccount(inAllFleets(account))) {
+      if (isOld(slot)) refuseAsCancelled();
+      if (hasVotesForMethod(slot)) await deleteSlot(slot, key);
+    }
+    await storeWithinLimits(home, passcode, key, about);
+    await saveReset(account, undefined);
+  } catch (error) {
+    failInDoubt(error);
+  }
+  return { fleet: home.fleet.id };
+}
+
+async function deleteOldKey(account: Account, options: ResetHandleOptions): Promise<void> {
+  const reset =
+    (await findReset(account, options)) ??
+    fail(
+      'not-allowed',
+      'this device has not announced that the account starts over, and was given no handle',
+    );
+  const state = await advance(account, reset.handle, { mayAnnounce: false, mayDelete: true });
+  if (state.kind === 'done') return;
+  const isOwn = options.handle === undefined;
+  if (state.kind === 'waiting') {
+    const { secondsLeft } = state;
+    const untilMs = account.clock() + 1000 * secondsLeft;
+    // Nodes do not count the time while they are down, so the date can move.
+    if (isOwn) await saveReset(account, { ...reset, untilMs });
+    fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { secondsLeft, untilMs });
+  }
+  if (state.kind === 'forgotten')
+    fail('not-allowed', 'the nodes no longer have the announcement, as after a repair: start over again');
+  refuseAsCancelled();
+}
+
+const hasVotesForMethod = (slot: Slot): boolean =>
+  !isOccupied(slot) &&
+  slot.method !== PASSCODE &&
+  slot.method !== KEY_HISTORY &&
+  slot.reports.length > 0 &&
+  !isAtMost(slot.at, slot, 'voted', slot.generation);
+
+/** The old passcode, whose waiting time the tenant allowed, is gone by now. */
+async function storeWithinLimits(
+  home: Account,
+  passcode: string,
+  key: BackupKey,
+  about: readonly string[],
+): Promise<void> {
+  try {
+    await store(home, passcode, key, { about, replace: false });
+  } catch (error) {
+    if (!(error instanceof HoldfastError && 'minSeconds' in error.evidence)) throw error;
+    const coolingOffSeconds = allowedWait({ ...DEFAULT_POLICY, ...home.policy }, error.evidence);
+    await store(home, passcode, key, { about, replace: false, policy: { coolingOffSeconds } });
+  }
+}
+
+const refuseAsCancelled = (): never =>
+  fail('cancelled', 'the owner has cancelled the reset, or has changed the account: start over again');

@@ -1,0 +1,76 @@
+/**
+ * Begins an account in a new fleet, unless it is deleted meanwhile. A deletion empties the old fleet, and then closes
+ * the votes in the new one. This collects its votes, and then looks at the old fleet. So one of them sees the other.
+ */
+import { fail } from '#protocol/base';
+import type { Deposited } from '#protocol/client';
+import { PASSCODE, type Registration } from '#protocol/registration';
+import type { SwapOptions } from '../../low-level/options.ts';
+import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
+import type { Account, BackupKey } from '../account/account.ts';
+import { copyWithinLimits, deleteSlot, isOccupied, readSlot, type Slot, swapOf } from '../account/slots.ts';
+import { forgetChange } from '../interrupted.ts';
+
+const COPY_NOTE = 'copy of ';
+
+/**
+ * Writes the first passcode of a fleet, only while the slot that it stems from is unchanged.
+ * @param target the passcode's slot in the new fleet
+ * @param source a slot of this key, as it was read before
+ * @throws `stale-generation` if that has changed
+ */
+export async function beginFrom(
+  target: Slot,
+  source: Slot,
+  key: BackupKey,
+  write: (options: SwapOptions) => Promise<Deposited>,
+): Promise<Deposited> {
+  let latest = source;
+  const isUnchanged = async (): Promise<boolean> => {
+    latest = await readSlot(source.at, source.method);
+    return latest.version === source.version;
+  };
+  const done = await write({ ...swapOf(target), precondition: isUnchanged });
+  // A deletion without the key closes no votes, so it may have come between that look and the activation.
+  if (done.kind === 'deposited') await isUnchanged();
+  if (latest.version === source.version || (done.kind === 'deposited' && !latest.isRemoved)) return done;
+
+  // Open votes would keep a new key waiting for an hour.
+  const written = await readSlot(target.at, PASSCODE);
+  const isOurs = done.kind === 'deposited' && written.generation === done.generation;
+  if (latest.isRemoved && (isOurs || !isOccupied(written)))
+    await deleteSlot(written, key).catch(ignoreFleetFailure);
+  return fail('stale-generation', 'another device has changed or deleted the account meanwhile');
+}
+
+/**
+ * Begins an account with a copy of its passcode. Votes for another first deposit make it wait for an hour, and
+ * that time counts only for the same bytes. So then the device saves them.
+ */
+export function beginWithCopy(target: Slot, source: Slot, key: BackupKey): Promise<Deposited> {
+  const { client, pendingStore } = target.at;
+  const registration = source.registration as Registration;
+  const note = COPY_NOTE + registration.digest;
+  return beginFrom(target, source, key, async (options) => {
+    const copy = (isTransient: boolean): Promise<Deposited> =>
+      copyWithinLimits(registration, (old) =>
+        client.depositAgain(PASSCODE, old, key, isTransient ? undefined : note, { ...options, isTransient }),
+      );
+    if ((await pendingStore.load(client.slot(PASSCODE))).deposit?.note !== note) {
+      const done = await copy(true);
+      if (done.kind !== 'waiting') return done;
+      await forgetChange(target.at, PASSCODE);
+    }
+    return copy(false);
+  });
+}
+
+/** @returns the precondition of a saved deposit, if it is such a copy: a retiring fleet still has its original */
+export function preconditionOf(account: Account, note: string | undefined): SwapOptions['precondition'] {
+  if (!note?.startsWith(COPY_NOTE)) return undefined;
+  return async () => {
+    for (const at of account.elsewhere('retiring'))
+      if (COPY_NOTE + (await readSlot(at, PASSCODE)).version === note) return true;
+    return false;
+  };
+}

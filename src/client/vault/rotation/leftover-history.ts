@@ -1,0 +1,25 @@
+/**
+ * Deletes the earlier keys that a deleted account has left. A deletion without the key cannot, because only an owner
+ * key changes that slot. In the next account, a rotation would take them for a part that it must not lose.
+ */
+import { KEY_HISTORY } from '#protocol/registration';
+import { type Account, type BackupKey, requireDeposited } from '../account/account.ts';
+import { deleteSlot, isEmpty, isMadeWith, isOccupied, readSlot } from '../account/slots.ts';
+import { loadNote, saveNote } from '../interrupted.ts';
+
+/** Notes such a history before the first passcode is stored. Afterwards it looks like that of a replaced key. */
+export async function noteLeftoverHistory(account: Account): Promise<void> {
+  const history = await readSlot(account, KEY_HISTORY);
+  if (isOccupied(history) && (await isEmpty(account)))
+    await saveNote(account, KEY_HISTORY, { begun: { before: history.generation } });
+}
+
+/** Deletes the noted history, unless it has changed or is this key's. @param key the passcode's */
+export async function deleteLeftoverHistory(account: Account, key: BackupKey): Promise<void> {
+  const { begun } = await loadNote(account, KEY_HISTORY);
+  if (begun === undefined) return;
+  const history = await readSlot(account, KEY_HISTORY);
+  if (isOccupied(history) && history.generation === begun.before && !isMadeWith(history.registration, key))
+    requireDeposited(await deleteSlot(history, key));
+  await saveNote(account, KEY_HISTORY, {});
+}
