@@ -33,11 +33,12 @@ test('all works until the person finishes it, and then no earlier key has any po
   await old.setSecret(rotated, 'seed', SEED);
   await fails(phone.finishStartOver(NEW_PIN, key), 'not-allowed');
   const untilMs = fleet.nowMs + WEEK_MS;
-  expect(await phone.startOver()).toEqual({ untilMs });
+  const started = await phone.startOver();
+  expect(started).toEqual({ untilMs, handle: expect.any(String) });
   await fails(backUp(phone), 'cooling-off', { untilMs });
 
   fleet.advance(2 * WEEK_MS);
-  expect([await phone.startOver(), await phone.account.resume()]).toEqual([{ untilMs }, []]);
+  expect([await phone.startOver(), await phone.account.resume()]).toEqual([started, []]);
   await fails(phone.finishStartOver('123456', key), 'weak-passcode');
   expect(await old.recoverWithCode(code)).toMatchObject({ key: rotated });
 

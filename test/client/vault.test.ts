@@ -13,6 +13,9 @@ import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { refused } from '../refusal.ts';
 import { DAY_MS, Device, NEW_PIN, PIN, WRONG } from './device.ts';
 
+/** Two statuses, the votes, and the status of the compare-and-swap. */
+const REQUESTS_BEFORE_ACTIVATION = 4;
+
 async function stored(changed = {}, fleet = new MemoryFleet()) {
   const [device, key] = [new Device(fleet, 'alice', changed), generateKey()];
   const vault = await device.connect();
@@ -99,7 +102,7 @@ describe('a passcode', () => {
       const { device, vault, key } = await stored();
       for (const isAsked of [true, false]) {
         await vault.store(PIN, key);
-        device.fail(fault, 3);
+        device.fail(fault, REQUESTS_BEFORE_ACTIVATION);
         await expect(vault.store(NEW_PIN, key)).rejects.toMatchObject({ evidence: { mayBeInForce: true } });
         device.mend();
         if (isAsked) expect(await vault.status()).toMatchObject({ interrupted });
@@ -116,7 +119,7 @@ describe('a passcode', () => {
       const fleet = new MemoryFleet();
       const [device, other] = [new Device(fleet, 'alice'), await fleet.connect('alice')];
       const vault = await device.connect();
-      device.fail('reply', 3);
+      device.fail('reply', REQUESTS_BEFORE_ACTIVATION);
       await expect(vault.store(PIN, generateKey())).rejects.toEqual(refused('no-quorum'));
       device.mend();
       expect(await (isTold ? vault.status() : other.recover(PIN))).toMatchObject({
@@ -145,7 +148,7 @@ describe('a passcode', () => {
     const checks = await Promise.all(
       [PIN, WRONG, '', ` ${PIN}`].map((typed) => vault.checkPasscode(typed, key)),
     );
-    expect([checks, device.isHit]).toEqual([[true, false, false, true], false]);
+    expect([checks, device.isHit]).toEqual([[true, false, false, true], true]);
     device.mend();
     await expect(vault.checkPasscode(PIN, generateKey())).rejects.toEqual(refused('not-allowed'));
   });

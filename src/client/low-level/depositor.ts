@@ -1,6 +1,6 @@
 /** Deposits and deletes one recovery method. `VaultClient` documents these operations. */
 
-import { fail, type Id, Secret } from '#protocol/base';
+import { equalBytes, fail, type Id, Secret, unlessLost } from '#protocol/base';
 import {
   type AccountEvents,
   type Client,
@@ -11,6 +11,7 @@ import {
   dealTombstone,
   deposit,
   type Input,
+  type Owner,
   ownerOf,
   type Permission,
   type SlotStatus,
@@ -125,7 +126,7 @@ export class Depositor {
         : this.#send({ deal, pendingStore }, options);
     }
     if (isTransient(options)) return this.#send({ deal }, options);
-    if (options.replaces !== undefined) await this.#dropUnlessTombstone();
+    if (options.replaces !== undefined) await this.#dropUnlessSameDeletion(options);
     const wasUnfinished = options.replaces === undefined && (await this.#account.hasUnfinished(method));
     const outcome = await this.#send({ deal }, options);
     // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
@@ -145,13 +146,27 @@ export class Depositor {
     return this.#send({ deal: overtaken, pendingStore }, { replaces, precondition }, false);
   }
 
-  /** Drops an unfinished deposit of this device, which would otherwise be finished in place of the deletion. */
-  async #dropUnlessTombstone(): Promise<void> {
+  /**
+   * Drops an unfinished deposit of this device, which would otherwise be finished in place of the deletion. A tombstone
+   * stays, because its waiting time counts, unless an owner key of the account approves the deletion now.
+   */
+  async #dropUnlessSameDeletion({ owner, resetOrder }: RemoveOptions): Promise<void> {
     const { pendingStore, fleet } = this.#session;
     const slot = this.#account.slot(this.#place.method);
     const { deposit: saved } = await pendingStore.load(slot);
-    if (saved && !saved.told && !parseRegistration(saved.registration, fleet).core.tombstone)
+    if (saved === undefined || saved.told) return;
+    const isTombstone = parseRegistration(saved.registration, fleet).core.tombstone;
+    if (!isTombstone || (owner !== undefined && !resetOrder && (await this.#controlsAccount(owner))))
       await dropDeposit(pendingStore, slot);
+  }
+
+  async #controlsAccount({ publicKey }: Owner): Promise<boolean> {
+    for (const method of ALL_METHODS) {
+      const status = await this.#account.status(method).catch(unlessLost);
+      if (status?.registration && !status.lost && equalBytes(status.registration.core.ownerKey, publicKey))
+        return true;
+    }
+    return false;
   }
 
   /**

@@ -18,7 +18,7 @@ export async function withinLimits(
 }
 
 /** Returns the nearest waiting time within the limits that a refusal names. */
-export function allowedWait(
+function allowedWait(
   { coolingOffSeconds }: Policy,
   { minSeconds, maxSeconds }: Readonly<Record<string, unknown>>,
 ): number {

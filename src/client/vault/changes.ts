@@ -6,11 +6,11 @@ export { announced, cancelAll, cancelWithKey } from './account/announcements.ts'
 export { readHealth } from './account/health.ts';
 export { checkKey, checkOwner, lastRotation, residualAccess, usesOwner } from './account/key-state.ts';
 export { readMethods, readOverview } from './account/overview.ts';
+export { removeMethod } from './account/remove-method.ts';
 export { finishSavedChange } from './account/saved-changes.ts';
 export { editContacts, listContacts, newContactCode, recoverWithContacts } from './contacts.ts';
 export { announceDeletion, finishDeletion } from './deletion/by-handle.ts';
 export { deleteAccount, deleteWithKey } from './deletion/delete.ts';
-export { removeMethod } from './deletion/remove-method.ts';
 export { finishStartOver, pendingStartOver, startOver } from './deletion/start-over.ts';
 export { move } from './move/move.ts';
 export { planMove } from './move/move-plan.ts';

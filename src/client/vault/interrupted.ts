@@ -11,7 +11,7 @@ import {
   type PendingOperations,
   type UnreportedOwner,
 } from '#protocol/client';
-import type { RecoveryMethodId } from '#protocol/registration';
+import { type RecoveryMethodId, TYPED_METHODS } from '#protocol/registration';
 import { hash } from '#protocol/statements';
 import { dropDeposit, generationOf } from '../device-state/kept-registration.ts';
 import { type Account, requireDeposited } from './account/account.ts';
@@ -60,6 +60,11 @@ export async function settle(account: Account, method: RecoveryMethodId): Promis
   }
   if ((registration?.generation ?? 0) >= generationOf(deposit)) await saveNote(account, method, {});
   return 'no-effect';
+}
+
+/** Settles the interrupted changes of the passcode and the recovery code, unless their records are lost. */
+export async function settleAll(fleets: readonly Account[]): Promise<void> {
+  for (const at of fleets) for (const method of TYPED_METHODS) await settle(at, method).catch(unlessLost);
 }
 
 /** For a slot without notes: drops the activation of a failed call, which the low-level client sends before a guess. */
@@ -143,12 +148,13 @@ export async function change(
 
 const ASK_AGAIN = 'The change may be in force: call again, or ask for the status';
 
-/** Settles what was cut short in a slot, and then changes it under a note. */
+/** Settles an interrupted change of a slot, and then makes this one. Only the passcode and the recovery code have notes. */
 export async function changeMethod(
   account: Account,
   method: RecoveryMethodId,
   deposit: Parameters<typeof change>[3],
 ): ReturnType<typeof change> {
+  if (!TYPED_METHODS.includes(method)) return requireDeposited(await deposit());
   await settle(account, method).catch(unlessLost);
   const status = await account.client.status(method).catch(unlessLost);
   return change(account, method, { before: status?.registration?.generation ?? 0, continues: true }, deposit);

@@ -16,11 +16,13 @@ import {
   isFromRotation,
   PASSCODE,
   PASSKEYS,
+  type Policy,
   RECOVERY_CODE,
   type Registration,
   UNLIMITED_GUESSES,
 } from '#protocol/registration';
 import { DEFAULT_POLICY } from '../low-level/options.ts';
+import { withinLimits } from '../low-level/tenant-limits.ts';
 import { withResetOrder } from '../old-names.ts';
 import { choosePasscode, PIN_DIGITS_MIN } from '../passcode/passcode.ts';
 import type { NewPasskey } from '../passkeys/passkey-client.ts';
@@ -36,11 +38,10 @@ import {
 } from './account/account.ts';
 import { residualAccess } from './account/key-state.ts';
 import { finishSavedChange } from './account/saved-changes.ts';
-import { isOccupied, readSlot, type Slot } from './account/slots.ts';
+import { isCurrentOwner, isOccupied, readSlot, type Slot } from './account/slots.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
 import { deleteAccount } from './deletion/delete.ts';
-import { namesOwner } from './deletion/plan.ts';
 import { change, changeMethod, forgetChange, loadNote, settle } from './interrupted.ts';
 import type { StoreOptions } from './results.ts';
 import { deleteLeftoverHistory, noteLeftoverHistory } from './rotation/leftover-history.ts';
@@ -48,6 +49,8 @@ import { handOverSecrets } from './secrets.ts';
 
 interface Storing extends Omit<StoreOptions, 'replace'> {
   readonly replace: BackupKey | boolean;
+  /** Takes the nearest waiting time that the tenant allows, in place of failing. */
+  readonly adaptsPolicy?: boolean;
 }
 
 export async function store(
@@ -87,17 +90,13 @@ export async function store(
     const signer = owner ?? how.owner ?? ownerOf(key);
     const current = isOccupied(slot) ? slot : await passcodeInRetiringFleet(account);
     if (current === undefined && slot.generation > 0) await noteLeftoverHistory(account);
-    // Nodes also obey a replaced key that has a method left.
-    const isReplacedKey = current?.registration !== undefined && !namesOwner(current, signer);
+    const mayApprove = how.allowReplacedKey || resetOrder || isCurrentOwner(current, signer);
     const isNew = !keeps(registration, key);
     if (old && isNew) await handOverSecrets(account, old, [old, key]);
     const options = {
-      ...(isReplacedKey && !how.allowReplacedKey && !resetOrder
-        ? { withoutApproval: true }
-        : { owner: signer }),
+      ...(mayApprove ? { owner: signer } : { withoutApproval: true }),
       ...(resetOrder && { resetOrder }),
       replaces: slot.version,
-      policy: { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy },
       note,
       pinDigits,
       // The latest earlier keys, if this key came from a rotation.
@@ -109,7 +108,11 @@ export async function store(
       owner: isNew ? { scalar: ownerScalar(key).reveal(), generation } : undefined,
       continues: how.replace === true || core === undefined,
     };
-    const done = await change(account, PASSCODE, what, () => client.deposit(PASSCODE, key, input, options));
+    const deposit = (policy: Policy) => client.deposit(PASSCODE, key, input, { ...options, policy });
+    const policy = { ...DEFAULT_POLICY, ...core?.policy, ...asked, ...how.policy };
+    const done = await change(account, PASSCODE, what, () =>
+      how.adaptsPolicy ? withinLimits(policy, deposit) : deposit(policy),
+    );
     return done.note === note;
   };
   // The client first finishes an announced deposit, or one that was not made by a `Vault`.

@@ -7,7 +7,7 @@ import type { CheckKeyOptions, KeyState, RotationState } from '../results.ts';
 import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
 import { readMethods } from './overview.ts';
-import { isMadeWith, isOccupied, readRecord, readSlots, type Slot } from './slots.ts';
+import { controlsAccount, isMadeWith, readRecord, readSlots, type Slot } from './slots.ts';
 
 export const checkKey = (account: Account, key: BackupKey, options?: CheckKeyOptions): Promise<KeyState> =>
   stateOf(account, (passcode) => isMadeWith(passcode, key), options);
@@ -54,7 +54,7 @@ export async function lastRotation(account: Account): Promise<RotationState> {
 export async function residualAccess(account: Account, key: BackupKey): Promise<readonly AccountItem[]> {
   const slots: Slot[] = [];
   for (const at of inAllFleets(account)) slots.push(...(await readSlots(at)));
-  const owning = slots.filter((slot) => slot.method !== KEY_HISTORY && isOccupied(slot));
+  const owning = slots.filter(controlsAccount);
   return itemsOf(
     owning.filter(({ registration }) => !isMadeWith(registration, key)),
     [],

@@ -103,6 +103,16 @@ export const slotOf = (slots: readonly Slot[], method: RecoveryMethodId): Slot =
 
 export const isOccupied = ({ registration, isLost }: Slot): boolean => registration !== undefined || isLost;
 
+/** Tells whether a slot has a recovery method or secrets. The earlier keys give no say in the account. */
+export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
+
+export const namesOwner = ({ registration }: Slot, { publicKey }: Owner): boolean =>
+  registration !== undefined && equalBytes(registration.core.ownerKey, publicKey);
+
+/** Tells whether a key is the one of the current passcode, or no passcode can tell. Nodes also obey a replaced key. */
+export const isCurrentOwner = (current: Slot | undefined, owner: Owner): boolean =>
+  current?.registration === undefined || namesOwner(current, owner);
+
 /** Returns the slot whose passcode says which key is current. What a retiring fleet still has is older. */
 export function currentPasscodeAmong(slots: readonly Slot[]): Slot | undefined {
   const passcodes = slots.filter((slot) => slot.method === PASSCODE && isOccupied(slot));

@@ -5,19 +5,19 @@
  * Only the nodes decide that a wait is over, and they vote for a tombstone that is sent then. So only the first slot
  * that is left is asked, after a look at the whole account.
  */
-import { fail, HoldfastError } from '#protocol/base';
+import { fail } from '#protocol/base';
 import { KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
 import { type Account, inAllFleets } from '../account/account.ts';
 import { isOccupied, type Slot } from '../account/slots.ts';
-import { type Plan, runDeletion, type Step, type StepResult } from './execute.ts';
+import { type Planner, runDeletion } from './execute.ts';
 import {
+  deletionOf,
   encodeHandle,
   type Handle,
   parseHandle,
   REQUEST_ID_MAX,
   recordOf,
   type SlotRecord,
-  tombstoneFor,
 } from './handle.ts';
 import { inDeletionOrder, isSameSlot, readAccount } from './plan.ts';
 import { type Announcement, isActive, isAtQuorum, readEvents, review } from './review.ts';
@@ -46,20 +46,17 @@ export async function announceDeletion(account: Account, requestId: string): Pro
   const empty = used.filter((slot) => !isOccupied(slot));
   const handle = await makeHandle(account, 'deletion', requestId, [...empty, ...ordered]);
   if (handle.slots.every(({ generation }) => generation === undefined)) return { kind: 'nothing' };
-  const state = await advance(account, handle, { mayAnnounce: true, mayDelete: true });
-  return { ...asDeletionState(state), handle: encodeHandle(handle) };
+  const state = await runDeletion(
+    account,
+    plannerFor(account, handle, { mayAnnounce: true, mayDelete: true }),
+  );
+  return { ...state, handle: encodeHandle(handle) };
 }
 
 export async function finishDeletion(account: Account, text: string): Promise<DeletionState> {
   const handle = parseHandle(account, 'deletion', text);
-  return asDeletionState(await advance(account, handle, { mayAnnounce: false, mayDelete: true }));
+  return runDeletion(account, plannerFor(account, handle, { mayDelete: true }));
 }
-
-/** `forgotten`: no node knows the announcement. After a restore, they may have lost its cancellation too. */
-type Progress = DeletionState | { readonly kind: 'forgotten' };
-
-const asDeletionState = (state: Progress): DeletionState =>
-  state.kind === 'forgotten' ? { kind: 'changed' } : state;
 
 /** @param slots in the order of their deletion */
 export async function makeHandle(
@@ -77,7 +74,7 @@ export async function makeHandle(
       (event) =>
         (event.kind === 'announced' || event.kind === 'cancelled') &&
         event.slot === slot.at.client.slot(slot.method) &&
-        event.digest === tombstoneFor(request, slot, event.generation).digest,
+        event.digest === deletionOf(request, slot, event.generation).digest,
     );
     const isEmpty = !isOccupied(slot) && isAtQuorum(slot);
     const generation =
@@ -87,63 +84,39 @@ export async function makeHandle(
   return { purpose, account: client.slot(PASSCODE), requestId, slots: records };
 }
 
-interface Permissions {
-  /** Whether a tombstone that no node knows is announced. */
-  readonly mayAnnounce: boolean;
-  readonly mayDelete: boolean;
-}
-
-/** Takes the deletion as far as the nodes allow now. */
-export function advance(account: Account, handle: Handle, permissions: Permissions): Promise<Progress> {
-  const plan = async (results: readonly StepResult[]): Promise<Plan<Progress>> => {
-    const last = results.at(-1);
-    if (last?.kind === 'waiting' && last.action === 'delete')
-      return { result: { kind: 'waiting', secondsLeft: last.secondsLeft } };
+/** @param mayAnnounce false if a tombstone that no node knows ends the deletion: its cancellation may be lost too */
+export const plannerFor =
+  (account: Account, handle: Handle, { mayAnnounce = false, mayDelete = false }): Planner<DeletionState> =>
+  async (results) => {
+    const waits = results.flatMap((result) => (result.kind === 'waiting' ? result.secondsLeft : []));
+    if (waits.length > 0 && results.at(-1)?.action === 'delete') return { result: waiting(waits) };
     const seen = await review(account, handle);
-    return seen.kind === 'unchanged'
-      ? planNext(seen.left, results, permissions, account.clock())
-      : { result: seen };
+    if (seen.kind !== 'unchanged') return { result: seen };
+    const resultOf = ({ slot }: Announcement) =>
+      results.filter((result) => isSameSlot(result.slot, slot)).pop()?.kind;
+    const unlisted = seen.left.filter((one) => one.state !== 'listed' && resultOf(one) !== 'due');
+    const unknown = unlisted.filter(({ state }) => state === 'unknown');
+    // Its generation is used up, and not by a second call with this handle.
+    const isOvertaken = seen.left.some((one) => resultOf(one) === 'conflict' && !isActive(one));
+    if (isOvertaken || (unknown.length > 0 && !mayAnnounce)) return { result: { kind: 'changed' } };
+    if (unlisted.some((one) => resultOf(one) !== undefined || (one.state === 'undecided' && !mayAnnounce)))
+      fail('no-quorum', 'too few of the nodes that answer have the announcement: try again later');
+    // The first slot to be deleted is the last to be announced, so that its wait ends after all others.
+    const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];
+    if (toAnnounce.length > 0) return toAnnounce.map((one) => ({ ...one, action: 'announce' }));
+
+    // The nodes' answer for the first slot says nothing of one that was announced again later.
+    const [first] = seen.left;
+    const later = seen.left.filter(
+      (one) => !resultOf(one) && (!mayDelete || one.dueMs > (first?.dueMs ?? 0)),
+    );
+    const state = waiting([
+      ...waits,
+      ...later.map(({ dueMs }) => Math.ceil((dueMs - account.clock()) / 1000)),
+    ]);
+    if (state.secondsLeft > 0 || !mayDelete) return { result: state };
+    return first ? [{ ...first, action: 'delete' }] : { result: { kind: 'done' } };
   };
-  return runDeletion(account, plan).catch((error: unknown) => {
-    if (error instanceof HoldfastError && error.code === 'cancelled') return { kind: 'cancelled' };
-    throw error;
-  });
-}
 
-function planNext(
-  left: readonly Announcement[],
-  results: readonly StepResult[],
-  { mayAnnounce, mayDelete }: Permissions,
-  nowMs: number,
-): Plan<Progress> {
-  const resultOf = ({ slot }: Announcement) =>
-    results.filter((result) => isSameSlot(result.slot, slot)).pop()?.kind;
-  const stepFor = ({ slot, deposit }: Announcement, action: Step['action']): Step => ({
-    slot,
-    action,
-    tombstone: deposit,
-  });
-  // Its generation is used up, and not by a second call with this handle.
-  if (left.some((one) => resultOf(one) === 'conflict' && !isActive(one)))
-    return { result: { kind: 'changed' } };
-
-  const unlisted = left.filter((one) => one.state !== 'listed' && resultOf(one) !== 'due');
-  const unknown = unlisted.filter(({ state }) => state === 'unknown');
-  if (unknown.length > 0 && !mayAnnounce) return { result: { kind: 'forgotten' } };
-  if (unlisted.some((one) => resultOf(one) !== undefined || (one.state === 'undecided' && !mayAnnounce)))
-    fail('no-quorum', 'too few of the nodes that answer have the announcement: try again later');
-  // The first slot to be deleted is the last to be announced, so that its wait ends after all others.
-  const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];
-  if (toAnnounce.length > 0) return { steps: toAnnounce.map((one) => stepFor(one, 'announce')) };
-
-  const [first] = left;
-  // The nodes' answer for the first slot says nothing of one that was announced again later.
-  const later = left.filter(({ dueMs }) => !mayDelete || dueMs > (first?.dueMs ?? 0));
-  const answered = results.flatMap((result) => (result.kind === 'waiting' ? result.secondsLeft : []));
-  const estimated = later
-    .filter((one) => resultOf(one) === undefined)
-    .map(({ dueMs }) => Math.ceil((dueMs - nowMs) / 1000));
-  const secondsLeft = Math.max(0, ...answered, ...estimated);
-  if (secondsLeft > 0 || !mayDelete) return { result: { kind: 'waiting', secondsLeft } };
-  return first === undefined ? { result: { kind: 'done' } } : { steps: [stepFor(first, 'delete')] };
-}
+const waiting = (seconds: readonly number[]) =>
+  ({ kind: 'waiting', secondsLeft: Math.max(0, ...seconds) }) as const;

@@ -1,12 +1,9 @@
 /** Carries out every deletion. Each write is a compare-and-swap, and after a conflict the account is planned again. */
-import { type Code, fail, HoldfastError } from '#protocol/base';
-import { type Deposited, failInDoubt, type Owner, type PendingDeposit } from '#protocol/client';
-import { TYPED_METHODS } from '#protocol/registration';
-import type { Signed } from '#protocol/statements';
-import { dropDeposit } from '../../device-state/kept-registration.ts';
+import { fail, HoldfastError } from '#protocol/base';
+import { type Deposited, failInDoubt, type PendingDeposit } from '#protocol/client';
 import { memoryPendingStore } from '../../device-state/pending-store.ts';
+import type { RemoveOptions } from '../../low-level/options.ts';
 import { sleep } from '../../transport/abort.ts';
-import { isFleetFailure } from '../../transport/fleet-failure.ts';
 import { type Account, requireDeposited } from '../account/account.ts';
 import { type Slot, swapOf, writePlaceholder } from '../account/slots.ts';
 import { changeMethod } from '../interrupted.ts';
@@ -17,54 +14,41 @@ export interface Step {
   readonly action: 'delete' | 'announce' | 'close-votes';
   /** The tombstone of a handle. Otherwise the client makes one, and saves it for a repeated call and for `resume`. */
   readonly tombstone?: PendingDeposit;
-  readonly by?: { readonly owner?: Owner; readonly resetOrder?: readonly Signed[] };
-  /** The nodes obey `by.owner`, so an earlier announcement of this device need not be waited for. */
-  readonly isApproved?: boolean;
+  readonly by?: RemoveOptions;
 }
 
 type Outcome =
   | { readonly kind: 'done'; readonly generation: number }
-  /** Only for `announce`: the wait is over. */
-  | { readonly kind: 'due' }
-  | { readonly kind: 'conflict' }
   | { readonly kind: 'waiting'; readonly secondsLeft: number; readonly onHold?: true }
-  /** Only for `close-votes`, which a full token can refuse. The deletion itself goes on. */
-  | { readonly kind: 'refused'; readonly code: Code };
+  /** `due`: the wait is over, and the step only announces. The last two are refusals to close votes. */
+  | { readonly kind: 'due' | 'conflict' | 'token-full' | 'not-found' };
 
 export type StepResult = Step & Outcome;
 
-/** Without steps, the account is read again after a pause. */
-export type Plan<T> = { readonly steps: readonly Step[] } | { readonly result: T };
+/** Reads the account, and returns the next steps or the result. Without either, it is called again after a pause. */
+export type Planner<T> = (results: readonly StepResult[]) => Promise<readonly Step[] | { result: T }>;
 
 /** Rounds in a row that write nothing. Their pauses add up to the time in which a node catches up. */
 const IDLE_ROUNDS_MAX = 6;
 const PAUSE_MS = 400;
 
-/**
- * Sends the steps of one plan after the other, until a plan has a result.
- * @param plan gets the results so far, and reads the account
- * @throws with the evidence `mayBeInForce` once anything is deleted
- */
-export async function runDeletion<T>(
-  { signal }: Account,
-  plan: (results: readonly StepResult[]) => Promise<Plan<T>>,
-): Promise<T> {
+/** @throws with the evidence `mayBeInForce` once anything may be deleted */
+export async function runDeletion<T>({ signal }: Account, plan: Planner<T>): Promise<T> {
   const results: StepResult[] = [];
   let hasWritten = false;
-  const send = (step: Step): Promise<Outcome> =>
-    sendStep(step).catch((error: unknown) => {
-      hasWritten ||= error instanceof HoldfastError && error.evidence['mayBeInForce'] === true;
-      return outcomeOf(step, error);
-    });
   try {
     for (let idleRounds = 0; idleRounds < IDLE_ROUNDS_MAX; idleRounds += 1) {
-      const next = await plan(results);
-      if ('result' in next) return next.result;
-      if (next.steps.length === 0 && idleRounds > 1) await sleep(PAUSE_MS * idleRounds, signal);
-      for (const step of next.steps) {
-        const outcome = await send(step);
+      if (idleRounds > 2) await sleep(PAUSE_MS * idleRounds, signal);
+      const steps = await plan(results);
+      if ('result' in steps) return steps.result;
+      for (const step of steps) {
+        const outcome = await send(step).catch((error: unknown) => {
+          if (!(error instanceof HoldfastError)) throw error;
+          hasWritten ||= error.evidence['mayBeInForce'] === true;
+          return outcomeOf(step, error);
+        });
         results.push({ ...step, ...outcome });
-        if (outcome.kind === 'conflict') break;
+        if (outcome.kind === 'conflict' || 'onHold' in outcome) break;
         if (outcome.kind === 'done') [hasWritten, idleRounds] = [true, -1];
       }
     }
@@ -75,55 +59,40 @@ export async function runDeletion<T>(
   }
 }
 
-async function sendStep(step: Step): Promise<Outcome> {
-  const { slot, action, tombstone, by } = step;
-  const { at, method, registration } = slot;
-  if (action === 'close-votes')
-    // A copy of the registration would give a passcode its guesses back.
-    return doneBy(
-      await (registration && by?.owner
-        ? writePlaceholder(slot, registration, by.owner)
-        : at.client.remove(method, { ...by, ...swapOf(slot) })),
-    );
-  if (tombstone !== undefined) return sendPrepared(step, tombstone);
+async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome> {
+  const { at, method, registration, version: replaces } = slot;
+  const { client } = at;
+  const doneBy = (done: Deposited): Outcome => ({
+    kind: 'done',
+    generation: requireDeposited(done).generation,
+  });
+  // A copy of the registration would give a passcode its guesses back.
+  if (action === 'close-votes' && registration && by.owner)
+    return doneBy(await writePlaceholder(slot, registration, by.owner));
+  if (action === 'close-votes') return doneBy(await client.remove(method, { ...by, ...swapOf(slot) }));
+  if (tombstone === undefined)
+    return doneBy(await changeMethod(at, method, () => client.remove(method, { ...by, replaces })));
 
-  const remove = async (): Promise<Deposited> => {
-    if (step.isApproved) await dropDeposit(at.pendingStore, at.client.slot(method));
-    return at.client.remove(method, { ...by, replaces: slot.version });
-  };
-  return doneBy(await (TYPED_METHODS.includes(method) ? changeMethod(at, method, remove) : remove()));
-}
-
-/** Sends the tombstone of a handle. Nodes announce one that they do not know, and vote for one whose wait is over. */
-async function sendPrepared({ slot, action }: Step, deposit: PendingDeposit): Promise<Outcome> {
-  const { client } = slot.at;
   // Given a saved tombstone, the client sends that one, and deals no other in its place.
   const pendingStore = memoryPendingStore();
-  await pendingStore.save(client.slot(slot.method), { deposit });
-  let hasVotes = false;
+  await pendingStore.save(client.slot(method), { deposit: tombstone });
+  let isDue = false;
   const precondition = async (): Promise<boolean> => {
-    hasVotes = true;
-    return action === 'delete';
+    isDue = action === 'announce';
+    return !isDue;
   };
-  const done = await client.remove(slot.method, { pendingStore, replaces: slot.version, precondition });
-  return hasVotes && action === 'announce' ? { kind: 'due' } : doneBy(done);
+  const done = await client.remove(method, { pendingStore, replaces, precondition });
+  return isDue ? { kind: 'due' } : doneBy(done);
 }
 
-const doneBy = (done: Deposited): Outcome => ({
-  kind: 'done',
-  generation: requireDeposited(done).generation,
-});
-
 /** @throws the error, unless the deletion can go on */
-function outcomeOf({ action }: Step, error: unknown): Outcome {
-  if (!isFleetFailure(error)) throw error;
+function outcomeOf({ action, tombstone }: Step, error: HoldfastError): Outcome {
   const { code, evidence } = error;
-  if (code === 'stale-generation') return { kind: 'conflict' };
-  if (code === 'cooling-off') {
-    const secondsLeft = Number(evidence['secondsLeft']);
+  const secondsLeft = Number(evidence['secondsLeft']);
+  if (code === 'cooling-off')
     return { kind: 'waiting', secondsLeft, ...(evidence['onHold'] === true && { onHold: true }) };
-  }
-  if (action === 'close-votes' && (code === 'token-full' || code === 'not-found'))
-    return { kind: 'refused', code };
+  // The next look at a handle's account finds the cancellation.
+  if (code === 'stale-generation' || (code === 'cancelled' && tombstone)) return { kind: 'conflict' };
+  if (action === 'close-votes' && (code === 'token-full' || code === 'not-found')) return { kind: code };
   throw error;
 }

@@ -72,28 +72,29 @@ export const recordOf = ({ at, method, version }: Slot): SlotRecord => ({
   inForce: version as SlotRecord['inForce'],
 });
 
-export interface Tombstone {
+/** The deletion of one slot. */
+export interface SlotDeletion {
   /** As it was last read. */
   readonly slot: Slot;
   readonly generation: number;
   readonly digest: Id;
-  readonly deposit: PendingDeposit;
+  readonly tombstone: PendingDeposit;
 }
 
-export function tombstoneFor(
+export function deletionOf(
   { requestId, slots }: Pick<Handle, 'requestId' | 'slots'>,
   slot: Slot,
   generation: number,
   saved?: string,
-): Tombstone {
+): SlotDeletion {
   const { fleet, client } = slot.at;
   const state = slots.map((record) => [record.fleet, record.slot, record.inForce]);
   const seed = hash(utf8(JSON.stringify([requestId, state])));
   const random = (): Uint8Array => idToBytes(hash(utf8(`tombstone ${client.slot(slot.method)} ${seed}`)));
   const dealt = dealTombstone(fleet, client.place(slot.method), generation, DEFAULT_POLICY, { random });
-  const deposit = (saved === undefined ? undefined : parsePending(saved).deposit) ?? {
+  const tombstone = (saved === undefined ? undefined : parsePending(saved).deposit) ?? {
     registration: dealt.registration,
     activation: signActivation(fleet, parseRegistration(dealt.registration, fleet), dealt.sign),
   };
-  return { slot, generation, digest: parseRegistration(deposit.registration, fleet).digest, deposit };
+  return { slot, generation, digest: parseRegistration(tombstone.registration, fleet).digest, tombstone };
 }

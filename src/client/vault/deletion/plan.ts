@@ -1,9 +1,8 @@
 /** Plans every deletion: which slots an account has, and in which order they go. execute.ts carries the plan out. */
-import { equalBytes, toHex } from '#protocol/base';
-import type { Owner } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
+import { toHex } from '#protocol/base';
+import { PASSCODE } from '#protocol/registration';
 import type { Account } from '../account/account.ts';
-import { isOccupied, readSlots, type Slot } from '../account/slots.ts';
+import { readSlots, type Slot } from '../account/slots.ts';
 
 /** Reads all slots of these fleets. @returns those of the first fleet last, and each fleet's passcode last */
 export async function readAccount(fleets: readonly Account[]): Promise<readonly Slot[]> {
@@ -12,16 +11,8 @@ export async function readAccount(fleets: readonly Account[]): Promise<readonly 
   return slots.reverse();
 }
 
-/** Tells whether a slot has a recovery method or secrets. The earlier keys control nothing, and only an owner deletes them. */
-export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
-
 export const isSameSlot = (slot: Slot, other: Slot): boolean =>
   slot.method === other.method && slot.at.fleet.id === other.at.fleet.id;
-
-export const namesOwner = ({ registration }: Slot, owner: Owner | undefined): boolean =>
-  registration !== undefined &&
-  owner !== undefined &&
-  equalBytes(registration.core.ownerKey, owner.publicKey);
 
 /** Returns how long the slot's tombstone must wait. For a lost record, only the nodes know that. */
 export const waitSecondsOf = ({ registration }: Slot): number =>

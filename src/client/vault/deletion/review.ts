@@ -5,11 +5,11 @@ import { ALL_METHODS, PASSCODE } from '#protocol/registration';
 import { maxFaulty } from '#protocol/votes';
 import { type Account, inAllFleets } from '../account/account.ts';
 import { isOccupied, readSlot, type Slot } from '../account/slots.ts';
-import { type Handle, type SlotRecord, type Tombstone, tombstoneFor } from './handle.ts';
+import { deletionOf, type Handle, type SlotDeletion, type SlotRecord } from './handle.ts';
 import { waitSecondsOf } from './plan.ts';
 
 /** A tombstone that a quorum has not activated yet. */
-export interface Announcement extends Tombstone {
+export interface Announcement extends SlotDeletion {
   /**
    * `listed`: a quorum counts its wait, or it needs none. `undecided`: that depends on nodes that do not answer.
    * `lapsed`: too few nodes count its wait, as after its expiry. `unknown`: no node has heard of it.
@@ -35,29 +35,27 @@ export async function readEvents(slots: readonly Slot[]): Promise<(slot: Slot) =
 
 /** @throws `no-quorum` also if only a node that does not answer could tell whether the account has changed */
 export async function review(account: Account, handle: Handle): Promise<Review> {
-  const { tombstones, isChanged } = await compareSlots(account, handle);
-  const eventsAt = await readEvents(tombstones.map(({ slot }) => slot));
-  const seenAs = (kind: SeenEvent['kind'], { slot, digest }: Tombstone): SeenEvent['seen'] =>
+  const { deletions, isChanged } = await compareSlots(account, handle);
+  const eventsAt = await readEvents(deletions.map(({ slot }) => slot));
+  const seenAs = (kind: SeenEvent['kind'], { slot, digest }: SlotDeletion): SeenEvent['seen'] =>
     eventsAt(slot).events.find((event) => event.kind === kind && event.digest === digest)?.seen ?? [];
 
   // One node's word is enough: of the quorum that took a cancellation, only one may be among those that answer.
-  if (tombstones.some((tombstone) => !isActive(tombstone) && seenAs('cancelled', tombstone).length > 0))
+  if (deletions.some((deletion) => !isActive(deletion) && seenAs('cancelled', deletion).length > 0))
     return { kind: 'cancelled' };
 
   // A deletion gets votes strictly in its order. Any others are for a change that the owner has begun.
-  const next = tombstones.findIndex((tombstone) => !mayHaveVotes(tombstone));
-  const notYetSent = next < 0 ? [] : tombstones.slice(next);
-  const isOvertaken = tombstones.some((tombstone) =>
-    hasOtherVotes(tombstone, seenAs('announced', tombstone)),
-  );
+  const next = deletions.findIndex((deletion) => !mayHaveVotes(deletion));
+  const notYetSent = next < 0 ? [] : deletions.slice(next);
+  const isOvertaken = deletions.some((deletion) => hasOtherVotes(deletion, seenAs('announced', deletion)));
   if (isChanged || isOvertaken || notYetSent.some(hasVotes)) return { kind: 'changed' };
   if (notYetSent.some(mayHaveVotes))
     fail('no-quorum', 'too few nodes answer to tell whether the owner has begun a change: try again later');
 
-  const left = tombstones
-    .filter((tombstone) => !(isActive(tombstone) && isAtQuorum(tombstone.slot)))
-    .map((tombstone) =>
-      announcementOf(tombstone, seenAs('announced', tombstone), eventsAt(tombstone.slot).nodes.length),
+  const left = deletions
+    .filter((deletion) => !(isActive(deletion) && isAtQuorum(deletion.slot)))
+    .map((deletion) =>
+      announcementOf(deletion, seenAs('announced', deletion), eventsAt(deletion.slot).nodes.length),
     );
   return { kind: 'unchanged', left };
 }
@@ -65,24 +63,24 @@ export async function review(account: Account, handle: Handle): Promise<Review> 
 async function compareSlots(
   account: Account,
   handle: Handle,
-): Promise<{ readonly tombstones: readonly Tombstone[]; readonly isChanged: boolean }> {
+): Promise<{ readonly deletions: readonly SlotDeletion[]; readonly isChanged: boolean }> {
   const addresses = inAllFleets(account).flatMap((at) => ALL_METHODS.map((method) => ({ at, method })));
   const isAt = (record: SlotRecord, { at, method }: Pick<Slot, 'at' | 'method'>): boolean =>
     record.fleet === at.fleet.id && record.slot === at.client.slot(method);
   const isIgnored = (slot: Slot): boolean => handle.purpose === 'reset' && !isOccupied(slot);
-  const tombstones: Tombstone[] = [];
+  const deletions: SlotDeletion[] = [];
   let isChanged = false;
   // Against the order of deletion, so that the progress of an overlapping call never shows as a gap.
   for (const record of [...handle.slots].reverse()) {
     const address = addresses.find((candidate) => isAt(record, candidate));
-    if (address === undefined) return { tombstones: [], isChanged: true };
+    if (address === undefined) return { deletions: [], isChanged: true };
     const slot = await readSlot(address.at, address.method);
-    const tombstone = record.generation
-      ? tombstoneFor(handle, slot, record.generation, record.saved)
+    const deletion = record.generation
+      ? deletionOf(handle, slot, record.generation, record.saved)
       : undefined;
-    const isAsExpected = slot.version === record.inForce || slot.version === tombstone?.digest;
+    const isAsExpected = slot.version === record.inForce || slot.version === deletion?.digest;
     if (!isAsExpected && isIgnored(slot)) continue;
-    if (tombstone !== undefined) tombstones.unshift(tombstone);
+    if (deletion !== undefined) deletions.unshift(deletion);
     isChanged ||= !isAsExpected;
   }
   for (const { at, method } of addresses.filter(
@@ -91,15 +89,15 @@ async function compareSlots(
     const slot = await readSlot(at, method);
     isChanged ||= slot.version !== 'unused' && !isIgnored(slot);
   }
-  return { tombstones, isChanged };
+  return { deletions, isChanged };
 }
 
-function announcementOf(tombstone: Tombstone, seen: SeenEvent['seen'], answering: number): Announcement {
-  const { at, isLost } = tombstone.slot;
+function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answering: number): Announcement {
+  const { at, isLost } = deletion.slot;
   const { quorum, nodes } = at.fleet;
-  const waitMs = 1000 * waitSecondsOf(tombstone.slot);
-  if (waitMs === 0 || isActive(tombstone)) return { ...tombstone, state: 'listed', dueMs: 0 };
-  if (seen.length === 0) return { ...tombstone, state: 'unknown', dueMs: 0 };
+  const waitMs = 1000 * waitSecondsOf(deletion.slot);
+  if (waitMs === 0 || isActive(deletion)) return { ...deletion, state: 'listed', dueMs: 0 };
+  if (seen.length === 0) return { ...deletion, state: 'unknown', dueMs: 0 };
   // Nodes that tell the kind of a change also tell its date while they count its wait. Earlier releases tell neither.
   const ends = seen
     .filter(
@@ -109,31 +107,31 @@ function announcementOf(tombstone: Tombstone, seen: SeenEvent['seen'], answering
     .map(({ readyTimeMs, timeMs }) => readyTimeMs ?? (isLost ? 0 : timeMs + waitMs))
     .sort((a, b) => a - b);
   const dueMs = ends[Math.min(quorum, ends.length) - 1] ?? 0;
-  if (ends.length >= quorum || hasVotes(tombstone)) return { ...tombstone, state: 'listed', dueMs };
+  if (ends.length >= quorum || hasVotes(deletion)) return { ...deletion, state: 'listed', dueMs };
   const silent = nodes.length - answering;
-  return { ...tombstone, state: ends.length + silent >= quorum ? 'undecided' : 'lapsed', dueMs };
+  return { ...deletion, state: ends.length + silent >= quorum ? 'undecided' : 'lapsed', dueMs };
 }
 
-export const isActive = ({ slot, digest }: Tombstone): boolean => slot.version === digest;
+export const isActive = ({ slot, digest }: SlotDeletion): boolean => slot.version === digest;
 
 /** Tells whether a quorum has what the slot shows. */
 export const isAtQuorum = ({ at, reports, generation }: Slot): boolean =>
   reports.filter((report) => report.generation >= generation).length >= at.fleet.quorum;
 
-const votersOf = ({ slot, generation }: Tombstone): readonly Id[] =>
+const votersOf = ({ slot, generation }: SlotDeletion): readonly Id[] =>
   slot.reports.filter(({ voted }) => voted >= generation).map(({ signer }) => signer);
 
 /** Tells whether so many nodes have voted in this generation or later that the others are no quorum. */
-const hasVotes = (tombstone: Tombstone): boolean =>
-  votersOf(tombstone).length > maxFaulty(tombstone.slot.at.fleet);
+const hasVotes = (deletion: SlotDeletion): boolean =>
+  votersOf(deletion).length > maxFaulty(deletion.slot.at.fleet);
 
 /** The same, if the nodes that do not answer have voted too. A lost record has no reports. */
-const mayHaveVotes = ({ slot, generation }: Tombstone): boolean =>
+const mayHaveVotes = ({ slot, generation }: SlotDeletion): boolean =>
   !slot.isLost && !isAtMost(slot.at, slot, 'voted', generation - 1);
 
 /** The same for the votes of another change. A node that has voted for the tombstone no longer counts its wait. */
-function hasOtherVotes(tombstone: Tombstone, seen: SeenEvent['seen']): boolean {
-  const voters = votersOf(tombstone);
+function hasOtherVotes(deletion: SlotDeletion, seen: SeenEvent['seen']): boolean {
+  const voters = votersOf(deletion);
   const others = seen.filter(({ node, readyTimeMs }) => readyTimeMs !== undefined && voters.includes(node));
-  return others.length > maxFaulty(tombstone.slot.at.fleet);
+  return others.length > maxFaulty(deletion.slot.at.fleet);
 }

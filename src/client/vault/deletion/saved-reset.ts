@@ -6,8 +6,9 @@ import { hash } from '#protocol/statements';
 import { generationOf } from '../../device-state/kept-registration.ts';
 import { serialisePending } from '../../device-state/pending-store.ts';
 import { type Account, inAllFleets } from '../account/account.ts';
+import { controlsAccount } from '../account/slots.ts';
 import { encodeHandle, type Handle, parseHandle, recordOf, type SlotRecord } from './handle.ts';
-import { controlsAccount, inDeletionOrder, readAccount } from './plan.ts';
+import { inDeletionOrder, readAccount } from './plan.ts';
 
 export interface SavedReset {
   readonly handle: Handle;

@@ -2,20 +2,19 @@
  * Resets the account of a person who can open nothing any more: a deletion by handle, and then a new key.
  * `Vault` documents these calls.
  */
-import { fail, HoldfastError, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/base';
+import { fail, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/base';
 import { failInDoubt, isAtMost } from '#protocol/client';
 import { ALL_METHODS, KEY_HISTORY, PASSCODE } from '#protocol/registration';
-import { DEFAULT_POLICY } from '../../low-level/options.ts';
-import { allowedWait } from '../../low-level/tenant-limits.ts';
 import { choosePasscode } from '../../passcode/passcode.ts';
 import { type Account, type BackupKey, inAllFleets } from '../account/account.ts';
-import { deleteSlot, isMadeWith, isOccupied, type Slot } from '../account/slots.ts';
+import { controlsAccount, deleteSlot, isMadeWith, isOccupied, type Slot } from '../account/slots.ts';
 import { forgetChange } from '../interrupted.ts';
 import type { FinishStartOverOptions, ResetHandleOptions, StartOverWithHandle } from '../results.ts';
 import { store } from '../store.ts';
-import { advance, makeHandle } from './by-handle.ts';
+import { makeHandle, plannerFor } from './by-handle.ts';
+import { runDeletion } from './execute.ts';
 import { encodeHandle, parseHandle } from './handle.ts';
-import { controlsAccount, inDeletionOrder, readAccount, waitSecondsOf } from './plan.ts';
+import { inDeletionOrder, readAccount, waitSecondsOf } from './plan.ts';
 import { type Announcement, review } from './review.ts';
 import { loadReset, type SavedReset, saveReset } from './saved-reset.ts';
 
@@ -31,7 +30,7 @@ export async function startOver(account: Account): Promise<StartOverWithHandle> 
   // An announcement that was interrupted or has lapsed goes on. After any other end, this is a new request.
   const handle = saved && left ? saved.handle : await newHandle(account);
   await saveReset(account, { handle });
-  const state = await advance(account, handle, { mayAnnounce: true, mayDelete: false });
+  const state = await runDeletion(account, plannerFor(account, handle, { mayAnnounce: true }));
   if (state.kind !== 'waiting') return refuseAsCancelled();
   return confirm(account, { handle }, account.clock() + 1000 * state.secondsLeft);
 }
@@ -84,18 +83,15 @@ export async function finishStartOver(
 
   // An interrupted call may have stored the new key already.
   const isOld = (slot: Slot): boolean => controlsAccount(slot) && !isMadeWith(slot.registration, key);
-  const hasOldKey = (await readAccount(inAllFleets(account))).some(isOld);
-  if (hasOldKey) await deleteOldKey(account, options);
+  if ((await readAccount(inAllFleets(account))).some(isOld)) await deleteOldKey(account, options);
   try {
-    // What this device began with the old account must not go on in the new one.
-    if (hasOldKey)
-      for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
     // An old device may have added a recovery method during the deletions, or hold the votes for one.
     for (const slot of await readAccount(inAllFleets(account))) {
       if (isOld(slot)) refuseAsCancelled();
       if (hasVotesForMethod(slot)) await deleteSlot(slot, key);
     }
-    await storeWithinLimits(home, passcode, key, about);
+    // The old passcode, whose waiting time the tenant allowed, is gone by now.
+    await store(home, passcode, key, { about, replace: false, adaptsPolicy: true });
     await saveReset(account, undefined);
   } catch (error) {
     failInDoubt(error);
@@ -110,19 +106,24 @@ async function deleteOldKey(account: Account, options: ResetHandleOptions): Prom
       'not-allowed',
       'this device has not announced that the account starts over, and was given no handle',
     );
-  const state = await advance(account, reset.handle, { mayAnnounce: false, mayDelete: true });
-  if (state.kind === 'done') return;
-  const isOwn = options.handle === undefined;
-  if (state.kind === 'waiting') {
-    const { secondsLeft } = state;
+  const seen = await review(account, reset.handle);
+  if (seen.kind !== 'unchanged') refuseAsCancelled();
+  else if (seen.left.some(({ state }) => state === 'unknown'))
+    fail('not-allowed', 'the nodes no longer have the announcement, as after a repair: start over again');
+  // What this device began with the old account must not go on in the new one.
+  for (const at of inAllFleets(account)) for (const method of ALL_METHODS) await forgetChange(at, method);
+  const plan = plannerFor(account, reset.handle, { mayDelete: true });
+  // The errors are thrown inside the plan, so that they say whether anything is deleted.
+  await runDeletion(account, async (results) => {
+    const next = await plan(results);
+    if (!('result' in next) || next.result.kind === 'done') return next;
+    if (next.result.kind !== 'waiting') return refuseAsCancelled();
+    const { secondsLeft } = next.result;
     const untilMs = account.clock() + 1000 * secondsLeft;
     // Nodes do not count the time while they are down, so the date can move.
-    if (isOwn) await saveReset(account, { ...reset, untilMs });
-    fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { secondsLeft, untilMs });
-  }
-  if (state.kind === 'forgotten')
-    fail('not-allowed', 'the nodes no longer have the announcement, as after a repair: start over again');
-  refuseAsCancelled();
+    if (options.handle === undefined) await saveReset(account, { ...reset, untilMs });
+    return fail('cooling-off', `the owner can object until ${isoSeconds(untilMs)}`, { secondsLeft, untilMs });
+  });
 }
 
 const hasVotesForMethod = (slot: Slot): boolean =>
@@ -131,22 +132,6 @@ const hasVotesForMethod = (slot: Slot): boolean =>
   slot.method !== KEY_HISTORY &&
   slot.reports.length > 0 &&
   !isAtMost(slot.at, slot, 'voted', slot.generation);
-
-/** The old passcode, whose waiting time the tenant allowed, is gone by now. */
-async function storeWithinLimits(
-  home: Account,
-  passcode: string,
-  key: BackupKey,
-  about: readonly string[],
-): Promise<void> {
-  try {
-    await store(home, passcode, key, { about, replace: false });
-  } catch (error) {
-    if (!(error instanceof HoldfastError && 'minSeconds' in error.evidence)) throw error;
-    const coolingOffSeconds = allowedWait({ ...DEFAULT_POLICY, ...home.policy }, error.evidence);
-    await store(home, passcode, key, { about, replace: false, policy: { coolingOffSeconds } });
-  }
-}
 
 const refuseAsCancelled = (): never =>
   fail('cancelled', 'the owner has cancelled the reset, or has changed the account: start over again');

@@ -8,6 +8,7 @@ import { sleep } from '../../transport/abort.ts';
 import { type Account, type BackupKey, keeps, requireDeposited } from '../account/account.ts';
 import { type AccountItem, itemsOf } from '../account/items.ts';
 import {
+  controlsAccount,
   deleteSlot,
   isMadeWith,
   isOccupied,
@@ -90,7 +91,7 @@ export async function emptyFleet(at: Account, revocation: Revocation): Promise<r
   const { home, key, keys } = revocation;
   const ended: AccountItem[] = [];
   await repeatUntilSettled(at, revocation, async (slots, write) => {
-    const owning = slots.filter((slot) => slot.method !== KEY_HISTORY && isOccupied(slot));
+    const owning = slots.filter(controlsAccount);
     const approver = approverAmong(owning, revocation);
     if (owning.length > 0) {
       const unopened = unopenedAmong([await readSlot(home, SECRETS), ...slots], keys);

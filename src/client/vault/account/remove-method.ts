@@ -1,14 +1,12 @@
 /** Removes one recovery method. `AccountManager` documents this call. */
 import type { Owner } from '#protocol/client';
-import { TYPED_METHODS } from '#protocol/registration';
 import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { forgetPasskey } from '../../passkeys/webauthn.ts';
-import { type Account, requireDeposited, skipFleet } from '../account/account.ts';
-import { isSameMethod, methodsIn } from '../account/overview.ts';
-import { readCurrentPasscode } from '../account/slots.ts';
 import { changeMethod } from '../interrupted.ts';
 import type { ReplacedKeyOptions } from '../results.ts';
-import { namesOwner } from './plan.ts';
+import { type Account, skipFleet } from './account.ts';
+import { isSameMethod, methodsIn } from './overview.ts';
+import { isCurrentOwner, readCurrentPasscode } from './slots.ts';
 
 /** Also removes the original that a move has left. */
 export async function removeMethod(
@@ -21,12 +19,9 @@ export async function removeMethod(
     const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
     if (found === undefined) return false;
     // After the method, so that a key that is current now was current for it.
-    const current = allowReplacedKey ? undefined : await readCurrentPasscode(account);
-    const mayApprove = current?.registration === undefined || namesOwner(current, owner);
+    const mayApprove = allowReplacedKey || isCurrentOwner(await readCurrentPasscode(account), owner);
     const options = { replaces: found.registration.digest, ...(mayApprove && { owner }) };
-    const remove = () => at.client.remove(found.method, options);
-    if (TYPED_METHODS.includes(found.method)) await changeMethod(at, found.method, remove);
-    else requireDeposited(await remove());
+    await changeMethod(at, found.method, () => at.client.remove(found.method, options));
     return true;
   };
   let isRemoved = await removeIn(account);
