@@ -1,6 +1,7 @@
 /** `holdfast delete`. */
 
 import type { Command } from 'commander';
+import type { ReplacedKeyOptions } from '#client';
 import { plainLine, print, printJson, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { withOldMethodName } from '#protocol/base';
@@ -17,9 +18,15 @@ import {
   type SecretOptions,
   withSecretOptions,
 } from './options.ts';
+import { allowReplacedKeyOption } from './replaced-key.ts';
 import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './reset-order.ts';
 
-interface Options extends CommonOptions, SecretOptions, ConfirmOptions, ResetOrderOptions {
+interface Options
+  extends CommonOptions,
+    SecretOptions,
+    ConfirmOptions,
+    ReplacedKeyOptions,
+    ResetOrderOptions {
   readonly announce?: true;
 }
 
@@ -49,6 +56,7 @@ export function deletion(): Command {
       'if a stranger registered your account: the file that two people of your organisation signed',
     )
     .addOption(oldResetOrderOption())
+    .addOption(allowReplacedKeyOption())
     .addOption(yesOption())
     .action(async (options: Options) => {
       const { passcodeFd, recoveryCode, recoveryCodeFd, announce, ...common } = options;
@@ -63,7 +71,13 @@ export function deletion(): Command {
         describeLoss(await homeOf(common).load(), (await homeOf(common).backupIndex())?.last ?? []),
       );
       // The tenant's reset order names this device's owner key. A passcode would give another key.
-      const deletions = await deleteKey(homeOf(common), reset ? {} : ask, say, reset);
+      const deletions = await deleteKey(
+        homeOf(common),
+        reset ? {} : ask,
+        say,
+        reset,
+        options.allowReplacedKey,
+      );
       if (common.json) return printJson(deletions.map(withOldMethodName));
       if (deletions.length === 0) print('The fleet holds no backup key for this account.');
       for (const { method, done, onHold } of deletions) {

@@ -1,8 +1,10 @@
 /** `holdfast passcode set|change|start-over`. */
 
 import type { Command } from 'commander';
+import type { ReplacedKeyOptions } from '#client';
 import { print, printJson, say } from '#platform/output';
 import { askFor, askForNew } from '#platform/prompts';
+import { readText, writeAtomically } from '#platform/system';
 import { isoSeconds } from '#protocol/base';
 import { readBackupKey } from '../device/account/key.ts';
 import { changePasscode, setPasscode } from '../device/account/passcode.ts';
@@ -20,6 +22,7 @@ import {
   withPolicyOptions,
   withUnlockOptions,
 } from './options.ts';
+import { allowReplacedKeyOption } from './replaced-key.ts';
 import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './reset-order.ts';
 import { unlockOf } from './unlock.ts';
 
@@ -33,7 +36,12 @@ export function passcode(): Command {
   );
 }
 
-interface SetOptions extends CommonOptions, ConfirmOptions, PolicyOptions, ResetOrderOptions {
+interface SetOptions
+  extends CommonOptions,
+    ConfirmOptions,
+    PolicyOptions,
+    ReplacedKeyOptions,
+    ResetOrderOptions {
   readonly passcodeFd?: number;
   readonly newKey?: true;
   readonly withKey?: true;
@@ -63,6 +71,7 @@ function set(): Command {
       'with --new-key, if a stranger registered your account: the file that two people of your organisation signed',
     )
     .addOption(oldResetOrderOption())
+    .addOption(allowReplacedKeyOption())
     .addOption(yesOption())
     .action(async (options: SetOptions) => {
       const { passcodeFd, newKey, withKey, keyFd, ...common } = options;
@@ -73,6 +82,7 @@ function set(): Command {
       const how = {
         replace: newKey || hasKey,
         confirm: confirmLoss(options),
+        allowReplacedKey: options.allowReplacedKey === true,
         ...(reset && { resetOrder: reset }),
         ...(given && { given }),
       };
@@ -85,6 +95,10 @@ function set(): Command {
     });
 }
 
+interface ChangeOptions extends CommonOptions, UnlockOptions, ConfirmOptions, ReplacedKeyOptions {
+  readonly newPasscodeFd?: number;
+}
+
 function change(): Command {
   return withUnlockOptions(
     command(
@@ -95,8 +109,9 @@ function change(): Command {
     ),
   )
     .addOption(secretOption('new-passcode', 'the new passcode'))
+    .addOption(allowReplacedKeyOption())
     .addOption(yesOption())
-    .action(async (options: CommonOptions & UnlockOptions & ConfirmOptions & { newPasscodeFd?: number }) => {
+    .action(async (options: ChangeOptions) => {
       const askNew = askForNew('New passcode', options.newPasscodeFd, '--new-passcode-fd');
       const { recipient } = await changePasscode(
         homeOf(options),
@@ -104,10 +119,17 @@ function change(): Command {
         askNew,
         say,
         confirmLoss(options),
+        options.allowReplacedKey,
       );
       if (options.json) printJson({ recipient });
       else print('Your passcode is changed. Backups made so far open with the new one.');
     });
+}
+
+interface StartOverOptions extends CommonOptions, ConfirmOptions {
+  readonly finish?: true;
+  readonly handleFile?: string;
+  readonly passcodeFd?: number;
 }
 
 function startOver(): Command {
@@ -118,22 +140,30 @@ function startOver(): Command {
     'holdfast passcode start-over --finish',
   )
     .option('--finish', 'after the waiting time: delete the old key, and choose a passcode for the new one')
+    .option(
+      '--handle-file <file>',
+      'write a secret there that finishes the reset on any device; with --finish, read it',
+    )
     .addOption(secretOption('passcode', 'the new passcode'))
     .addOption(yesOption())
-    .action(async (options: CommonOptions & ConfirmOptions & { finish?: true; passcodeFd?: number }) => {
+    .action(async (options: StartOverOptions) => {
+      const { handleFile } = options;
       if (!options.finish) {
-        const until = isoSeconds(
-          (await announceStartOver(homeOf(options), say, confirmLoss(options))).untilMs,
-        );
+        const { untilMs, handle } = await announceStartOver(homeOf(options), say, confirmLoss(options));
+        if (handleFile !== undefined) writeAtomically(handleFile, `${handle}\n`);
+        const until = isoSeconds(untilMs);
+        const elsewhere =
+          handleFile === undefined ? '' : '\nOn another device, add --handle-file with that file.';
         if (options.json) printJson({ until });
         else
           print(
-            `It is announced, and the owner can object until ${until}.\nThen, on this device: holdfast passcode start-over --finish`,
+            `It is announced, and the owner can object until ${until}.\nThen, on this device: holdfast passcode start-over --finish${elsewhere}`,
           );
         return;
       }
       const askNew = askForNew('New passcode', options.passcodeFd, '--passcode-fd');
-      const { recipient } = await finishStartOver(homeOf(options), askNew, say, confirmLoss(options));
+      const handle = handleFile === undefined ? undefined : readText(handleFile, { key: '--handle-file' });
+      const { recipient } = await finishStartOver(homeOf(options), askNew, say, confirmLoss(options), handle);
       if (options.json) printJson({ recipient });
       else
         print('A new backup key is deposited under your passcode.\nNext: holdfast recovery-code generate.');

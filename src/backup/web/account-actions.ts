@@ -44,8 +44,13 @@ export function removePasskey({ vault }: Account, { key }: Ownership, passkey: P
 }
 
 /** The new key is in the fleet that takes registrations, wherever the old one was. */
-export async function finishStartOver(session: Session, key: BackupKey, passcode: string): Promise<void> {
+export async function finishStartOver(
+  session: Session,
+  key: BackupKey,
+  passcode: string,
+  handle: string | undefined,
+): Promise<void> {
   const vault = await session.vault();
-  await vault.finishStartOver(passcode, key.reveal(), { about: [session.name] });
+  await vault.finishStartOver(passcode, key.reveal(), { about: [session.name], handle });
   await rememberBackup(vault, key);
 }

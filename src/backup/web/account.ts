@@ -1,6 +1,6 @@
 /** What a person does with their account in the vault: see its status, and protect a key. */
 
-import { ownerOf, type Passkey, type Registration, type StartOver } from '#client';
+import { ownerOf, type Passkey, type Registration, type StartOverWithHandle } from '#client';
 import type { Id } from '#protocol/base';
 import { type AccountStatus, describeAccount, passkeysOf } from '../device/account/account.ts';
 import { forgetObsoleteKeys } from '../device/rotation/pending-keys.ts';
@@ -12,6 +12,8 @@ import type { Session, Vault } from './session.ts';
 export interface Account {
   readonly vault: Vault;
   readonly status: AccountStatus;
+  /** The account has a passcode, although `status` shows none: the nodes have lost its record. */
+  readonly isRecordLost: boolean;
   /** That fleet takes no registrations any more. */
   readonly retiring: boolean;
   /** Older fleets that still keep the key: it must move, or an earlier move was interrupted. */
@@ -19,7 +21,7 @@ export interface Account {
   /** Seconds until what this browser announced is active, if something waits. */
   readonly waitSeconds?: number;
   /** Set if this browser has announced that the account starts over. */
-  readonly startOver: StartOver | undefined;
+  readonly startOver: StartOverWithHandle | undefined;
   readonly passkeys: readonly Passkey[];
   /** The domain whose passkeys this page may ask for; undefined if there are none for this page. */
   readonly relyingParty?: string;
@@ -33,10 +35,10 @@ export interface Account {
  */
 export async function readAccount(session: Session): Promise<Account> {
   const active = await inFleet(session, 'active');
-  if (active.status.registered) return active;
+  if (active.status.registered || active.isRecordLost) return active;
   for (const { fleet } of active.vault.otherFleets.filter(({ state }) => state === 'retiring')) {
     const older = await inFleet(session, fleet.id);
-    if (older.status.registered) return { ...older, unmoved: [fleet.id] };
+    if (older.status.registered || older.isRecordLost) return { ...older, unmoved: [fleet.id] };
   }
   return active;
 }
@@ -54,6 +56,7 @@ async function inFleet(session: Session, where: Id | 'active'): Promise<Account>
   return {
     vault,
     status: describeAccount(vault, overview),
+    isRecordLost: overview.passcode.lost === true,
     // A fleet that does not answer must not close the page.
     startOver: await vault.pendingStartOver().catch(() => undefined),
     passkeys,

@@ -2,7 +2,7 @@
  * The frame of the web client. It shows who is signed in, the chosen page, and whose keys the vault has.
  * scripts/pages/vault.ts builds it.
  */
-import { render } from 'preact';
+import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { openBrowserStores } from '#client/browser';
 import { contactCardIn } from '../device/contacts/link.ts';
@@ -21,6 +21,7 @@ import { BackUp } from './pages/back-up.tsx';
 import { LinkedChange } from './pages/change.tsx';
 import { LostDevice } from './pages/lost-device.tsx';
 import { Overview } from './pages/overview.tsx';
+import { RecordLost } from './pages/record-lost.tsx';
 import { Restore } from './pages/restore.tsx';
 import { Setup } from './pages/setup.tsx';
 import { StartOver } from './pages/start-over.tsx';
@@ -46,6 +47,12 @@ const PAGES = {
 function pageAt(hash: string): keyof typeof PAGES {
   const [name = ''] = hash.slice(1).split('/');
   return Object.hasOwn(PAGES, name) ? (name as keyof typeof PAGES) : 'overview';
+}
+
+function pageFor({ status, isRecordLost }: AccountState, hash: string): () => JSX.Element {
+  if (isRecordLost) return hash === '#change/object' ? LinkedChange : RecordLost;
+  // Whoever has no key yet can do nothing else.
+  return status.registered ? PAGES[pageAt(hash)] : Setup;
 }
 
 interface Startup {
@@ -141,8 +148,7 @@ function SignedIn({ session, onEnded }: SignedInProps) {
   const go = (to: Place) => {
     location.hash = to;
   };
-  // Whoever has no key yet can do nothing else.
-  const Shown = account.status.registered ? PAGES[pageAt(hash)] : Setup;
+  const Shown = pageFor(account, hash);
   return (
     <AppContext.Provider value={{ session, account, reload, go }}>
       <div>

@@ -9,6 +9,7 @@ import { describeItem, describeSeconds, describeThreshold, methodName } from '..
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
 import { announcedText } from './texts-requests.ts';
+import { resetTexts } from './texts-reset.ts';
 import { restoredTexts } from './texts-restored.ts';
 
 const number = new Intl.NumberFormat('en');
@@ -113,6 +114,7 @@ export const texts = {
     fewer: (left: number) => `After a repair, you have ${guesses(left)} until you next type your passcode.`,
     locked: 'Your passcode is locked for good',
     usedUp: 'All guesses are used',
+    recordLost: 'Your passcode does not work now',
     unsettled: (missing: number | undefined) =>
       `${missing === undefined ? 'Still checking' : `With ${counted(missing, 'server')} offline, we cannot tell`} whether the last guess was right. If not, your passcode is locked for good.`,
     lockedOut: 'Keep your backups: a device where you ran “holdfast key --keep” still opens them.',
@@ -132,14 +134,7 @@ export const texts = {
     halfMoved: 'Your move is not finished.',
   },
 
-  anew: {
-    title: 'Start over',
-    lead: 'You get a new key after some days. Until then, whoever can open your backups can stop this.',
-    lost: 'Nobody will ever open your old backups.',
-    announce: 'Begin the waiting time',
-    due: 'The waiting time is over. You can now give up your old key, and get a new one.',
-    empty: 'Forget my old key',
-  },
+  anew: resetTexts,
 
   lost: lostDeviceTexts,
 

@@ -21,13 +21,14 @@ export interface Deletion {
 }
 
 /**
- * Deletes all recovery methods. This happens at once if the person opens one of them, or if this device has
- * the owner key. Otherwise each deletion is announced, and the same command performs it after the waiting
+ * Deletes all recovery methods. This happens at once if the person opens the passcode's key, or if this device has
+ * its owner key. Otherwise each deletion is announced, and the same command performs it after the waiting
  * time. It deletes in every fleet that may hold a key, because a key left in an older fleet would keep the
  * account from starting again.
  * @param ask how to ask for each recovery method that the person has
  * @param resetOrder the tenant's reset order, if a stranger registered the account. It takes
  *   effect after its waiting time, even against an objection.
+ * @param allowReplacedKey whether an earlier key deletes at once too
  * @throws errors of recovering, before anything is deleted
  */
 export async function deleteKey(
@@ -35,6 +36,7 @@ export async function deleteKey(
   ask: Prompts,
   rawLog: Log,
   resetOrder?: ResetOrder,
+  allowReplacedKey = false,
 ): Promise<readonly Deletion[]> {
   const log = deduplicate(rawLog);
   const prompts = askEachOnce(ask);
@@ -43,7 +45,11 @@ export async function deleteKey(
     for (const { fleet } of session.otherFleets)
       owners.push(...(await withSession(home, log, (other) => openEach(other, prompts, log), fleet.id)));
     const own = ownerIn(session.profile);
-    const options = { owners: own ? [...owners, own] : owners, ...(resetOrder && { resetOrder }) };
+    const options = {
+      owners: own ? [...owners, own] : owners,
+      allowReplacedKey,
+      ...(resetOrder && { resetOrder }),
+    };
     const results = await session.vault.account.delete(options).catch(explainChange);
     const deletions = (resetOrder ? results : results.toReversed()).map(
       ({ method, secondsLeft, onHold }): Deletion => {

@@ -6,6 +6,7 @@ import {
   ownerOf,
   PASSCODE,
   type Policy,
+  type ReplacedKeyOptions,
   type ResetOrder,
   SECRETS,
   type StoreOptions,
@@ -23,7 +24,7 @@ import { explainChange } from './change-errors.ts';
 import { localKey, ownerIn, withBackupKey, withPendingDeposit } from './local-keys.ts';
 import { recoverKey, type Unlock } from './recovery.ts';
 
-export interface ReplaceOptions {
+export interface ReplaceOptions extends ReplacedKeyOptions {
   /**
    * Replaces the account's key. At once if this device has the account's owner key, otherwise after the
    * waiting time.
@@ -51,7 +52,7 @@ export async function setPasscode(
   askNew: NewSecretPrompt,
   log: Log,
   policy: Partial<Policy> = {},
-  { replace = false, resetOrder, given, confirm = CONFIRMED }: ReplaceOptions = {},
+  { replace = false, resetOrder, given, confirm = CONFIRMED, allowReplacedKey = false }: ReplaceOptions = {},
 ): Promise<Deposit> {
   const { backup: known } = await home.load();
   if (!replace && known !== undefined)
@@ -81,6 +82,7 @@ export async function setPasscode(
       policy: { ...DEFAULT_POLICY, ...policy },
       replace: secrets?.key.reveal() ?? replace,
       keepContacts: false,
+      allowReplacedKey,
       ...(owner && { owner }),
       ...(resetOrder && { resetOrder }),
       report: (items) =>
@@ -138,14 +140,15 @@ const NOT_THE_KEY =
 const KEY_LOSS_WARNING =
   'No passcode will open the backups made so far. Without a recovery code, a passkey or a copy of the present key, they are lost for good.';
 const ROTATED_OUT =
-  'you opened a key that a rotation has replaced, and that a thief may have. Finish the rotation with its new passcode: holdfast rotate --finish. Only if that passcode is lost, print the old key (holdfast key), put it back (holdfast passcode set --with-key), and rotate again';
+  'you opened a key that a rotation has replaced, and that a thief may have. Finish the rotation with its new passcode: holdfast rotate --finish. Only if that passcode is lost, print the old key (holdfast key), put it back (holdfast passcode set --with-key --allow-replaced-key), and rotate again';
 const OTHER_KEY =
   'you opened an earlier backup key. A new passcode puts it back, and the fleet forgets the newer key. If you made backups with that one, restore them first.';
+const WAITS_FIRST = 'The change is announced and waits, unless you pass --allow-replaced-key.';
 
 /**
- * Deposits the same backup key under another passcode. It is active at once, because whoever has the backup
- * key is the owner.
+ * Deposits the same backup key under another passcode. It is active at once, unless the passcode opens a newer key.
  * @param unlock the old passcode, or the recovery code
+ * @param allowReplacedKey whether an earlier key takes the place of the newer one at once
  * @throws errors of recovering; `weak-passcode`
  */
 export function changePasscode(
@@ -154,6 +157,7 @@ export function changePasscode(
   askNew: NewSecretPrompt,
   log: Log,
   confirm: ConfirmLoss = async (loss) => log(`warning: ${loss}`),
+  allowReplacedKey = false,
 ): Promise<Deposit> {
   return withSession(home, log, async (session) => {
     const { account, vault, profile } = session;
@@ -161,10 +165,10 @@ export function changePasscode(
     const { key } = await recoverKey(vault, unlock, log);
     const isOtherKey = (await account.checkOwner(ownerOf(key)).catch(unlessLost)) === 'replaced';
     if (isOtherKey && (await account.lastRotation()) !== 'none') fail('not-allowed', ROTATED_OUT);
-    if (isOtherKey) await confirm(OTHER_KEY);
+    if (isOtherKey) await confirm(allowReplacedKey ? OTHER_KEY : `${OTHER_KEY} ${WAITS_FIRST}`);
     const passcode = await askNewPasscode(askNew, profile.user);
     log('depositing the backup key under the new passcode');
-    return depositPasscode(home, session, key, passcode, { replace: isOtherKey });
+    return depositPasscode(home, session, key, passcode, { replace: isOtherKey, allowReplacedKey });
   });
 }
 

@@ -28,6 +28,7 @@ export function removePasskey(
   unlock: Unlock,
   log: Log,
   confirm = CONFIRMED,
+  allowReplacedKey = false,
 ): Promise<void> {
   return withSession(home, log, async ({ vault, profile }) => {
     const { methods, passcode } = await vault.account.overview();
@@ -46,15 +47,17 @@ export function removePasskey(
         'not-found',
         `${found.length === 0 ? 'no passkey' : 'more than one passkey'} of this account is called "${name}"`,
       );
-    const { registration, locked } = passcode;
+    const { registration, locked, lost } = passcode;
     const isSpare =
       !locked &&
+      !lost &&
       registration?.core.tombstone === false &&
       opensKeyOf(registration, passkey.registration.core.ownerKey);
     const last = isSpare
       ? ''
       : ' No passcode opens the same backup key: unless you have another recovery method, its backups are lost for good.';
     await confirm(`This passkey will no longer open your backups.${last}`);
-    await vault.account.remove(passkey, await obtainOwner(vault, profile, unlock, log)).catch(explainChange);
+    const owner = await obtainOwner(vault, profile, unlock, log);
+    await vault.account.remove(passkey, owner, { allowReplacedKey }).catch(explainChange);
   });
 }

@@ -1,7 +1,7 @@
 /** What needs the person's attention, the most urgent first, each with what to do about it. */
 
 import type { ComponentChildren } from 'preact';
-import { groupChanges, type StartOver } from '#client';
+import type { StartOverWithHandle } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { splitAnnounced } from '../../device/contacts/request.ts';
 import { now } from '../clock.ts';
@@ -10,6 +10,8 @@ import { isCodeUnchecked, setCodeUnchecked } from '../remembered.ts';
 import { texts } from '../texts.ts';
 import { useApp } from './context.ts';
 import { Button, Notice } from './page.tsx';
+import { PendingRequests } from './pending-requests.tsx';
+import { ResetLink } from './reset-link.tsx';
 import { UnsavedInvitation } from './unsaved-invitation.tsx';
 
 export function Notices() {
@@ -34,10 +36,10 @@ export function Notices() {
     startOver !== undefined &&
     (recoveryCode || change.method.kind !== 'recovery-code') &&
     deletions.find(({ method }) => method === change.method) === change;
-  const startOverNotice = ({ untilMs }: StartOver) => {
+  const startOverNotice = ({ untilMs, handle }: StartOverWithHandle) => {
     const stop = link(texts.change.object.action, 'change/object');
     return untilMs > now()
-      ? advice('info', strings.begun(Math.ceil((untilMs - now()) / 1000)), stop)
+      ? advice('info', texts.anew.requested(untilMs), <ResetLink handle={handle} />, stop)
       : advice('warn', texts.anew.due, link(texts.next, 'anew'), stop);
   };
   const others = waiting.filter((change) => !isOwn(change));
@@ -47,14 +49,7 @@ export function Notices() {
       {startOver && startOverNotice(startOver)}
       {unfinishedRotation.read(session) &&
         advice('bad', texts.lost.unfinished, link(texts.lost.finish, 'lost-device'))}
-      {others.length > 0 && (
-        <Notice tone="bad">
-          {groupChanges(others).map((request) => (
-            <p key={request.changes[0]?.digest}>{strings.announced(request, now())}</p>
-          ))}
-          {link(texts.change.object.action, 'change/object')}
-        </Notice>
-      )}
+      <PendingRequests changes={others} />
       {secondsLeft !== undefined &&
         advice(
           'info',

@@ -80,7 +80,7 @@ export function OpenVault({ action, destroys = false, onOpened }: OpenVaultProps
   const canType = left > 0 || status.recoveryCode;
   return (
     <Form onSubmit={submit}>
-      {left === 0 && (
+      {left === 0 && !account.isRecordLost && (
         <div role="alert">
           <Notice tone="warn">
             {/* The last guess may have been right on another device. */}

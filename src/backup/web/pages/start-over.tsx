@@ -3,13 +3,14 @@
  * from a thief with the same sign-in, so it is announced and waits, and whoever can open the account may
  * object. Afterwards the person confirms again.
  */
-import { useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { generateBackupKey } from '../../format/key.ts';
 import { finishStartOver } from '../account-actions.ts';
 import { now } from '../clock.ts';
 import { useApp } from '../components/context.ts';
 import { Actions, Busy, Button, Notice, Page } from '../components/page.tsx';
-import { Failure, useTask } from '../components/task.tsx';
+import { resetHandleIn } from '../components/reset-link.tsx';
+import { Failure, UserError, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 
@@ -19,7 +20,15 @@ export function StartOver() {
   const task = useTask();
   const strings = texts.anew;
   const [key] = useState(generateBackupKey);
-  const isDue = account.startOver !== undefined && account.startOver.untilMs <= now();
+  const handle = resetHandleIn(location.hash);
+  const [pending, setPending] = useState(handle === undefined ? account.startOver : undefined);
+  const openLink = async () => {
+    const found = await account.vault.pendingStartOver({ handle });
+    if (found === undefined) throw new UserError(strings.linkEnded);
+    setPending(found);
+  };
+  useEffect(() => void (handle === undefined || task.run(openLink)), [handle]);
+  const isDue = pending !== undefined && pending.untilMs <= now();
   const leaveAfter = async (work: Promise<unknown>) => {
     await work;
     await reload();
@@ -27,18 +36,27 @@ export function StartOver() {
   };
   const announce = () => task.run(() => leaveAfter(account.vault.startOver()));
   if (chooses)
-    return <ChoosePasscode onChosen={(passcode) => leaveAfter(finishStartOver(session, key, passcode))} />;
+    return (
+      <ChoosePasscode onChosen={(passcode) => leaveAfter(finishStartOver(session, key, passcode, handle))} />
+    );
   return (
-    <Page title={strings.title} lead={isDue ? strings.due : strings.lead} icon="alert" tone="warn">
+    <Page
+      title={strings.title}
+      lead={isDue ? strings.due : pending ? strings.requested(pending.untilMs) : strings.lead}
+      icon="alert"
+      tone="warn"
+    >
       <Notice tone="bad">{strings.lost}</Notice>
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />
       ) : (
         <Actions>
-          <Button kind="danger" onClick={isDue ? () => setChooses(true) : announce}>
-            {isDue ? strings.empty : strings.announce}
-          </Button>
+          {(isDue || pending === undefined) && (
+            <Button kind="danger" onClick={isDue ? () => setChooses(true) : announce}>
+              {isDue ? strings.empty : strings.announce}
+            </Button>
+          )}
           <Button onClick={() => go('overview')}>{texts.cancel}</Button>
         </Actions>
       )}
