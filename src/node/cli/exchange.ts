@@ -32,7 +32,7 @@ export function exchangeCommands(): Command {
     .option('--claims <json>', "`aal`, `acr` and `amr`, for the nodes' requiredClaims", '{}')
     .addHelpText(
       'after',
-      '\nExample:\n  holdfast tenant delete --profile profile.json --request 4711 -- holdfast exchange sign --config exchange.json carol',
+      '\nExample:\n  holdfast tenant delete --profile profile.json --request "$RANDOM_ID" -- holdfast exchange sign --config exchange.json carol',
     )
     .action(async (user: string, { config, claims }: { config: string; claims: string }) => {
       const nonce =

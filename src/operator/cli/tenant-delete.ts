@@ -23,7 +23,10 @@ export function deleteCommand(): Command {
     )
     .requiredOption('--profile <file>', 'the profile of your app')
     .addOption(
-      new Option('--request <id>', 'announce it, under your id for this request').conflicts('handle'),
+      new Option(
+        '--request <id>',
+        'announce it, under a random id that you have saved and keep secret',
+      ).conflicts('handle'),
     )
     .option('--handle <text>', 'carry it out: what the announcement has printed')
     .addHelpText(
@@ -32,7 +35,7 @@ export function deleteCommand(): Command {
 "kind" is waiting, done, cancelled, changed or nothing. The exit code is 0 for each of them.
 
 Examples:
-  holdfast tenant delete --profile profile.json --request 4711 -- python3 signer.py carol
+  holdfast tenant delete --profile profile.json --request "$RANDOM_ID" -- python3 signer.py carol
   holdfast tenant delete --profile profile.json --handle HANDLE -- python3 signer.py carol`,
     )
     .action(async (signer: string[], { profile, request, handle }: DeleteOptions) => {

@@ -24,7 +24,7 @@ import {
   union,
   type ValueOf,
 } from './describe.ts';
-import { kindsOf, type MethodNames, resetOrder } from './vault.ts';
+import { allowReplacedKey, kindsOf, type MethodNames, resetOrder } from './vault.ts';
 import { conflict, conflicts, methodKind } from './vault-types.ts';
 
 const method = methodsOf<{ readonly vault: Vault }>();
@@ -140,6 +140,7 @@ export const accountMethods: Record<
       unreached: [list(string), 'Retiring fleets that did not answer.'],
       conflicts,
       requests,
+      isRecordLost: [optional(boolean), 'The account has a passcode, and the nodes cannot open it now.'],
     }),
     async run({ vault }, args) {
       const overview = await vault.account.overview(args);
@@ -148,6 +149,7 @@ export const accountMethods: Record<
         methods: overview.methods.map(describeMethod),
         ...describeWaiting(overview.waiting),
         events: overview.events.map(describeEvent),
+        ...(overview.passcode.lost && { isRecordLost: true }),
       };
     },
   }),
@@ -158,15 +160,15 @@ export const accountMethods: Record<
   }),
   remove: method({
     doc: 'Removes one recovery method. It is no error if that is gone already.',
-    params: { method: recoveryMethod, key },
+    params: { method: recoveryMethod, key, allowReplacedKey },
     result: nothing,
-    async run({ vault }, { method: wanted, key, signal }) {
+    async run({ vault }, { method: wanted, key, ...options }) {
       const owner = ownerOfKey(key);
-      const { methods, unreached } = await vault.account.overview({ signal });
+      const { methods, unreached } = await vault.account.overview(options);
       const found = methods.find(
         (listed) => listed.method.kind === wanted.kind && describeMethod(listed).id === wanted.id,
       );
-      if (found !== undefined) await vault.account.remove(found, owner, { signal });
+      if (found !== undefined) await vault.account.remove(found, owner, options);
       else if (unreached.length > 0)
         fail('no-quorum', 'a retiring fleet may still have it, and does not answer');
     },
@@ -229,7 +231,11 @@ export const accountMethods: Record<
   }),
   delete: method({
     doc: 'Deletes the account. Without its key, that is announced, and waits.',
-    params: { keys: [optional(list(key)), 'A `resetOrder` names the first of them.'], resetOrder },
+    params: {
+      keys: [optional(list(key)), 'A `resetOrder` names the first of them.'],
+      resetOrder,
+      allowReplacedKey,
+    },
     result: list(
       record('Deletion', 'What became of one recovery method, or of the secrets.', {
         kind: methodKind,
@@ -237,9 +243,9 @@ export const accountMethods: Record<
         secondsLeft: [optional(integer), 'Set if the deletion must wait. Call again after this time.'],
       }),
     ),
-    async run({ vault }, { keys = [], resetOrder, signal }) {
+    async run({ vault }, { keys = [], resetOrder, ...options }) {
       const order = resetOrder !== undefined && { resetOrder: parseResetOrder(resetOrder) };
-      const deletions = await vault.account.delete({ owners: keys.map(ownerOfKey), ...order, signal });
+      const deletions = await vault.account.delete({ owners: keys.map(ownerOfKey), ...order, ...options });
       return deletions.map((deletion) => ({ ...deletion, kind: deletion.method.kind }));
     },
   }),

@@ -156,5 +156,9 @@ export const startOver = record(
   'A new beginning of the account, which this device has announced.',
   {
     untilMs: [integer, 'Until then the owner can object, in milliseconds since 1970.'],
+    handle: [
+      optional(string),
+      'A secret for the person to keep. With the login, it finishes this on any device.',
+    ],
   },
 );

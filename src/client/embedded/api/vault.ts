@@ -63,6 +63,14 @@ const contactRules = {
   needed: [optional(integer), 'How many contacts must help.'],
   waitSeconds: [optional(integer), 'How long the owner can cancel a recovery.'],
 } as const;
+export const allowReplacedKey = [
+  optional(boolean),
+  'Lets a key act at once although the passcode opens a newer one, which can be lost.',
+] as const;
+const resetHandle = [
+  optional(string),
+  'From `startOver`, on any device. By default the one that this device has saved.',
+] as const;
 export const resetOrder = [optional(string), "The tenant's signed order to reset the account."] as const;
 
 export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: Vault }>> = {
@@ -85,6 +93,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
       keepContacts: [optional(boolean), 'With `replace`: false leaves the contacts with the other key.'],
       resetOrder,
       policy: optional(record('PasscodePolicy', 'The limits of one passcode.', types.policyMembers)),
+      allowReplacedKey,
     },
     result: nothing,
     run: ({ vault }, { passcode, key, replace, replaceUnknownKey, resetOrder, ...options }) =>
@@ -104,12 +113,13 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
   }),
   pendingStartOver: method({
     doc: "Asks whether this device's `startOver` is still announced.",
+    params: { handle: resetHandle },
     result: nullable(types.startOver),
     run: async ({ vault }, args) => (await vault.pendingStartOver(args)) ?? null,
   }),
   finishStartOver: method({
     doc: 'Deletes the old key, and stores this one. Have the person confirm first. If it throws, repeat it.',
-    params: { passcode: string, key, about },
+    params: { passcode: string, key, about, handle: resetHandle },
     result: nothing,
     run: ({ vault }, { passcode, key, ...options }) => vault.finishStartOver(passcode, key, options),
   }),
