@@ -135,7 +135,8 @@ describe.each(releases)('the manual of $version', ({ version, commit }) => {
       expect(JSON.parse(await run('history', ['historyDocument.js']))).toEqual([
         backedUp,
         [],
-        45_000,
+        // Since 0.7, the sample's database is a real one, with a table of marks.
+        isSince(version, '0.7') ? 8192 : 45_000,
         'a cat',
         'a dog',
       ]);

@@ -35,10 +35,8 @@ export function releasesSince(version: string): readonly Release[] {
 export const isSince = (version: string, first: string): boolean =>
   releasesSince(first).some((one) => one.version === version);
 
+export const IS_LONG = process.env['HOLDFAST_LONG'] === '1';
+
 /** For tests that run a fleet for each release: the newest one, or all with HOLDFAST_LONG. */
 export const newestUnlessLong = (releases: readonly Release[]): readonly Release[] =>
-  process.env['HOLDFAST_LONG'] === '1' ? releases : releases.slice(-1);
-
-/** Whether to run the long stories with this release. Its stored data is opened in any case. */
-export const isTestedInDepth = (version: string): boolean =>
-  newestUnlessLong(RELEASES).some((release) => release.version === version);
+  IS_LONG ? releases : releases.slice(-1);

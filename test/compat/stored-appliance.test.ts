@@ -4,10 +4,9 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { type SmallImage, SoftwareHost } from '../appliance/software-host.ts';
 import { holdfast } from '../cli/holdfast.ts';
-import { releasesSince } from './releases.ts';
-import { unpack } from './stored-fixtures.ts';
+import { releasesWith, unpack } from './stored-fixtures.ts';
 
-describe.each(releasesSince('0.4'))('the appliances of $version', ({ version }) => {
+describe.each(releasesWith('appliance', '0.4'))('the appliances of $version', ({ version }) => {
   let folder: string;
   const readJson = (name: string) => JSON.parse(readFileSync(join(folder, name), 'utf8'));
   beforeAll(() => {

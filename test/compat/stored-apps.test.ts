@@ -16,15 +16,15 @@ import { type Conversation, converse, shapeOf } from './embedded/conversation.ts
 import { expectedAnswer } from './embedded/expected-answer.ts';
 import { deviceCallbacks, EmbeddedHost } from './embedded/host.ts';
 import { contentsOf } from './history-contents.ts';
-import { isTestedInDepth, releasesSince } from './releases.ts';
 import { fetchFrom, loginOf, newDevice, recoveredKey, storedDevice } from './stored-devices.ts';
+import { isTestedInDepth, releasesWith } from './stored-fixtures.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES, SEED } from './stored-secrets.ts';
 
 useCheapKdf();
 const script = bundleEmbedded(PROJECT);
 
-describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
+describe.each(releasesWith('apps', '0.5'))('release $version', ({ version }) => {
   let stored: StoredFleet;
   beforeAll(async () => {
     stored = await StoredFleet.of(version, { part: 'apps' });

@@ -2,11 +2,10 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { RELEASES } from './releases.ts';
 import { inBrowser } from './stored-browser.ts';
-import { unpack } from './stored-fixtures.ts';
+import { releasesWith, unpack } from './stored-fixtures.ts';
 
-test.each(RELEASES.filter(({ format }) => format > 1))(
+test.each(releasesWith('browser', '0.2'))(
   'client key, memos, known fleet and settings of $version are kept',
   async ({ version }) => {
     const folder = unpack(version, 'browser');

@@ -14,14 +14,14 @@ import { NO_ID, toBase64url, utf8 } from '../../src/protocol/base/bytes.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { refused } from '../refusal.ts';
 import { RELEASES } from './releases.ts';
-import { unpack } from './stored-fixtures.ts';
+import { releasesWith, unpack } from './stored-fixtures.ts';
 
 /** `before-0.2` is of no release. Its plans are between those of 0.1 and 0.2. */
 const folders = new Map([
   ...['before-0.2', ...RELEASES.map(({ version }) => version)].map(
     (version) => [version, unpack(version, 'ceremonies')] as const,
   ),
-  ...RELEASES.filter(({ format }) => format > 1).map(
+  ...releasesWith('adopted', '0.2').map(
     ({ version }) => [`${version}, adopted token`, unpack(version, 'adopted')] as const,
   ),
 ]);

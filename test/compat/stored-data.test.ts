@@ -12,8 +12,9 @@ import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replaceme
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/exports/fleet.ts';
 import { POSTGRES_BIN, PostgresServer } from '../node/server/store/postgres-server.ts';
-import { isSince, isTestedInDepth, RELEASES } from './releases.ts';
+import { isSince } from './releases.ts';
 import { storedDevice } from './stored-devices.ts';
+import { isTestedInDepth, releasesWith } from './stored-fixtures.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
 let server: PostgresServer;
@@ -23,7 +24,7 @@ beforeAll(async () => {
 });
 afterAll(() => server?.end());
 
-describe.each(RELEASES)('what $version stored', ({ version, format }) => {
+describe.each(releasesWith('fleet', '0.1'))('what $version stored', ({ version, format }) => {
   beforeAll(async () => {
     stored = await StoredFleet.of(version);
   });

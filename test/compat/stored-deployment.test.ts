@@ -8,14 +8,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCheapKdf } from '../cheap-kdf.ts';
 import { Machine, pathWithCommand, Room } from '../docs/machines.ts';
 import { accountService, installHost, programsOf, writeSmallRelease } from './deployed-hosts.ts';
-import { releasesSince } from './releases.ts';
 import { recoveredKey, storedDevice } from './stored-devices.ts';
+import { releasesWith } from './stored-fixtures.ts';
 import { NODES, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES } from './stored-secrets.ts';
 
 useCheapKdf();
 
-describe.each(releasesSince('0.6'))('the deployment of $version', ({ version }) => {
+describe.each(releasesWith('deployment', '0.6'))('the deployment of $version', ({ version }) => {
   const room = new Room();
   let stored: StoredFleet;
   let operator: Machine;

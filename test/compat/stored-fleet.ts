@@ -1,7 +1,7 @@
 /**
  * Runs the fleet of a fixture (scripts/make-fixtures). Only its paths, its ports and settings that cost
  * CPU time are changed. The signed entry keeps the old addresses, so the connections of commands are forwarded. All
- * programs run at the time when the fixture was made, so nothing in it expires.
+ * programs run at the time when the fixture was made, or a fixed time later, so nothing in it expires.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -29,6 +29,8 @@ interface StoredFleetOptions {
   readonly part?: FleetPart;
   /** A fleet that was made at about the same time: the commands of the new one reach both. */
   readonly other?: StoredFleet;
+  /** How much later it runs, on a machine that has stayed on. The fixture must have the file `boot-id`. */
+  readonly waitedSeconds?: number;
 }
 
 export class StoredFleet {
@@ -41,6 +43,7 @@ export class StoredFleet {
   #beside: readonly StoredFleet[] = [this];
   #clock: Readonly<Record<string, string>> = {};
   #aheadMs = 0;
+  #hasStayedOn = false;
 
   private constructor(version: string, part: FleetPart) {
     this.#version = version;
@@ -53,11 +56,16 @@ export class StoredFleet {
     );
   }
 
-  static async of(version: string, { part = 'fleet', other }: StoredFleetOptions = {}): Promise<StoredFleet> {
+  static async of(
+    version: string,
+    { part = 'fleet', other, waitedSeconds = 0 }: StoredFleetOptions = {},
+  ): Promise<StoredFleet> {
     const fleet = new StoredFleet(version, part);
     await fleet.#movePorts();
     if (other !== undefined) fleet.#beside = [fleet, other];
-    const aheadSeconds = Math.ceil((Math.max(fleet.madeMs, other?.madeMs ?? 0) - Date.now()) / 1000) + 10;
+    fleet.#hasStayedOn = waitedSeconds > 0;
+    const startMs = Math.max(fleet.madeMs, other?.madeMs ?? 0) + 1000 * waitedSeconds;
+    const aheadSeconds = Math.ceil((startMs - Date.now()) / 1000) + 10;
     for (const one of fleet.#beside) {
       one.#clock = ownClock(one.path('clock'), aheadSeconds).environment;
       one.#aheadMs = 1000 * aheadSeconds;
@@ -123,7 +131,7 @@ export class StoredFleet {
   ): Promise<void> {
     const started = programs.map(({ name, command, environment }) => {
       const child = spawn(process.execPath, [...QUICK_START, main, ...command], {
-        env: { ...inheritedEnvironment(), ...this.#clock, ...environment },
+        env: { ...inheritedEnvironment(), ...this.#clock, ...this.#uptime(), ...environment },
       });
       this.#running.set(name, child);
       return { child, output: outputOf(child) };
@@ -134,6 +142,12 @@ export class StoredFleet {
       await vi.waitUntil(isSettled, { timeout: 280_000, interval: 300 });
       expect(child.exitCode, output.err).toBeNull();
     }
+  }
+
+  #uptime(): Readonly<Record<string, string>> {
+    if (!this.#hasStayedOn) return {};
+    const program = new URL('./stored-uptime-program.ts', import.meta.url);
+    return { NODE_OPTIONS: `--import ${program}`, STORED_BOOT_ID: this.read('boot-id') };
   }
 
   async stop(names: readonly string[] = [...this.#running.keys()]): Promise<void> {

@@ -12,16 +12,20 @@ import {
 import { fileStorage } from '../../src/client/node/index.ts';
 import { Device } from '../cli/person.ts';
 import { contentsOf, type SnapshotContents } from './history-contents.ts';
-import { isSince, releasesSince } from './releases.ts';
-import { unpack } from './stored-fixtures.ts';
+import { isSince } from './releases.ts';
+import { releasesWith, unpack } from './stored-fixtures.ts';
 import { keyOf, sha256 } from './stored-secrets.ts';
 
 const KINDS = ['pruned', 'rotated', 'interrupted', 'damaged'] as const;
 type Kind = (typeof KINDS)[number] | 'rivals' | 'restoring';
 
 const FIXTURES = [
-  ...releasesSince('0.5').map(({ version }) => ({ version, format: 1, part: 'histories' }) as const),
-  ...releasesSince('0.6').map(({ version }) => ({ version, format: 2, part: 'histories-2' }) as const),
+  ...releasesWith('histories', '0.5').map(
+    ({ version }) => ({ version, format: 1, part: 'histories' }) as const,
+  ),
+  ...releasesWith('histories-2', '0.6').map(
+    ({ version }) => ({ version, format: 2, part: 'histories-2' }) as const,
+  ),
 ];
 
 describe.each(FIXTURES)('the histories of $version in format $format', ({ version, format, part }) => {

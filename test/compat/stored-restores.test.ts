@@ -11,8 +11,9 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import type { Vault } from '../../src/client/index.ts';
 import { SOFTHSM_MODULE } from '../../src/hsm/provisioning/locations.ts';
 import { useCheapKdf } from '../cheap-kdf.ts';
-import { isSince, isTestedInDepth, releasesSince } from './releases.ts';
+import { isSince } from './releases.ts';
 import { newDevice, recoveredKey, storedDevice } from './stored-devices.ts';
+import { isTestedInDepth, releasesWith } from './stored-fixtures.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 import { keyOf, PASSCODES, SEED, WRONG_PASSCODE } from './stored-secrets.ts';
 
@@ -112,7 +113,7 @@ async function expectRotated(user: string, device: Vault): Promise<void> {
   expect(await device.secrets(key)).toEqual(new Map([['seed', SEED]]));
 }
 
-describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
+describe.each(releasesWith('snapshot', '0.5'))('release $version', ({ version }) => {
   describe('its snapshot of a lost fleet', () => {
     beforeAll(async () => {
       stored = await StoredFleet.of(version, { part: 'snapshot' });
@@ -150,8 +151,10 @@ describe.each(releasesSince('0.5'))('release $version', ({ version }) => {
         });
       });
   });
+});
 
-  describe.each(['pinned', 'logged'] as const)('a %s fleet that it restored', (mode) => {
+describe.each(['pinned', 'logged'] as const)('a %s fleet', (mode) => {
+  describe.each(releasesWith(`restored-${mode}`, '0.5'))('that $version restored', ({ version }) => {
     beforeAll(async () => {
       stored = await StoredFleet.of(version, { part: `restored-${mode}` });
       await stored.start(['accounts', ...NODES]);

@@ -4,10 +4,11 @@
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ownClock } from '../e2e/clock.ts';
-import { newestUnlessLong, releasesSince } from './releases.ts';
+import { newestUnlessLong } from './releases.ts';
+import { releasesWith } from './stored-fixtures.ts';
 import { NODES, PASSCODE, StoredFleet } from './stored-fleet.ts';
 
-describe.each(newestUnlessLong(releasesSince('0.2')))('a fleet of $version', ({ version }) => {
+describe.each(newestUnlessLong(releasesWith('fleet', '0.2')))('a fleet of $version', ({ version }) => {
   let stored: StoredFleet;
   beforeAll(async () => {
     stored = await StoredFleet.of(version);

@@ -1,6 +1,6 @@
 /**
- * Writes the operator's folder `vault` as the production guide does, with `storePin`. Its hosts in `fleet` then get
- * their PINs from the custodians, and alice stores a key.
+ * Writes the operator's folder `vault` as the production guide does, with `storePin`. The operator holds cards too, and
+ * a patch is signed without a meeting. The hosts in `fleet` then get their PINs from the custodians, and alice stores a key.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -22,6 +22,8 @@ import { connect, RELEASE, writeJson } from './release-sdk.ts';
 
 const MAIN = join(RELEASE, 'src/cli/main.ts');
 const NODES = ['node-1', 'node-2', 'node-3'];
+
+const { version: VERSION } = JSON.parse(readFileSync(join(RELEASE, 'package.json'), 'utf8'));
 
 const folder = resolve();
 const operator = new Machine(resolve('shell'), resolve('vault'), pathWithCommand(resolve('shell'), MAIN));
@@ -71,13 +73,14 @@ async function describeDeployment(): Promise<void> {
   const node = { jwksUrl: `${issuer}/.well-known/jwks.json`, clients: null };
   const filledIn = {
     name: 'vault.example.org',
-    release: await writeSmallRelease('vault', readJson(join(RELEASE, 'package.json')).version),
+    release: await writeSmallRelease('vault', VERSION),
     storePin: 'disk',
     pages: 1,
     people: {
       operator: { ...file.people.operator, name: 'Ada' },
       observers: [{ name: 'Bea', key }],
-      custodians: ['Carl', 'Dora', 'Eve'],
+      custodians: ['Carl', 'Ada', 'Eve'],
+      signersHoldCards: true,
     },
     login: { ...file.login, issuer, clientId: 'vault', audience: 'holdfast', node },
     node: { public: { host: '127.0.0.1' }, peer: { host: '127.0.0.1' } },
@@ -90,6 +93,21 @@ async function describeDeployment(): Promise<void> {
     })),
   };
   writeFileSync('vault/holdfast.yaml', stringify({ ...file, ...filledIn }));
+}
+
+async function signPatchRemotely(): Promise<void> {
+  const release = await writeSmallRelease('vault', VERSION.replace(/\d+$/, '1'));
+  const file = parse(readFileSync('vault/holdfast.yaml', 'utf8'));
+  writeFileSync('vault/holdfast.yaml', stringify({ ...file, release }));
+  await operator.type(`holdfast ceremony attest ${release} --key bea.key > bea.json`);
+  const signing = operator.type('holdfast deploy sign --remote bea.json', room.person);
+  await until(() => operator.screen.includes('holdfast custodian give'));
+  for (const name of ['Carl', 'Ada']) {
+    const home = resolve('shell', name);
+    const custodian = new Machine(home, resolve('vault'), pathWithCommand(home, MAIN));
+    await custodian.type('holdfast custodian give --socket desk/custodians', room.custodian(name, 'release'));
+  }
+  await signing;
 }
 
 async function startHost(node: string): Promise<void> {
@@ -118,6 +136,7 @@ try {
   await startAccountService();
   await describeDeployment();
   await operator.type('holdfast deploy ceremony', room.person);
+  await signPatchRemotely();
   for (const node of NODES) await startHost(node);
   await Promise.all(NODES.flatMap((node) => programsOf(folder, node)).map(untilReady));
   await storeKey();
