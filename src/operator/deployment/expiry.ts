@@ -8,9 +8,9 @@ export const takesExpiry = ({ version }: Pick<Release, 'version'>): boolean => !
 
 /** @throws `configuration` */
 export function requireReleaseForExpiry({ login }: Deployment, release: Pick<Release, 'version'>): void {
-  if (login.coolingOff !== undefined && !takesExpiry(release))
+  if (login.coolingOff?.expirySeconds !== undefined && !takesExpiry(release))
     fail(
       'configuration',
-      `login.coolingOff needs release 0.8, not ${release.version}: upgrade, or remove the key`,
+      `login.coolingOff.expirySeconds needs release 0.8, not ${release.version}: upgrade, or remove the key`,
     );
 }

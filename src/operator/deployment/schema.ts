@@ -318,7 +318,7 @@ export const deploymentSchema = v.strictObject({
     coolingOff: v.optional(
       v.strictObject({
         expirySeconds: described(
-          v.int(1, 365 * 86_400),
+          v.optional(v.int(1, 365 * 86_400)),
           'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. `holdfast init` writes 30 days. Without it, announcements never expire. It needs release 0.8.',
         ),
       }),

@@ -116,13 +116,12 @@ people: # Each key is the line that "holdfast ${isTpm ? 'deploy observe' : 'cere
   observers: [{ name: ${FILL_IN}, key: ${FILL_IN} }]
   custodians: ${three} # Any two open ${organisation === undefined ? 'the release signing key' : 'a token'}.
 ${softhsm ? '' : modulesOf(hsm)}signing: ${token(0, 'code-1')} # the token of the release signing key
-login: # your backend's signer, or an OpenID provider
+login: # your backend's signer, or an OpenID provider. If your own authority certifies it, add caFile: ca.pem
   issuer: ${FILL_IN}
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
   minWaitSeconds: 86400 # Owners get at least a day to object to a recovery or a replacement.
   coolingOff: { expirySeconds: ${RECOMMENDED_EXPIRY_SECONDS} } # A request that nobody finishes expires 30 days after its wait.
-  # caFile: ca.pem # if your own authority certifies the provider
 ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves
 snapshots: { secrets: per-node } # the daily job also takes keepDays: 30, and to: a folder or s3://BUCKET/PREFIX

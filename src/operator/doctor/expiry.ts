@@ -13,7 +13,7 @@ export async function checkExpiry(
   release: Pick<Release, 'version'>,
 ): Promise<void> {
   if (!takesExpiry(release)) await report.check(SUBJECT, () => requireReleaseForExpiry(deployment, release));
-  else if (deployment.login.coolingOff === undefined)
+  else if (deployment.login.coolingOff?.expirySeconds === undefined)
     report.add(
       'warning',
       SUBJECT,
