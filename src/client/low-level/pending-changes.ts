@@ -105,7 +105,7 @@ export function describeAnnouncement(
 }
 
 /** What became of the owner's objection to a change. */
-export interface Cancellation extends PendingChange {
+export interface Cancellation extends Omit<PendingChange, 'fleet'> {
   /** `late`: the change came into force before the objection, or nodes have answered a recovery by contacts. */
   readonly outcome: 'cancelled' | 'late';
   /** Number of nodes that confirm the objection. */

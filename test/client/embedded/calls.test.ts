@@ -164,3 +164,13 @@ it('gives a code to a failure of Argon2id, and recovers after it', async () => {
   phone.lacksMemory = false;
   expect(await vault.call('vault.recover', { passcode })).toMatchObject({ kind: 'opened' });
 });
+
+it('lists a pending reset as one request with its date, beside one entry for each announcement', async () => {
+  const { vault, key } = await new Phone().signUp();
+  await vault.call('vault.addRecoveryCode', { key });
+  const { untilMs } = (await vault.call('vault.startOver')) as { untilMs: number };
+  const methods = ['passcode', 'recovery-code'];
+  const expected = { waiting: methods, requests: [{ kind: 'deletion', earliestMs: untilMs, methods }] };
+  expect(await vault.call('account.overview')).toMatchObject(expected);
+  expect(await vault.call('account.health', { key })).toMatchObject(expected);
+});
