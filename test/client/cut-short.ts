@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Vault } from '../../src/client/index.ts';
+import type { ConnectOptions, Vault } from '../../src/client/index.ts';
 import type { MemoryFleet } from '../../src/client/testing/index.ts';
 
 /** A device that cannot send this request during a change. By default it so holds the votes. */
@@ -7,14 +7,39 @@ export async function cutShort(
   fleet: MemoryFleet,
   change: (vault: Vault) => Promise<unknown>,
   request = 'activate',
+  options: Partial<ConnectOptions> = {},
 ): Promise<Vault> {
   const { fetch } = fleet.optionsFor('dana');
   let isCut = true;
   const vault = await fleet.connect('dana', {
+    ...options,
     fetch: (url, init) =>
       isCut && url.endsWith(request) ? Promise.reject(new TypeError('offline')) : fetch(url, init),
   });
   await expect(change(vault)).rejects.toMatchObject({ code: 'no-quorum' });
   isCut = false;
   return vault;
+}
+
+/**
+ * A device that pauses once before it sends a request, while another device acts.
+ * @param request such as `register`
+ * @param skipped how many such requests pass first
+ */
+export function pausedAt(
+  fleet: MemoryFleet,
+  request: string,
+  meanwhile: () => Promise<unknown>,
+  skipped = 0,
+): Promise<Vault> {
+  const { fetch } = fleet.optionsFor('dana');
+  let left = skipped;
+  let pause: Promise<unknown> | undefined;
+  return fleet.connect('dana', {
+    async fetch(url, init) {
+      // The client may send a slow request to a second node too.
+      if (url.endsWith(request) && left-- <= 0) await (pause ??= meanwhile());
+      return fetch(url, init);
+    },
+  });
 }

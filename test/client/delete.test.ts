@@ -14,7 +14,7 @@ import { isLong } from '../sweep.ts';
 import { cutShort } from './cut-short.ts';
 import { NEW_PIN, PIN } from './device.ts';
 import { secret } from './rotation/account.ts';
-import { watchNodes } from './watch-nodes.ts';
+import { fillToken, watchNodes } from './watch-nodes.ts';
 
 const [oldKey, key] = [generateKey(), generateKey()];
 
@@ -201,10 +201,7 @@ test("votes at a replaced key's code do not keep a third key's secrets from bein
 test('an account is deleted although the tokens are full, and one has voted for a new slot', async () => {
   const nodes = watchNodes();
   const fleet = await account(1);
-  for (const node of nodes().slice(0, 2) as unknown as { conditions(slot: string): object }[]) {
-    const conditions = node.conditions.bind(node);
-    node.conditions = (slot) => ({ ...conditions(slot), hasRoom: false });
-  }
+  for (const node of nodes().slice(0, 2)) fillToken(node);
   const phone = await fleet.connect('dana');
   await expect(CHANGES.code(phone)).rejects.toMatchObject({ code: 'token-full' });
   await phone.delete(key);

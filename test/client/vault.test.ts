@@ -8,6 +8,7 @@ import {
   normalisePasscode,
   PASSCODE,
   Secret,
+  type Vault,
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { refused } from '../refusal.ts';
@@ -137,6 +138,33 @@ describe('a passcode', () => {
     fleet.advance(7 * DAY_MS);
     await vault.store(NEW_PIN, next, { replace: true });
     expect(await vault.recover(NEW_PIN)).toMatchObject({ key: next });
+  });
+
+  it('is checked against the one that another device has set since, also in another fleet', async () => {
+    const { fleet, key } = await stored();
+    const device = new Device(fleet, 'alice');
+    await (await device.connect()).recover(PIN);
+    const checks = async (vault: Vault) => [
+      await vault.checkPasscode(PIN, key),
+      await vault.checkPasscode(NEW_PIN, key),
+    ];
+    await (await fleet.connect('alice')).store(NEW_PIN, key);
+    expect(await checks(await device.connect())).toEqual([false, true]);
+    fleet.replace();
+    const tablet = await fleet.connect('alice', { storage: device.options.storage });
+    const phone = await fleet.connect('alice');
+    await phone.move(key);
+    await phone.store(PIN, key);
+    expect(await checks(tablet)).toEqual([true, false]);
+  });
+
+  it('is checked against the last one that the device saw, if the nodes hang', async () => {
+    const { fleet, device, key } = await stored();
+    const vault = await fleet.connect('alice', {
+      storage: device.options.storage,
+      fetch: () => new Promise(() => undefined),
+    });
+    expect(await vault.checkPasscode(PIN, key)).toBe(true);
   });
 
   it('is checked without the network, on any device that had the key', async () => {

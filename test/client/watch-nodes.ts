@@ -7,3 +7,10 @@ export function watchNodes(): () => readonly MemoryNode[] {
   onTestFinished(() => handle.mockRestore());
   return () => [...new Set(handle.mock.contexts as MemoryNode[])];
 }
+
+/** Leaves a node's token no room for a new slot. */
+export function fillToken(node: MemoryNode): void {
+  const inner = node as unknown as { conditions(slot: string): object };
+  const conditions = inner.conditions.bind(node);
+  inner.conditions = (slot) => ({ ...conditions(slot), hasRoom: false });
+}

@@ -9,6 +9,7 @@ import { choosePasscode } from '../../passcode/passcode.ts';
 import { type Account, type BackupKey, inAllFleets } from '../account/account.ts';
 import { controlsAccount, deleteSlot, isMadeWith, isOccupied, type Slot } from '../account/slots.ts';
 import { forgetChange } from '../interrupted.ts';
+import { requireRoom } from '../move/admission.ts';
 import type { FinishStartOverOptions, ResetHandleOptions, StartOverWithHandle } from '../results.ts';
 import { store } from '../store.ts';
 import { makeHandle, plannerFor } from './by-handle.ts';
@@ -83,7 +84,10 @@ export async function finishStartOver(
 
   // An interrupted call may have stored the new key already.
   const isOld = (slot: Slot): boolean => controlsAccount(slot) && !isMadeWith(slot.registration, key);
-  if ((await readAccount(inAllFleets(account))).some(isOld)) await deleteOldKey(account, options);
+  if ((await readAccount(inAllFleets(account))).some(isOld)) {
+    await requireRoom(home, key);
+    await deleteOldKey(account, options);
+  }
   try {
     // An old device may have added a recovery method during the deletions, or hold the votes for one.
     for (const slot of await readAccount(inAllFleets(account))) {

@@ -2,15 +2,18 @@
  * A fleet admits an account only if one key controls it in all other fleets (docs/spec/protocol.md, "Accounts that
  * exist in another fleet"). An unfinished rotation may have left an older fleet with only an earlier key.
  */
-import { hasOpenVote, ownerOf } from '#protocol/client';
-import { KEY_HISTORY, PASSCODE } from '#protocol/registration';
-import { type BackupKey, keeps, requireDeposited } from '../account/account.ts';
+import { Secret } from '#protocol/base';
+import { failWithCause, hasOpenVote, ownerOf } from '#protocol/client';
+import { KDF_MIN, KEY_HISTORY, PASSCODE } from '#protocol/registration';
+import { type Account, type BackupKey, keeps, requireDeposited } from '../account/account.ts';
 import {
   isMadeWith,
   isOccupied,
   overwriteVotes,
+  readSlot,
   type Slot,
   slotOf,
+  swapOf,
   writePlaceholder,
 } from '../account/slots.ts';
 import { unopenedAmong } from '../rotation/consent.ts';
@@ -47,3 +50,17 @@ export async function claimOlderFleets(
 /** Tells whether a slot has the placeholder of `claimOlderFleets`. */
 export const isClaim = ({ method, registration }: Slot, key: BackupKey): boolean =>
   method === PASSCODE && keeps(registration, key) && !isMadeWith(registration, key);
+
+/**
+ * Checks that a fleet has room for an account that still is in another one. Nodes look at their room before they ask
+ * who owns the account, so this sends a registration that nobody approves.
+ * @throws `token-full`, `tenant-full`
+ */
+export async function requireRoom(home: Account, key: BackupKey): Promise<void> {
+  const slot = await readSlot(home, PASSCODE);
+  if (slot.version !== 'unused') return;
+  const options = { ...swapOf(slot), kdf: KDF_MIN, withoutApproval: true, precondition: async () => false };
+  const done = await home.client.deposit(PASSCODE, key, new Secret(home.tools.random(32)), options);
+  if (done.kind === 'refused' && (done.agreed?.code === 'token-full' || done.agreed?.code === 'tenant-full'))
+    failWithCause(done, 'the fleet has no room for the new key, so nothing was deleted');
+}

@@ -1,0 +1,93 @@
+/** What a deleted account leaves, and what works beside a lost record. */
+import './fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { generateKey, PASSCODE } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+import { watchNodes } from './watch-nodes.ts';
+
+const [oldKey, key] = [generateKey(), generateKey()];
+
+async function rotatedAccount() {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, oldKey);
+  return { fleet, phone, rotated: (await phone.rotate(oldKey, NEW_PIN)).key };
+}
+
+/** Such a deletion leaves the earlier keys. */
+async function deletedByLogin(): Promise<MemoryFleet> {
+  const { fleet, phone } = await rotatedAccount();
+  await phone.account.delete();
+  fleet.advance(7 * DAY_MS);
+  await phone.account.delete();
+  return fleet;
+}
+
+test.for([undefined, 'activate'])(
+  'a new account rotates without consent, if its first store lost the reply to: %s',
+  async (lost) => {
+    const fleet = await deletedByLogin();
+    const options = fleet.optionsFor('dana');
+    let isOffline = false;
+    const cut = await fleet.connect('dana', {
+      ...options,
+      async fetch(url, init) {
+        const response = isOffline ? undefined : await options.fetch(url, init);
+        isOffline ||= url.endsWith(`/${lost}`);
+        return isOffline || !response ? Promise.reject(new TypeError('offline')) : response;
+      },
+    });
+    await cut.store(PIN, key).catch(({ code }) => expect([code, lost]).toEqual(['no-quorum', 'activate']));
+    const next = await fleet.connect('dana', lost ? options : {});
+    const { key: rotated } = await next.rotate(key, NEW_PIN);
+    expect(await next.earlierKeys(rotated)).toEqual([key]);
+  },
+);
+
+test('the note of an interrupted first store does not delete a later history', async () => {
+  const fleet = await deletedByLogin();
+  const device = new Device(fleet, 'dana');
+  const tablet = await device.connect();
+  device.fail('write', 1);
+  await expect(tablet.store(PIN, key)).rejects.toMatchObject({ code: 'device-storage' });
+  device.mend();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, key);
+  const { key: rotated } = await phone.rotate(key, NEW_PIN);
+  await tablet.store(PIN, generateKey(), { replace: rotated });
+  expect(await phone.earlierKeys(rotated)).toEqual([key]);
+});
+
+test('the history of a replaced key still needs consent', async () => {
+  const { phone, rotated } = await rotatedAccount();
+  await phone.store(PIN, key, { replace: rotated });
+  await expect(phone.rotate(key, '74835912')).rejects.toMatchObject({
+    evidence: { unopened: 'key-history' },
+  });
+});
+
+test.for(['lost', 'rolled back'])(
+  "overview, cancel and delete work while the passcode's record is %s",
+  async (fate) => {
+    const nodes = watchNodes();
+    const fleet = new MemoryFleet();
+    const phone = await fleet.connect('dana');
+    await phone.store(PIN, key);
+    const slot = phone.client.slot(PASSCODE);
+    const earlier = new Map(nodes().map((node) => [node, node.records.get(slot)!]));
+    await phone.store(NEW_PIN, key);
+    await phone.addRecoveryCode(key);
+    for (const [{ records }, record] of earlier)
+      if (fate === 'lost') records.delete(slot);
+      else records.set(slot, record);
+    await (await fleet.connect('dana')).startOver();
+
+    const tablet = await fleet.connect('dana');
+    const { passcode, guesses, methods, waiting } = await tablet.account.overview();
+    expect([passcode.lost, guesses, methods.length, waiting.length]).toEqual([true, undefined, 1, 2]);
+    expect(await tablet.cancel(key)).toBe(2);
+    await tablet.delete(key);
+    expect((await tablet.status()).kind).toBe('nothing');
+  },
+);

@@ -1,0 +1,232 @@
+/** No write takes the place of what its caller has not seen. test/account generates such overlaps. */
+import './fast-signatures.ts';
+import { expect, test } from 'vitest';
+import { choosePasscode, generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { SoftwareAuthenticator } from './authenticator.ts';
+import { cutShort, pausedAt } from './cut-short.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { secret } from './rotation/account.ts';
+import { PASSKEY } from './vault-cases.ts';
+
+const [oldKey, key] = [generateKey(), generateKey()];
+const THIRD_PIN = '74835912';
+
+async function account() {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, oldKey);
+  return { fleet, phone };
+}
+
+const errorOf = (call: Promise<unknown>) =>
+  call.then(
+    () => undefined,
+    ({ code, evidence }) => ({ code, mayBeInForce: evidence.mayBeInForce }),
+  );
+const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
+
+const NEW_KEYS = {
+  replacement: async (phone: Vault) => {
+    await phone.addRecoveryCode(oldKey);
+    await phone.store(NEW_PIN, key, { replace: oldKey });
+  },
+  rotation: (phone: Vault) => phone.rotate(oldKey, NEW_PIN, { newKey: key }),
+};
+
+test.for([
+  ['replacement', 'register', undefined],
+  ['rotation', 'register', undefined],
+  ['replacement', 'activate', true],
+  ['rotation', 'activate', true],
+] as const)(
+  'a %s before the %s of a passcode change stays, also after `resume`',
+  async ([change, request, mayBeInForce]) => {
+    const { fleet, phone } = await account();
+    const tablet = await pausedAt(fleet, request, () => NEW_KEYS[change](phone));
+    expect(await errorOf(tablet.store(THIRD_PIN, oldKey))).toEqual({
+      code: 'stale-generation',
+      mayBeInForce,
+    });
+    for (const _ of [1, 2]) {
+      await tablet.account.resume();
+      fleet.advance(8 * DAY_MS);
+    }
+    expect([await phone.checkKey(key), await phone.announced()]).toEqual(['current', []]);
+  },
+);
+
+test('a change that gets its votes after another was activated is not activated', async () => {
+  const { fleet, phone } = await account();
+  // Its votes are under the earlier generation, so the nodes still vote for the tablet's.
+  const laptop = await cutShort(fleet, (vault) => vault.store(NEW_PIN, oldKey));
+  const tablet = await pausedAt(fleet, 'register', () => laptop.account.resume());
+  expect(await errorOf(tablet.store(THIRD_PIN, oldKey))).toEqual({ code: 'stale-generation' });
+  expect(await phone.checkPasscode(NEW_PIN, oldKey)).toBe(true);
+});
+
+test('a write that another can still overwrite is not confirmed, and its repetition is', async () => {
+  const { fleet } = await account();
+  let laptop!: Vault;
+  const tablet = await pausedAt(fleet, 'activate', async () => {
+    laptop = await cutShort(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
+  });
+  const change = () => tablet.store(NEW_PIN, oldKey);
+  expect(await errorOf(change())).toEqual({ code: 'stale-generation', mayBeInForce: true });
+  expect(await tablet.status()).toMatchObject({ interrupted: 'took-effect' });
+  await change();
+  await laptop.account.resume();
+  expect(await tablet.checkPasscode(NEW_PIN, oldKey)).toBe(true);
+});
+
+test('`resume` drops an announced replacement once the passcode that it was to replace has changed', async () => {
+  const { fleet, phone } = await account();
+  const laptop = await cutShort(fleet, (vault) => vault.store(THIRD_PIN, oldKey));
+  const tablet = await fleet.connect('dana');
+  await expect(tablet.store(NEW_PIN, key, { replace: true })).rejects.toMatchObject({ code: 'cooling-off' });
+  await laptop.account.resume();
+  fleet.advance(8 * DAY_MS);
+  expect(await tablet.account.resume()).toMatchObject([{ outcome: { kind: 'superseded' } }]);
+  expect(await phone.checkKey(oldKey)).toBe('current');
+});
+
+test('the low-level client compares only if it is told what it replaces', async () => {
+  const { phone } = await account();
+  const replaces = (await phone.client.status(PASSCODE)).registration?.digest ?? 'unused';
+  await phone.store(NEW_PIN, oldKey);
+  const input = await choosePasscode(THIRD_PIN, []);
+  const deposit = async (options = {}) =>
+    (await phone.client.deposit(PASSCODE, secret(oldKey), input, options)).kind;
+  expect([await deposit({ replaces }), await deposit()]).toEqual(['superseded', 'deposited']);
+});
+
+test('a code that overlaps a rotation never gives the old key a method', async () => {
+  const { fleet, phone } = await account();
+  const tablet = await pausedAt(fleet, 'register', () => NEW_KEYS.rotation(phone));
+  expect(await errorOf(tablet.addRecoveryCode(oldKey))).toEqual({ code: 'not-allowed' });
+  fleet.advance(8 * DAY_MS);
+  expect([await tablet.account.resume(), await kindsIn(phone)]).toEqual([[], ['passcode']]);
+});
+
+test('`resume` drops a code whose key was rotated out since', async () => {
+  const { fleet, phone } = await account();
+  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
+  await NEW_KEYS.rotation(phone);
+  expect(await tablet.account.resume()).toMatchObject([
+    { method: RECOVERY_CODE, outcome: { kind: 'superseded' } },
+  ]);
+  expect(await phone.announced()).toEqual([]);
+});
+
+const WRITES = {
+  code: (vault: Vault, own: string) => vault.addRecoveryCode(own),
+  contact: (vault: Vault, own: string) => vault.addContact(own, 'Bob', { show: () => undefined }),
+};
+
+test.for(['code', 'contact'] as const)(
+  'a replaced key overwrites no %s of the new key, wherever it pauses',
+  async (what) => {
+    for (let skipped = 0, hasPaused = true; hasPaused; skipped += 1) {
+      const { fleet, phone } = await account();
+      // This passkey leaves the old key its say at the nodes.
+      await phone.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
+      hasPaused = false;
+      const replace = async () => {
+        await phone.store(NEW_PIN, key, { replace: oldKey, keepContacts: false });
+        await WRITES[what](phone, key);
+        hasPaused = true;
+      };
+      await errorOf(WRITES[what](await pausedAt(fleet, 'status', replace, skipped), oldKey));
+      if (hasPaused) expect((await phone.residualAccess(key)).map(({ kind }) => kind)).toEqual(['passkey']);
+    }
+  },
+);
+
+test('two devices that add a passkey at once do not overwrite each other', async () => {
+  const { fleet, phone } = await account();
+  const add = (vault: Vault, name: string) =>
+    vault.addPasskey(oldKey, { ...PASSKEY, name, authenticators: new SoftwareAuthenticator() });
+  const tablet = await pausedAt(fleet, 'register', () => add(phone, 'phone'));
+  expect(await errorOf(add(tablet, 'tablet'))).toEqual({ code: 'stale-generation' });
+  await add(tablet, 'tablet');
+  expect((await phone.client.passkeys()).map(({ name }) => name)).toEqual(['phone', 'tablet']);
+});
+
+test('a deletion also deletes a code that is added meanwhile, so that a new key can begin', async () => {
+  const { fleet, phone } = await account();
+  const tablet = await pausedAt(fleet, 'register', () => phone.addRecoveryCode(oldKey));
+  await tablet.delete(oldKey);
+  expect(await kindsIn(phone)).toEqual([]);
+  await phone.store(NEW_PIN, key);
+});
+
+test('a deletion closes the votes of an interrupted code, whose activation may still arrive', async () => {
+  const { fleet, phone } = await account();
+  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  await phone.delete(oldKey);
+  await tablet.client.push(RECOVERY_CODE);
+  expect(await kindsIn(phone)).toEqual([]);
+});
+
+test('a deletion stops at a passcode that is stored meanwhile', async () => {
+  const { fleet, phone } = await account();
+  await phone.addRecoveryCode(oldKey);
+  const tablet = await pausedAt(fleet, 'register', () => phone.store(NEW_PIN, oldKey));
+  expect(await errorOf(tablet.delete(oldKey))).toEqual({ code: 'stale-generation', mayBeInForce: true });
+  expect(await phone.recover(NEW_PIN)).toMatchObject({ key: oldKey });
+});
+
+test('a deletion by login deletes only what it announced', async () => {
+  const { fleet, phone } = await account();
+  const laptop = await cutShort(fleet, (vault) => vault.store(NEW_PIN, oldKey));
+  const stranger = (await fleet.connect('dana')).account;
+  await stranger.delete();
+  await laptop.account.resume();
+  fleet.advance(8 * DAY_MS);
+  expect(await stranger.delete()).toMatchObject([{ secondsLeft: 7 * 86_400 }]);
+  expect(await phone.checkKey(oldKey)).toBe('current');
+});
+
+const MOVES = {
+  move: (vault: Vault) => vault.move(oldKey),
+  rotation: (vault: Vault) => vault.rotate(oldKey, THIRD_PIN),
+};
+
+test.for([
+  ['move', 'register', 'key'],
+  ['move', 'activate', 'key'],
+  ['move', 'activate', 'backend'],
+  ['rotation', 'register', 'key'],
+] as const)(
+  'a %s does not revive an account that is deleted before its %s, by the %s',
+  async ([move, request, by]) => {
+    const { fleet } = await account();
+    fleet.replace();
+    const phone = await fleet.connect('dana');
+    const { handle } = Object(await phone.account.announceDeletion('1'));
+    fleet.advance(8 * DAY_MS);
+    const deletion = () => (by === 'key' ? phone.delete(oldKey) : phone.account.finishDeletion(handle));
+    const tablet = await pausedAt(fleet, request, deletion);
+    expect(await errorOf(MOVES[move](tablet))).toMatchObject({ code: 'stale-generation' });
+    const next = await fleet.connect('dana');
+    expect((await next.recover(PIN)).kind).toBe('nothing');
+    await next.store(NEW_PIN, key);
+  },
+);
+
+test('`resume` does not finish the saved copy of a move once the account is deleted', async () => {
+  const { fleet } = await account();
+  fleet.replace();
+  const tablet = await fleet.connect('dana', { fleet: 'active' });
+  const registration = (await tablet.account.methods())[0]!.registration;
+  const saved = await cutShort(
+    fleet,
+    (vault) =>
+      vault.client.depositAgain(PASSCODE, registration, secret(oldKey), `copy of ${registration.digest}`),
+    'register',
+    { fleet: 'active' },
+  );
+  await tablet.delete(oldKey);
+  expect(await saved.account.resume()).toMatchObject([{ outcome: { kind: 'superseded' } }]);
+  expect(await kindsIn(tablet)).toEqual([]);
+});

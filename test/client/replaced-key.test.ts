@@ -1,0 +1,85 @@
+/** Nodes obey a replaced key while it has a recovery method. The client lets it act at once only on request. */
+import './fast-signatures.ts';
+import { describe, expect, test } from 'vitest';
+import {
+  generateKey,
+  ownerOf,
+  PASSCODE,
+  type ReplacedKeyOptions,
+  type Vault,
+} from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
+import { secret } from './rotation/account.ts';
+import { watchNodes } from './watch-nodes.ts';
+
+const [oldKey, key] = [generateKey(), generateKey()];
+const owner = ownerOf(secret(oldKey));
+
+async function account() {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await phone.store(PIN, oldKey);
+  await phone.addRecoveryCode(oldKey);
+  await phone.store(NEW_PIN, key, { replace: oldKey });
+  return { fleet, phone, tablet: await fleet.connect('dana') };
+}
+
+const CALLS: Record<string, (tablet: Vault, options?: ReplacedKeyOptions) => Promise<unknown>> = {
+  'store with the old key': (tablet, options) => tablet.store(PIN, oldKey, { replace: true, ...options }),
+  'store with its owner key': (tablet, options) =>
+    tablet.store(PIN, generateKey(), { replace: true, owner, ...options }),
+  delete: (tablet, options) => tablet.account.delete({ owners: [owner], ...options }),
+  remove: async (tablet, options) =>
+    tablet.account.remove((await tablet.account.methods())[0]!, owner, options),
+};
+
+describe.each(Object.entries(CALLS))('%s', (_, call) => {
+  const tolerating = (work: Promise<unknown>) => work.catch(({ code }) => expect(code).toBe('cooling-off'));
+
+  test.for(['open', 'locked'])('is announced and waits while the passcode is %s', async (state) => {
+    const { fleet, phone, tablet } = await account();
+    for (let guess = 0; guess < 10 && state === 'locked'; guess += 1) await phone.recover(WRONG);
+    fleet.advance(DAY_MS);
+    await tolerating(call(tablet));
+    expect(await phone.checkKey(key)).toBe('current');
+    expect(await phone.announced()).toContainEqual(expect.objectContaining({ method: PASSCODE }));
+  });
+
+  test('acts at once with `allowReplacedKey`', async () => {
+    const { phone, tablet } = await account();
+    await call(tablet, { allowReplacedKey: true });
+    expect(await phone.checkKey(key)).not.toBe('current');
+  });
+});
+
+test('an announced replacement by the old key takes effect after its wait', async () => {
+  const { fleet, tablet } = await account();
+  await expect(tablet.store(PIN, oldKey, { replace: true })).rejects.toMatchObject({ code: 'cooling-off' });
+  fleet.advance(7 * DAY_MS);
+  await tablet.store(PIN, oldKey, { replace: true });
+  expect(await tablet.checkKey(oldKey)).toBe('current');
+});
+
+test('a lost record does not keep another key from storing a passcode', async () => {
+  const nodes = watchNodes();
+  const { tablet } = await account();
+  for (const { records } of nodes()) records.delete(tablet.client.slot(PASSCODE));
+  await tablet.store(PIN, oldKey, { replace: true });
+  expect(await tablet.checkKey(oldKey)).toBe('current');
+});
+
+test('the old key does not begin the account in a new fleet while the retiring one has a newer passcode', async () => {
+  const { fleet } = await account();
+  fleet.replace();
+  const tablet = await fleet.connect('dana', { fleet: 'active' });
+  await expect(tablet.store(PIN, oldKey)).rejects.toMatchObject({ code: 'held-elsewhere' });
+  expect(await tablet.checkKey(key)).toBe('current');
+});
+
+test('the current key does not wait for a deletion that this device announced without it', async () => {
+  const { tablet } = await account();
+  await tablet.account.delete();
+  await tablet.delete(key);
+  expect(await tablet.account.methods()).toEqual([]);
+});

@@ -1,0 +1,177 @@
+/** A reset survives the loss of the device's storage, an outage and its expiry. start-over.test.ts has its other rules. */
+import './fast-signatures.ts';
+import fc from 'fast-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { generateKey, type Vault, VaultClient } from '../../src/client/index.ts';
+import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/testing/index.ts';
+import { fail } from '../../src/protocol/base/errors.ts';
+import { makeEntry } from '../../src/protocol/exports/fleet.ts';
+import { runs } from '../sweep.ts';
+import { cutShort } from './cut-short.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { fillToken, watchNodes } from './watch-nodes.ts';
+
+const WEEK_MS = 7 * DAY_MS;
+const [oldKey, key] = [generateKey(), generateKey()];
+const ALL = ['passcode', 'recovery-code'];
+
+async function account(options: MemoryFleetOptions = {}) {
+  const fleet = new MemoryFleet(options);
+  const old = await fleet.connect('dana');
+  await old.store(PIN, oldKey);
+  await old.addRecoveryCode(oldKey);
+  return { fleet, old, phone: await fleet.connect('dana') };
+}
+
+const kindsIn = async (vault: Vault) => (await vault.account.methods()).map(({ method }) => method.kind);
+const codeOf = (call: Promise<unknown>) =>
+  call.then(
+    () => 'done',
+    ({ code }) => code,
+  );
+
+test('its handle finishes it on a device without storage, and a login alone does not', async () => {
+  const { fleet, phone } = await account();
+  const { untilMs, handle } = await phone.startOver();
+  const later = await fleet.connect('dana');
+  expect(await codeOf(later.finishStartOver(NEW_PIN, key, { handle }))).toBe('cooling-off');
+  fleet.advance(WEEK_MS);
+  expect(await later.pendingStartOver()).toBeUndefined();
+  expect(await codeOf(later.finishStartOver(NEW_PIN, key))).toBe('not-allowed');
+  const wrapped = ` ${handle.replace(/.{70}/g, '$&\r\n')}\n`;
+  expect(await later.pendingStartOver({ handle: wrapped })).toEqual({ untilMs, handle });
+  await later.finishStartOver(NEW_PIN, key, { handle });
+  expect([await kindsIn(later), await later.checkKey(key)]).toEqual([['passcode'], 'current']);
+
+  expect(await phone.pendingStartOver()).toBeUndefined();
+  expect(await codeOf(phone.finishStartOver(PIN, generateKey(), { handle }))).toBe('cancelled');
+});
+
+test('each request has its own handle, which serves no other account and no other call', async () => {
+  const { fleet, phone } = await account();
+  const { handle } = await phone.startOver();
+  fleet.advance(WEEK_MS);
+  const other = await (await fleet.connect('dana')).startOver();
+  expect(other.untilMs).toBe(fleet.nowMs + WEEK_MS);
+  expect(await codeOf(phone.account.finishDeletion(handle))).toBe('malformed');
+  expect(await codeOf(phone.pendingStartOver({ handle: handle.slice(0, -9) }))).toBe('malformed');
+  expect(await codeOf((await fleet.connect('erin')).pendingStartOver({ handle }))).toBe('not-allowed');
+});
+
+test('no outage is reported as a cancellation, or makes the reset wait longer', () => {
+  const outage = fc.constantFrom<number[]>([], [1], [2], [3]);
+  const invariant = fc.asyncProperty(outage, fc.array(outage, { maxLength: 2 }), async (first, later) => {
+    const { fleet, phone } = await account();
+    fleet.stop(...first);
+    const started = await phone.startOver();
+    fleet.start(...first);
+    fleet.advance(WEEK_MS);
+    for (const down of [...later, []]) {
+      fleet.stop(...down);
+      expect([await phone.pendingStartOver(), await phone.startOver()]).toEqual([started, started]);
+      const isMissing = first.length > 0 && down.length > 0 && first[0] !== down[0];
+      expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe(isMissing ? 'no-quorum' : 'done');
+      if (!isMissing) return;
+      expect(await kindsIn(phone)).toEqual(ALL);
+      fleet.start(...down);
+    }
+  });
+  return fc.assert(invariant, { numRuns: runs(5, 60), examples: [[[1], [[2], [3]]]] });
+});
+
+test('an announcement that the nodes have lost is not reported as a cancellation', async () => {
+  const nodes = watchNodes();
+  const { fleet, phone } = await account();
+  const before = new Map(nodes().map((node) => [node, new Map(node.records)]));
+  await phone.startOver();
+  for (const [{ records }, earlier] of before)
+    for (const [slot, record] of earlier) records.set(slot, record);
+  fleet.advance(WEEK_MS);
+  expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe('not-allowed');
+  expect((await phone.startOver()).untilMs).toBe(fleet.nowMs + WEEK_MS);
+});
+
+test('if one announcement has expired, nothing is deleted until that has waited anew', async () => {
+  const { fleet, old, phone } = await account({ coolingOff: { expirySeconds: 30 * 86_400 } });
+  await old.addContact(oldKey, 'Bob', { show: () => undefined, waitSeconds: 86_400 });
+  const { handle } = await phone.startOver();
+  fleet.advance(33 * DAY_MS);
+  expect(await phone.pendingStartOver()).toBeUndefined();
+  for (const _ of [1, 2]) {
+    const finish = phone.finishStartOver(NEW_PIN, key, { handle });
+    await expect(finish).rejects.toMatchObject({ code: 'cooling-off', evidence: { secondsLeft: 86_400 } });
+    expect(await kindsIn(old)).toEqual([...ALL, 'contacts']);
+  }
+  fleet.advance(DAY_MS);
+  await phone.finishStartOver(NEW_PIN, key);
+});
+
+test('it is no longer pending if the owner holds the votes for a change of the only method', async () => {
+  const fleet = new MemoryFleet();
+  const phone = await fleet.connect('dana');
+  await (await fleet.connect('dana')).store(PIN, oldKey);
+  await phone.startOver();
+  await cutShort(fleet, (vault) => vault.store(PIN, oldKey));
+  expect(await phone.pendingStartOver()).toBeUndefined();
+});
+
+test('a repeated announcement deletes nothing, although nodes that seemed to lack it have counted its wait', async () => {
+  const { fleet, old } = await account();
+  const { fetch } = fleet.optionsFor('dana');
+  let hidesEvents = true;
+  const phone = await fleet.connect('dana', {
+    fetch(url, init) {
+      // Only node 3 of those that answer has the announcement.
+      if (hidesEvents && url.endsWith('events')) {
+        fleet.start(1);
+        fleet.stop(2);
+      }
+      return fetch(url, init).finally(() => {
+        fleet.start(2);
+        if (hidesEvents) fleet.stop(1);
+      });
+    },
+  });
+  fleet.stop(1);
+  expect(await codeOf(phone.startOver())).toBe('no-quorum');
+  fleet.advance(WEEK_MS);
+  await phone.startOver();
+  hidesEvents = false;
+  expect(await kindsIn(old)).toEqual(ALL);
+});
+
+/** Returns the profile of an entry in which no fleet is active. */
+function retiringOnly(profile: unknown): object {
+  const { fleets, ...entry } = JSON.parse(Object(profile).entry);
+  const retiring = fleets.filter(({ state }: { state: string }) => state === 'retiring');
+  return { ...Object(profile), entry: makeEntry({ ...entry, fleets: retiring }).line };
+}
+
+test.for([
+  ['is down', 'no-quorum'],
+  ['is not published', 'not-found'],
+  ['is full', 'token-full'],
+  ['has a bundle that fails a check', 'untrusted-bundle'],
+])('it deletes nothing while the fleet for the new key %s', async ([state, code]) => {
+  const nodes = watchNodes();
+  const { fleet, old, phone } = await account();
+  const { handle } = await phone.startOver();
+  fleet.advance(WEEK_MS);
+  const retiring = nodes();
+  fleet.replace();
+  const { profile } = fleet.optionsFor('dana');
+  await (await fleet.connect('erin')).status();
+  if (state === 'is down') fleet.stop(1, 2);
+  if (state === 'is full') for (const node of nodes()) if (!retiring.includes(node)) fillToken(node);
+  if (code === 'untrusted-bundle') {
+    const check = vi.spyOn(VaultClient.prototype, 'requireRegistering');
+    check.mockImplementation(() => fail(code, 'the cosignatures are too old'));
+    onTestFinished(() => check.mockRestore());
+  }
+  const later = await fleet.connect('dana', {
+    profile: state === 'is not published' ? retiringOnly(profile) : profile,
+    fleet: old.client.fleet,
+  });
+  expect(await codeOf(later.finishStartOver(NEW_PIN, key, { handle }))).toBe(code);
+  expect(await kindsIn(old)).toEqual(ALL);
+});
