@@ -38,7 +38,10 @@ export function pausedAt(
   return fleet.connect('dana', {
     async fetch(url, init) {
       // The client may send a slow request to a second node too.
-      if (url.endsWith(request) && left-- <= 0) await (pause ??= meanwhile());
+      if (url.endsWith(request) && left-- <= 0) {
+        pause ??= meanwhile();
+        await pause;
+      }
       return fetch(url, init);
     },
   });

@@ -9,8 +9,10 @@ import {
   type Vault,
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { SoftwareAuthenticator } from './authenticator.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
 import { secret } from './rotation/account.ts';
+import { PASSKEY } from './vault-cases.ts';
 import { watchNodes } from './watch-nodes.ts';
 
 const [oldKey, key] = [generateKey(), generateKey()];
@@ -59,6 +61,12 @@ test('an announced replacement by the old key takes effect after its wait', asyn
   fleet.advance(7 * DAY_MS);
   await tablet.store(PIN, oldKey, { replace: true });
   expect(await tablet.checkKey(oldKey)).toBe('current');
+});
+
+test('the old key adds no passkey', async () => {
+  const { tablet } = await account();
+  const adding = tablet.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
+  await expect(adding).rejects.toMatchObject({ code: 'not-allowed' });
 });
 
 test('a lost record does not keep another key from storing a passcode', async () => {

@@ -179,7 +179,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   await requireKey(account, key);
   const deposit = async (): Promise<Deposited> => {
     // The client would finish a deposit of its own in place of this one.
-    if (await client.hasUnfinished(RECOVERY_CODE)) await finishSavedChange(account, RECOVERY_CODE);
+    await finishSavedChange(account, RECOVERY_CODE);
     const { version } = await readSlot(account, RECOVERY_CODE);
     // Again, after the slot was read: otherwise this could overwrite the code of a newer key.
     const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
@@ -204,9 +204,12 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   }
 }
 
-export async function addPasskey({ client }: Account, key: BackupKey, options: NewPasskey): Promise<void> {
+export async function addPasskey(account: Account, key: BackupKey, options: NewPasskey): Promise<void> {
+  const { client } = account;
+  const approver = options.owner ?? options.authority?.opened.owner ?? ownerOf(key);
+  if (!isCurrentOwner(await readSlot(account, PASSCODE), approver)) refuseKey();
   for (const method of PASSKEYS) {
-    if ((await client.finish(method))?.kind !== 'deposited') continue;
+    if ((await finishSavedChange(account, method))?.kind !== 'deposited') continue;
     // An earlier call for this passkey was cut short.
     if (
       (await client.passkeys()).some((passkey) => passkey.method === method && passkey.name === options.name)

@@ -14,7 +14,7 @@ export async function finishSavedChange(
 ): Promise<Deposited | undefined> {
   const { client, pendingStore, fleet } = account;
   const { deposit } = await pendingStore.load(client.slot(method));
-  if (deposit === undefined) return undefined;
+  if (deposit === undefined || deposit.told) return undefined;
   // This also brings back what a restored fleet lacks, which the deposit may be based on.
   const { registration: passcode } = await readSlot(account, PASSCODE);
   const { core } = parseRegistration(deposit.registration, fleet);
