@@ -15,9 +15,12 @@ extension AccountManager {
   }
 
   /// Removes one recovery method. It is no error if that is gone already.
-  public func remove(method: RecoveryMethod, key: BackupKey) async throws {
+  ///
+  /// - Parameters:
+  ///   - allowReplacedKey: Lets a key act at once although the passcode opens a newer one, which can be lost.
+  public func remove(method: RecoveryMethod, key: BackupKey, allowReplacedKey: Bool? = nil) async throws {
     var call = Call(method: "account.remove", target: handle)
-    call.arguments = ["method": method, "key": key]
+    call.arguments = ["method": method, "key": key, "allowReplacedKey": allowReplacedKey]
     try await Bridge.shared.run(call)
   }
 
@@ -70,9 +73,14 @@ extension AccountManager {
   /// - Parameters:
   ///   - keys: A `resetOrder` names the first of them.
   ///   - resetOrder: The tenant's signed order to reset the account.
-  public func delete(keys: [BackupKey]? = nil, resetOrder: String? = nil) async throws -> [Deletion] {
+  ///   - allowReplacedKey: Lets a key act at once although the passcode opens a newer one, which can be lost.
+  public func delete(
+    keys: [BackupKey]? = nil,
+    resetOrder: String? = nil,
+    allowReplacedKey: Bool? = nil
+  ) async throws -> [Deletion] {
     var call = Call(method: "account.delete", target: handle)
-    call.arguments = ["keys": keys, "resetOrder": resetOrder]
+    call.arguments = ["keys": keys, "resetOrder": resetOrder, "allowReplacedKey": allowReplacedKey]
     return try await Bridge.shared.run(call).decoded()
   }
 

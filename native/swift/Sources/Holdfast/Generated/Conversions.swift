@@ -17,6 +17,7 @@ extension AccountHealth: FromJSON {
     access = try json["access"].decoded()
     waiting = try json["waiting"].decoded()
     conflicts = try json["conflicts"].decoded()
+    requests = try json["requests"].decoded()
   }
 }
 
@@ -221,6 +222,8 @@ extension Overview: FromJSON {
     unmoved = try json["unmoved"].decoded()
     unreached = try json["unreached"].decoded()
     conflicts = try json["conflicts"].decoded()
+    requests = try json["requests"].decoded()
+    isRecordLost = try json["isRecordLost"].decoded()
   }
 }
 
@@ -248,6 +251,17 @@ extension PasscodeState: FromJSON {
 extension PasskeyUser: ToJSON {
   var json: JSON {
     ["name": name, "displayName": displayName]
+  }
+}
+
+extension PendingKind: FromJSON {}
+
+extension PendingRequest: FromJSON {
+  init(json: JSON) throws {
+    kind = try json["kind"].decoded()
+    announcedMs = try json["announcedMs"].decoded()
+    earliestMs = try json["earliestMs"].decoded()
+    methods = try json["methods"].decoded()
   }
 }
 
@@ -422,6 +436,7 @@ extension SnapshotStatus: FromJSON {}
 extension StartOver: FromJSON {
   init(json: JSON) throws {
     untilMs = try json["untilMs"].decoded()
+    handle = try json["handle"].decoded()
   }
 }
 

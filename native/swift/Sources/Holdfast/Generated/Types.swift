@@ -29,12 +29,21 @@ public struct AccountHealth: Sendable, Equatable {
   public var waiting: [MethodKind]
   /// While there are any, discard no key.
   public var conflicts: [Conflict]?
+  /// All of `waiting` by request, the most urgent first.
+  public var requests: [PendingRequest]?
 
-  public init(fleet: String, access: KeyAccess, waiting: [MethodKind], conflicts: [Conflict]? = nil) {
+  public init(
+    fleet: String,
+    access: KeyAccess,
+    waiting: [MethodKind],
+    conflicts: [Conflict]? = nil,
+    requests: [PendingRequest]? = nil
+  ) {
     self.fleet = fleet
     self.access = access
     self.waiting = waiting
     self.conflicts = conflicts
+    self.requests = requests
   }
 }
 
@@ -434,6 +443,10 @@ public struct Overview: Sendable, Equatable {
   public var unreached: [String]
   /// While there are any, discard no key.
   public var conflicts: [Conflict]?
+  /// All of `waiting` by request, the most urgent first.
+  public var requests: [PendingRequest]?
+  /// The account has a passcode, and the nodes cannot open it now.
+  public var isRecordLost: Bool?
 
   public init(
     guesses: Guesses? = nil,
@@ -442,7 +455,9 @@ public struct Overview: Sendable, Equatable {
     events: [AccountEvent],
     unmoved: [String],
     unreached: [String],
-    conflicts: [Conflict]? = nil
+    conflicts: [Conflict]? = nil,
+    requests: [PendingRequest]? = nil,
+    isRecordLost: Bool? = nil
   ) {
     self.guesses = guesses
     self.methods = methods
@@ -451,6 +466,8 @@ public struct Overview: Sendable, Equatable {
     self.unmoved = unmoved
     self.unreached = unreached
     self.conflicts = conflicts
+    self.requests = requests
+    self.isRecordLost = isRecordLost
   }
 }
 
@@ -491,6 +508,32 @@ public struct PasskeyUser: Sendable, Equatable {
   public init(name: String, displayName: String) {
     self.name = name
     self.displayName = displayName
+  }
+}
+
+/// A reset is a `deletion`. An `unknown` change can be any of the others.
+public enum PendingKind: String, Sendable, CaseIterable {
+  case deletion
+  case replacement
+  case recovery
+  case unknown
+}
+
+/// One request that the owner can still cancel.
+public struct PendingRequest: Sendable, Equatable {
+  public var kind: PendingKind
+  /// When it was announced, in milliseconds since 1970.
+  public var announcedMs: Int
+  /// When it can take effect at the earliest. That may be in the past.
+  public var earliestMs: Int
+  /// One for each of its announcements.
+  public var methods: [MethodKind]
+
+  public init(kind: PendingKind, announcedMs: Int, earliestMs: Int, methods: [MethodKind]) {
+    self.kind = kind
+    self.announcedMs = announcedMs
+    self.earliestMs = earliestMs
+    self.methods = methods
   }
 }
 
@@ -750,9 +793,12 @@ public enum SnapshotStatus: String, Sendable, CaseIterable {
 public struct StartOver: Sendable, Equatable {
   /// Until then the owner can object, in milliseconds since 1970.
   public var untilMs: Int
+  /// A secret for the person to keep. With the login, it finishes this on any device.
+  public var handle: String?
 
-  public init(untilMs: Int) {
+  public init(untilMs: Int, handle: String? = nil) {
     self.untilMs = untilMs
+    self.handle = handle
   }
 }
 

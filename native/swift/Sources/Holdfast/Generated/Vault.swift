@@ -23,6 +23,7 @@ extension Vault {
   ///   - replaceUnknownKey: Announces a replacement. The owner has a week to object.
   ///   - keepContacts: With `replace`: false leaves the contacts with the other key.
   ///   - resetOrder: The tenant's signed order to reset the account.
+  ///   - allowReplacedKey: Lets a key act at once although the passcode opens a newer one, which can be lost.
   public func store(
     passcode: String,
     key: BackupKey,
@@ -31,7 +32,8 @@ extension Vault {
     replaceUnknownKey: Bool? = nil,
     keepContacts: Bool? = nil,
     resetOrder: String? = nil,
-    policy: PasscodePolicy? = nil
+    policy: PasscodePolicy? = nil,
+    allowReplacedKey: Bool? = nil
   ) async throws {
     var call = Call(method: "vault.store", target: handle)
     call.arguments = [
@@ -43,6 +45,7 @@ extension Vault {
       "keepContacts": keepContacts,
       "resetOrder": resetOrder,
       "policy": policy,
+      "allowReplacedKey": allowReplacedKey,
     ]
     try await Bridge.shared.run(call)
   }
@@ -54,8 +57,12 @@ extension Vault {
   }
 
   /// Asks whether this device's `startOver` is still announced.
-  public func pendingStartOver() async throws -> StartOver? {
-    let call = Call(method: "vault.pendingStartOver", target: handle)
+  ///
+  /// - Parameters:
+  ///   - handle: From `startOver`, on any device. By default the one that this device has saved.
+  public func pendingStartOver(handle: String? = nil) async throws -> StartOver? {
+    var call = Call(method: "vault.pendingStartOver", target: handle)
+    call.arguments = ["handle": handle]
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -63,9 +70,15 @@ extension Vault {
   ///
   /// - Parameters:
   ///   - about: What an attacker knows of the person, such as the name.
-  public func finishStartOver(passcode: String, key: BackupKey, about: [String]? = nil) async throws {
+  ///   - handle: From `startOver`, on any device. By default the one that this device has saved.
+  public func finishStartOver(
+    passcode: String,
+    key: BackupKey,
+    about: [String]? = nil,
+    handle: String? = nil
+  ) async throws {
     var call = Call(method: "vault.finishStartOver", target: handle)
-    call.arguments = ["passcode": passcode, "key": key, "about": about]
+    call.arguments = ["passcode": passcode, "key": key, "about": about, "handle": handle]
     try await Bridge.shared.run(call)
   }
 

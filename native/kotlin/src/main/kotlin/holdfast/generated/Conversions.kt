@@ -50,6 +50,7 @@ internal fun JsonElement.asAccountHealth() = AccountHealth(
     access = this["access"].asKeyAccess(),
     waiting = this["waiting"].asList { it.asMethodKind() },
     conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
+    requests = this["requests"].orNull()?.asList { it.asPendingRequest() },
 )
 
 internal fun JsonElement.asAccountItem() = AccountItem(
@@ -200,6 +201,8 @@ internal fun JsonElement.asOverview() = Overview(
     unmoved = this["unmoved"].asList { it.asString() },
     unreached = this["unreached"].asList { it.asString() },
     conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
+    requests = this["requests"].orNull()?.asList { it.asPendingRequest() },
+    isRecordLost = this["isRecordLost"].orNull()?.asBoolean(),
 )
 
 internal fun JsonElement.asPasscodeState() = when (this["kind"].asString()) {
@@ -208,6 +211,15 @@ internal fun JsonElement.asPasscodeState() = when (this["kind"].asString()) {
     "locked" -> PasscodeState.Locked
     else -> error("unknown kind")
 }
+
+internal fun JsonElement.asPendingKind() = PendingKind.entries.first { it.value == asString() }
+
+internal fun JsonElement.asPendingRequest() = PendingRequest(
+    kind = this["kind"].asPendingKind(),
+    announcedMs = this["announcedMs"].asLong(),
+    earliestMs = this["earliestMs"].asLong(),
+    methods = this["methods"].asList { it.asMethodKind() },
+)
 
 internal fun JsonElement.asPruned() = Pruned(
     removed = this["removed"].asList { it.asString() },
@@ -306,7 +318,10 @@ internal fun JsonElement.asSnapshotInfo() = SnapshotInfo(
 
 internal fun JsonElement.asSnapshotStatus() = SnapshotStatus.entries.first { it.value == asString() }
 
-internal fun JsonElement.asStartOver() = StartOver(untilMs = this["untilMs"].asLong())
+internal fun JsonElement.asStartOver() = StartOver(
+    untilMs = this["untilMs"].asLong(),
+    handle = this["handle"].orNull()?.asString(),
+)
 
 internal fun JsonElement.asUsage() = Usage(
     keyId = this["keyId"].asString(),

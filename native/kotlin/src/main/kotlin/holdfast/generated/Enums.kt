@@ -41,6 +41,14 @@ public enum class MethodKind(public val value: String) {
     KEY_HISTORY("key-history"),
 }
 
+/** A reset is a `deletion`. An `unknown` change can be any of the others. */
+public enum class PendingKind(public val value: String) {
+    DELETION("deletion"),
+    REPLACEMENT("replacement"),
+    RECOVERY("recovery"),
+    UNKNOWN("unknown"),
+}
+
 /** Whether a rotation made the account's key. */
 public enum class RotationState(public val value: String) {
     NONE("none"),

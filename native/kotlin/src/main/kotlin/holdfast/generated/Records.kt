@@ -23,6 +23,8 @@ public data class AccountHealth(
     public val waiting: List<MethodKind>,
     /** While there are any, discard no key. */
     public val conflicts: List<Conflict>? = null,
+    /** All of `waiting` by request, the most urgent first. */
+    public val requests: List<PendingRequest>? = null,
 )
 
 /** A recovery method or the secrets, in one fleet. */
@@ -189,6 +191,10 @@ public data class Overview(
     public val unreached: List<String>,
     /** While there are any, discard no key. */
     public val conflicts: List<Conflict>? = null,
+    /** All of `waiting` by request, the most urgent first. */
+    public val requests: List<PendingRequest>? = null,
+    /** The account has a passcode, and the nodes cannot open it now. */
+    public val isRecordLost: Boolean? = null,
 )
 
 /** The limits of one passcode. */
@@ -203,6 +209,17 @@ public data class PasscodePolicy(
 
 /** The names of the account and the person. */
 public data class PasskeyUser(public val name: String, public val displayName: String)
+
+/** One request that the owner can still cancel. */
+public data class PendingRequest(
+    public val kind: PendingKind,
+    /** When it was announced, in milliseconds since 1970. */
+    public val announcedMs: Long,
+    /** When it can take effect at the earliest. That may be in the past. */
+    public val earliestMs: Long,
+    /** One for each of its announcements. */
+    public val methods: List<MethodKind>,
+)
 
 /** The result of a prune or a deletion. */
 public data class Pruned(
@@ -292,6 +309,8 @@ public data class SnapshotInfo(
 public data class StartOver(
     /** Until then the owner can object, in milliseconds since 1970. */
     public val untilMs: Long,
+    /** A secret for the person to keep. With the login, it finishes this on any device. */
+    public val handle: String? = null,
 )
 
 /** What a storage holds. */

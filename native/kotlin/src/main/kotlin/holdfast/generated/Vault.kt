@@ -28,6 +28,7 @@ public class Vault internal constructor(
      * @param replaceUnknownKey Announces a replacement. The owner has a week to object.
      * @param keepContacts With `replace`: false leaves the contacts with the other key.
      * @param resetOrder The tenant's signed order to reset the account.
+     * @param allowReplacedKey Lets a key act at once although the passcode opens a newer one, which can be lost.
      */
     public suspend fun store(
         passcode: String,
@@ -38,6 +39,7 @@ public class Vault internal constructor(
         keepContacts: Boolean? = null,
         resetOrder: String? = null,
         policy: PasscodePolicy? = null,
+        allowReplacedKey: Boolean? = null,
     ) {
         remote.call(
             "vault.store",
@@ -49,6 +51,7 @@ public class Vault internal constructor(
             "keepContacts" to keepContacts,
             "resetOrder" to resetOrder,
             "policy" to policy?.toMap(),
+            "allowReplacedKey" to allowReplacedKey,
         ) {}
     }
 
@@ -57,18 +60,34 @@ public class Vault internal constructor(
         return remote.call("vault.startOver") { it.asStartOver() }
     }
 
-    /** Asks whether this device's `startOver` is still announced. */
-    public suspend fun pendingStartOver(): StartOver? {
-        return remote.call("vault.pendingStartOver") { it.orNull()?.asStartOver() }
+    /**
+     * Asks whether this device's `startOver` is still announced.
+     *
+     * @param handle From `startOver`, on any device. By default the one that this device has saved.
+     */
+    public suspend fun pendingStartOver(handle: String? = null): StartOver? {
+        return remote.call("vault.pendingStartOver", "handle" to handle) { it.orNull()?.asStartOver() }
     }
 
     /**
      * Deletes the old key, and stores this one. Have the person confirm first. If it throws, repeat it.
      *
      * @param about What an attacker knows of the person, such as the name.
+     * @param handle From `startOver`, on any device. By default the one that this device has saved.
      */
-    public suspend fun finishStartOver(passcode: String, key: BackupKey, about: List<String>? = null) {
-        remote.call("vault.finishStartOver", "passcode" to passcode, "key" to key, "about" to about) {}
+    public suspend fun finishStartOver(
+        passcode: String,
+        key: BackupKey,
+        about: List<String>? = null,
+        handle: String? = null,
+    ) {
+        remote.call(
+            "vault.finishStartOver",
+            "passcode" to passcode,
+            "key" to key,
+            "about" to about,
+            "handle" to handle,
+        ) {}
     }
 
     /**
