@@ -193,24 +193,41 @@ const MOVES = {
 };
 
 test.for([
-  ['move', 'register', 'key'],
-  ['move', 'activate', 'key'],
-  ['move', 'activate', 'backend'],
-  ['rotation', 'register', 'key'],
-] as const)(
-  'a %s does not revive an account that is deleted before its %s, by the %s',
-  async ([move, request, by]) => {
+  ['move', 'register'],
+  ['move', 'activate'],
+  ['rotation', 'register'],
+] as const)('a %s does not revive an account that is deleted before its %s', async ([move, request]) => {
+  const { fleet } = await account();
+  fleet.replace();
+  const phone = await fleet.connect('dana');
+  const tablet = await pausedAt(fleet, request, () => phone.delete(oldKey));
+  expect(await errorOf(MOVES[move](tablet))).toMatchObject({ code: 'stale-generation' });
+  const next = await fleet.connect('dana');
+  expect((await next.recover(PIN)).kind).toBe('nothing');
+  await next.store(NEW_PIN, key);
+});
+
+test.for(['login', 'handle'])(
+  'a deletion by %s is done only when the votes of a move are closed',
+  async (by) => {
     const { fleet } = await account();
     fleet.replace();
-    const phone = await fleet.connect('dana');
-    const { handle } = Object(await phone.account.announceDeletion('1'));
+    const { account: backend } = await fleet.connect('dana');
+    const { handle } = Object(await (by === 'handle' ? backend.announceDeletion('1') : backend.delete()));
+    const secondsLeft = async () =>
+      by === 'handle'
+        ? Object(await backend.finishDeletion(handle)).secondsLeft
+        : (await backend.delete()).find((deletion) => deletion.secondsLeft)?.secondsLeft;
     fleet.advance(8 * DAY_MS);
-    const deletion = () => (by === 'key' ? phone.delete(oldKey) : phone.account.finishDeletion(handle));
-    const tablet = await pausedAt(fleet, request, deletion);
-    expect(await errorOf(MOVES[move](tablet))).toMatchObject({ code: 'stale-generation' });
-    const next = await fleet.connect('dana');
-    expect((await next.recover(PIN)).kind).toBe('nothing');
-    await next.store(NEW_PIN, key);
+    const seen: unknown[] = [];
+    const tablet = await pausedAt(fleet, 'activate', async () => {
+      seen.push(await secondsLeft());
+      fleet.advance(3_600_000);
+      seen.push(await secondsLeft(), await secondsLeft());
+    });
+    expect(await errorOf(tablet.move(oldKey))).toBeDefined();
+    expect([seen, await backend.methods()]).toEqual([[3600, undefined, undefined], []]);
+    if (by === 'handle') expect(await backend.finishDeletion(handle)).toEqual({ kind: 'done' });
   },
 );
 

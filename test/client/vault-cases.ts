@@ -68,13 +68,15 @@ export const CASES: readonly Case[] = [
     method: 'startOver',
     announces: 1,
     call: (vault, _, options) => vault.startOver(options),
-    after: (got, { fleet }) => expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS }),
+    after: (got, { fleet }) =>
+      expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS, handle: expect.any(String) }),
   },
   {
     method: 'pendingStartOver',
     before: (vault) => vault.startOver(),
     call: (vault, _, options) => vault.pendingStartOver(options),
-    after: (got, { fleet }) => expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS }),
+    after: (got, { fleet }) =>
+      expect(got).toEqual({ untilMs: fleet.nowMs + 7 * DAY_MS, handle: expect.any(String) }),
   },
   {
     method: 'finishStartOver',

@@ -205,8 +205,22 @@ it(
     await press(page, texts.anew.title);
     await heading(page, texts.anew.title);
     await press(page, texts.anew.announce);
-    await page.getByText(/You started over/).waitFor();
-    await finishStartOver(page);
+    await page.getByText(/Reset requested/).waitFor();
+    const link = await page.getByRole('link', { name: texts.anew.link }).getAttribute('href');
+    // Another browser has the sign-in and the link, and none of the first one's storage.
+    const later = await devices.new();
+    await signIn(later, url, 'carol');
+    await heading(later, texts.overview.locked);
+    await later.goto(`${link}`);
+    const isDue = async (): Promise<boolean> => {
+      await later.reload();
+      await later.getByText(/Reset requested|The waiting time is over/).waitFor();
+      return later.getByText(texts.anew.due).isVisible();
+    };
+    await expect.poll(isDue, { timeout: 240_000, interval: 5000 }).toBe(true);
+    await press(later, texts.anew.empty);
+    await choosePasscode(later, '592716');
+    await heading(later, texts.overview.title);
     expect(
       await (await fleets.old.device('carol')).recover(PASSCODE, normalisePasscode('592716')),
     ).toMatchObject({ kind: 'opened' });

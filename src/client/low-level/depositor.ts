@@ -251,5 +251,7 @@ function authorityOf(options: DepositOptions, secret: Secret<Uint8Array>): Remov
 function isDenied(outcome: Deposited): boolean {
   if (outcome.kind !== 'refused' || outcome.agreed === undefined) return false;
   const { code, evidence } = outcome.agreed;
-  return ['not-allowed', 'tenant-full', 'token-full'].includes(code) || 'announcements' in evidence;
+  return (
+    ['not-allowed', 'not-found', 'tenant-full', 'token-full'].includes(code) || 'announcements' in evidence
+  );
 }

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -204,6 +204,40 @@ it(
     await exportKey(lost, withPin(), log);
     expect((await finish(async () => undefined)).recipient).not.toBe(recipient);
     await exportKey(laptop, withPin('592716'), log);
+  },
+  BUSY_MS,
+);
+
+it(
+  'the handle file finishes a reset on another device',
+  async () => {
+    const [laptop, next] = [await device('yan', 'laptop'), await device('yan', 'next')];
+    await setPasscode(await device('yan', 'lost'), typing(PIN), log, { coolingOffSeconds: 1 });
+    const command = ['passcode', 'start-over', '--handle-file', path('yan-handle')];
+    await new Device(laptop.path).json(command);
+    expect(statSync(path('yan-handle')).mode & 0o077).toBe(0);
+    await setTimeout(2000);
+    await new Device(next.path).json([...command, '--finish'], { passcode: '592716' });
+    await exportKey(laptop, withPin('592716'), log);
+  },
+  BUSY_MS,
+);
+
+it(
+  'a device with a replaced key announces its deletion, unless it passes --allow-replaced-key',
+  async () => {
+    const [tablet, laptop] = [await device('xia', 'tablet'), await device('xia', 'laptop')];
+    await setPasscode(tablet, typing(PIN), log);
+    await makeRecoveryCode(tablet, withPin(), log, log);
+    await changePasscode(laptop, withPin(), typing(PIN), log);
+    await setPasscode(laptop, typing('592716'), log, {}, { replace: true });
+    const areDone = async (...more: string[]) =>
+      (
+        await new Device(tablet.path).json<{ done: boolean }[]>(['delete', '--announce', '--yes', ...more])
+      ).map(({ done }) => done);
+    expect(await areDone()).toEqual([false, false]);
+    await exportKey(laptop, withPin('592716'), log);
+    expect(await areDone('--allow-replaced-key')).toEqual([true, true]);
   },
   BUSY_MS,
 );

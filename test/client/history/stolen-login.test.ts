@@ -79,7 +79,7 @@ it("deletes no version before the vault's deletion is done", async () => {
   await (await fleet.connect('erin')).store('83120465', KEY);
   await phoneOf('erin').backUp();
   const versions = () => store.ask('GET', '/histories?versions&prefix=erin');
-  const row = { id: '1', user: 'erin' };
+  const row = { user: 'erin' };
   const save = async (saved: object) => void Object.assign(row, saved);
   const backend = { optionsFor: (user: string) => fleet.optionsFor(user), histories: handler, save };
   for (const days of [0, 6]) {

@@ -155,7 +155,9 @@ test('a fleet that does not confirm that the account is gone is unfinished', asy
 test('it stops if the thief takes the passcode back between two readings', async () => {
   const { fleet, vault: thief, key } = await plainAccount();
   await thief.addRecoveryCode(key);
-  const vault = await connectWithThief(fleet, () => thief.store(PIN, key, { replace: true }));
+  const vault = await connectWithThief(fleet, () =>
+    thief.store(PIN, key, { replace: true, allowReplacedKey: true }),
+  );
   await expect(vault.rotate(key, NEW_PIN)).rejects.toMatchObject(refused('stale-generation'));
   expect(await vault.checkKey(key)).toBe('current');
 });

@@ -77,7 +77,7 @@ const TACTICS: Record<string, Tactic> = {
   },
   'plants an unknown key': { between: (thief) => plant(thief, CONTACTS, UNKNOWN), refusal: 'not-allowed' },
   'takes the passcode back': {
-    between: (thief) => thief.store(PIN, OLD, { replace: true }),
+    between: (thief) => thief.store(PIN, OLD, { replace: true, allowReplacedKey: true }),
     refusal: 'stale-generation',
   },
 };

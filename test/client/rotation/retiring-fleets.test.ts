@@ -90,7 +90,7 @@ test.each([PASSCODE, RECOVERY_CODE])(
     for (const client of method === PASSCODE ? [oldest.client] : [oldest.client, holding])
       await attempt(client.deposit(method, unknown, input, { owner: ownerOf(secret(old)) }));
     fleet.replace();
-    await (await device({ fleet: 'active' })).store(PIN, old);
+    await (await device({ fleet: 'active' })).store(PIN, old, { allowReplacedKey: true });
     const { key } = await (await connectThrough(fleet, silencing(oldest))).rotate(old, NEW_PIN);
     fleet.replace();
     await attempt((await device()).move(key));

@@ -8,8 +8,8 @@
 import { fail } from '#protocol/base';
 import { KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
 import { type Account, inAllFleets } from '../account/account.ts';
-import { isOccupied, type Slot } from '../account/slots.ts';
-import { type Planner, runDeletion } from './execute.ts';
+import { isOccupied, readSlot, type Slot } from '../account/slots.ts';
+import { type Planner, runDeletion, type StepResult } from './execute.ts';
 import {
   deletionOf,
   encodeHandle,
@@ -19,7 +19,7 @@ import {
   recordOf,
   type SlotRecord,
 } from './handle.ts';
-import { inDeletionOrder, isSameSlot, readAccount } from './plan.ts';
+import { inDeletionOrder, isSameSlot, mayReceiveMove, readAccount } from './plan.ts';
 import { type Announcement, isActive, isAtQuorum, readEvents, review } from './review.ts';
 
 /** How far an announced deletion is. All but `waiting` are final: store them, and call no more. */
@@ -115,8 +115,24 @@ export const plannerFor =
       ...later.map(({ dueMs }) => Math.ceil((dueMs - account.clock()) / 1000)),
     ]);
     if (state.secondsLeft > 0 || !mayDelete) return { result: state };
-    return first ? [{ ...first, action: 'delete' }] : { result: { kind: 'done' } };
+    return first ? [{ ...first, action: 'delete' }] : planEnd(account, handle, results);
   };
+
+/** Ends a deletion once no move can undo it. A reset need not wait for that, because its new key takes the slot. */
+async function planEnd(
+  account: Account,
+  handle: Handle,
+  results: readonly StepResult[],
+): ReturnType<Planner<DeletionState>> {
+  const mayMove = handle.purpose === 'deletion' && inAllFleets(account).some(({ isActive }) => !isActive);
+  for (const at of mayMove ? inAllFleets(account) : []) {
+    const slot = await readSlot(at, PASSCODE);
+    if (isOccupied(slot)) return { result: { kind: 'changed' } };
+    if (mayReceiveMove(slot, results))
+      return [{ ...deletionOf(handle, slot, await at.client.nextGeneration(PASSCODE)), action: 'delete' }];
+  }
+  return { result: { kind: 'done' } };
+}
 
 const waiting = (seconds: readonly number[]) =>
   ({ kind: 'waiting', secondsLeft: Math.max(0, ...seconds) }) as const;

@@ -22,7 +22,7 @@ import {
 import { settleAll } from '../interrupted.ts';
 import type { CallOptions, ReplacedKeyOptions } from '../results.ts';
 import { runDeletion, type Step, type StepResult } from './execute.ts';
-import { inDeletionOrder, isSameSlot, ownerIdOf, readAccount, withLast } from './plan.ts';
+import { inDeletionOrder, isSameSlot, mayReceiveMove, ownerIdOf, readAccount, withLast } from './plan.ts';
 
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
@@ -85,7 +85,7 @@ function deleteAll(
     if (slots.some((slot) => isNewPasscode(slot, first, results)))
       fail('stale-generation', 'another device has stored a passcode meanwhile, so the deletion has stopped');
     const unsettled = closesVotes ? fleets.flatMap((at) => unsettledIn(at, slots, results)) : [];
-    const planned = planSteps(slots, unsettled.filter(hasOpenVote), options);
+    const planned = planSteps(slots, unsettled.filter(hasOpenVote), options, results);
     const steps = planned.filter(({ slot }) => waitOf(slot, results) === undefined);
     const isWaiting = planned.some(({ action }) => action === 'delete');
     const isFinal = steps.length === 0 && (isWaiting || unsettled.length === 0);
@@ -121,6 +121,7 @@ function planSteps(
   slots: readonly Slot[],
   withVotes: readonly Slot[],
   { owners = [], resetOrder, keepPasscode }: DeleteOptions,
+  results: readonly StepResult[],
 ): readonly Step[] {
   const heldBeside = ({ at }: Slot) => slots.filter((slot) => slot.at === at && controlsAccount(slot));
   const approverAt = (slot: Slot): Owner | undefined =>
@@ -137,9 +138,11 @@ function planSteps(
     .filter((slot) => approverAt(slot) !== undefined || heldBeside(slot).length === 0)
     .filter((slot) => !isOccupied(slot) || new Set(heldBeside(slot).map(ownerIdOf)).size > 1);
   // Nodes give an account to another key only if no votes are open.
+  const hasVotesToWaitFor = (slot: Slot): boolean =>
+    resetOrder || keepPasscode ? hasOpenVote(slot) : owners.length === 0 && mayReceiveMove(slot, results);
   const targets = slots
     .filter(({ method }) => method !== KEY_HISTORY && !(keepPasscode && method === PASSCODE))
-    .filter((slot) => isOccupied(slot) || ((resetOrder || keepPasscode) && hasOpenVote(slot)));
+    .filter((slot) => isOccupied(slot) || hasVotesToWaitFor(slot));
   // A key approves only while a registration names it. The earlier keys need an approval, so they go first.
   const approving = targets.filter((slot) => {
     const approver = resetOrder?.statementsFor(slot.at.fleet.id) ? undefined : approverAt(slot);

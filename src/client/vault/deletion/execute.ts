@@ -5,7 +5,7 @@ import { memoryPendingStore } from '../../device-state/pending-store.ts';
 import type { RemoveOptions } from '../../low-level/options.ts';
 import { sleep } from '../../transport/abort.ts';
 import { type Account, requireDeposited } from '../account/account.ts';
-import { type Slot, swapOf, writePlaceholder } from '../account/slots.ts';
+import { isOccupied, type Slot, swapOf, writePlaceholder } from '../account/slots.ts';
 import { changeMethod } from '../interrupted.ts';
 
 export interface Step {
@@ -86,13 +86,14 @@ async function send({ slot, action, tombstone, by = {} }: Step): Promise<Outcome
 }
 
 /** @throws the error, unless the deletion can go on */
-function outcomeOf({ action, tombstone }: Step, error: HoldfastError): Outcome {
+function outcomeOf({ slot, action, tombstone }: Step, error: HoldfastError): Outcome {
   const { code, evidence } = error;
   const secondsLeft = Number(evidence['secondsLeft']);
   if (code === 'cooling-off')
     return { kind: 'waiting', secondsLeft, ...(evidence['onHold'] === true && { onHold: true }) };
   // The next look at a handle's account finds the cancellation.
   if (code === 'stale-generation' || (code === 'cancelled' && tombstone)) return { kind: 'conflict' };
-  if (action === 'close-votes' && (code === 'token-full' || code === 'not-found')) return { kind: code };
+  if (code === 'token-full' && action === 'close-votes') return { kind: code };
+  if (code === 'not-found' && !isOccupied(slot)) return { kind: code };
   throw error;
 }

@@ -1,8 +1,10 @@
 /** Plans every deletion: which slots an account has, and in which order they go. execute.ts carries the plan out. */
 import { toHex } from '#protocol/base';
+import { isAtMost } from '#protocol/client';
 import { PASSCODE } from '#protocol/registration';
 import type { Account } from '../account/account.ts';
-import { readSlots, type Slot } from '../account/slots.ts';
+import { isOccupied, readSlots, type Slot } from '../account/slots.ts';
+import type { StepResult } from './execute.ts';
 
 /** Reads all slots of these fleets. @returns those of the first fleet last, and each fleet's passcode last */
 export async function readAccount(fleets: readonly Account[]): Promise<readonly Slot[]> {
@@ -13,6 +15,16 @@ export async function readAccount(fleets: readonly Account[]): Promise<readonly 
 
 export const isSameSlot = (slot: Slot, other: Slot): boolean =>
   slot.method === other.method && slot.at.fleet.id === other.at.fleet.id;
+
+/** Tells whether a move may hold the votes for a passcode here. If it activated them, the account would be back. */
+export function mayReceiveMove(slot: Slot, results: readonly StepResult[]): boolean {
+  const { at, method, generation } = slot;
+  // The nodes say this if the votes are for a tombstone.
+  const isHarmless = results.some((result) => result.kind === 'not-found' && isSameSlot(result.slot, slot));
+  const isTarget =
+    method === PASSCODE && !isOccupied(slot) && at.isActive && at.elsewhere('retiring').length > 0;
+  return isTarget && !isHarmless && !isAtMost(at, slot, 'voted', generation);
+}
 
 /** Returns how long the slot's tombstone must wait. For a lost record, only the nodes know that. */
 export const waitSecondsOf = ({ registration }: Slot): number =>

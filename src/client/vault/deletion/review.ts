@@ -67,7 +67,9 @@ async function compareSlots(
   const addresses = inAllFleets(account).flatMap((at) => ALL_METHODS.map((method) => ({ at, method })));
   const isAt = (record: SlotRecord, { at, method }: Pick<Slot, 'at' | 'method'>): boolean =>
     record.fleet === at.fleet.id && record.slot === at.client.slot(method);
-  const isIgnored = (slot: Slot): boolean => handle.purpose === 'reset' && !isOccupied(slot);
+  const isIgnored = (slot: Slot): boolean =>
+    !isOccupied(slot) &&
+    (handle.purpose === 'reset' || isActive(deletionOf(handle, slot, slot.generation || 1)));
   const deletions: SlotDeletion[] = [];
   let isChanged = false;
   // Against the order of deletion, so that the progress of an overlapping call never shows as a gap.

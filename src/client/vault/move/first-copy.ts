@@ -31,15 +31,10 @@ export async function beginFrom(
     return latest.version === source.version;
   };
   const done = await write({ ...swapOf(target), precondition: isUnchanged });
-  // A deletion without the key closes no votes, so it may have come between that look and the activation.
-  if (done.kind === 'deposited') await isUnchanged();
-  if (latest.version === source.version || (done.kind === 'deposited' && !latest.isRemoved)) return done;
-
+  if (latest.version === source.version) return done;
   // Open votes would keep a new key waiting for an hour.
   const written = await readSlot(target.at, PASSCODE);
-  const isOurs = done.kind === 'deposited' && written.generation === done.generation;
-  if (latest.isRemoved && (isOurs || !isOccupied(written)))
-    await deleteSlot(written, key).catch(ignoreFleetFailure);
+  if (latest.isRemoved && !isOccupied(written)) await deleteSlot(written, key).catch(ignoreFleetFailure);
   return fail('stale-generation', 'another device has changed or deleted the account meanwhile');
 }
 
