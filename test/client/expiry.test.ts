@@ -1,6 +1,12 @@
 /** With the tenant's setting, a request that nobody finished is of no use to a login later. */
 import { expect, test } from 'vitest';
-import { generateKey, PASSCODE } from '../../src/client/index.ts';
+import {
+  generateKey,
+  generateRecoveryCode,
+  PASSCODE,
+  RECOVERY_CODE,
+  readRecoveryCode,
+} from '../../src/client/index.ts';
 import { generateClientScalar } from '../../src/client/login/client-key.ts';
 import { nonceFor } from '../../src/client/login/id-token.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
@@ -13,6 +19,7 @@ import {
   signWithUnlock,
 } from '../../src/protocol/exports/statements.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { secret } from './rotation/account.ts';
 
 const WEEK_MS = 7 * DAY_MS;
 const EXPIRY_MS = 30 * DAY_MS;
@@ -156,4 +163,19 @@ test('an expired recovery by contacts is announced anew even if it need not wait
   const { fleet, owner, ask } = await expiredRecovery(0);
   await ask();
   expect(await owner.announced()).toMatchObject([{ kind: 'recovery', announcedMs: fleet.nowMs }]);
+});
+
+test('a recovery method with a longer wait does not make an expired announcement valid again', async () => {
+  const fleet = newFleet();
+  const [owner, key] = [await fleet.connect('alice'), generateKey()];
+  await owner.store(PIN, key);
+  const { client } = await fleet.connect('alice');
+  const input = readRecoveryCode(generateRecoveryCode((length) => new Uint8Array(length)).reveal());
+  const send = () => client.deposit(RECOVERY_CODE, secret(generateKey()), input, { kdf: { kind: 'none' } });
+  await send();
+  fleet.advance(45 * DAY_MS);
+  await owner.addContact(key, 'Bob', { show: () => undefined, waitSeconds: 30 * 86_400 });
+  expect(await owner.announced()).toEqual([]);
+  expect(await send()).toEqual({ kind: 'waiting', secondsLeft: 30 * 86_400 });
+  expect(await owner.announced()).toHaveLength(1);
 });

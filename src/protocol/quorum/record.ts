@@ -58,6 +58,11 @@ export interface Announcement {
    * earlier releases.
    */
   readonly objectors?: Id;
+  /**
+   * The wait at the time of the announcement, if it can expire. Otherwise a recovery method with a longer wait would
+   * make an expired announcement valid again, unseen.
+   */
+  readonly waitMs?: number;
 }
 
 /**

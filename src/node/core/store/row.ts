@@ -40,6 +40,7 @@ const announcement: v.Schema<Announcement> = v.strictObject({
   generation: u32,
   waited,
   objectors: v.exactOptional(id),
+  waitMs: v.exactOptional(v.int()),
 });
 
 type Own = Omit<SlotRecord, keyof Proof>;

@@ -48,7 +48,12 @@ export function* checkCoolingOff(
   const waitMs = coolingOffSeconds(member, account) * 1000;
   const passedOf = ({ waited }: Announcement): number => passedMs(waited, member.now);
   const isExpired = (announcement: Announcement): boolean =>
-    hasExpired(member, waitMs, passedOf(announcement), lineOf(record, announcement.digest));
+    hasExpired(
+      member,
+      announcement.waitMs ?? waitMs,
+      passedOf(announcement),
+      lineOf(record, announcement.digest),
+    );
   if (announced !== undefined && !isExpired(announced)) {
     const leftMs = waitMs - passedOf(announced);
     return leftMs > 0 ? coolingOff(leftMs) : undefined;
@@ -64,9 +69,16 @@ export function* checkCoolingOff(
     return refuse('overloaded', 'too many replacements wait in this slot: cancel some', {
       announcements: waiting.length,
     });
-  const added: Announcement = { digest, generation, waited: startWaiting(member.now), objectors };
+  const expires = member.coolingOff.expirySeconds !== undefined;
+  const added: Announcement = {
+    digest,
+    generation,
+    waited: startWaiting(member.now),
+    objectors,
+    ...(expires && { waitMs }),
+  };
   // The count gives the notice a new id. Otherwise the tenant's service would drop it as one that it knows.
-  const before = member.coolingOff.expirySeconds === undefined ? undefined : lineOf(record, digest);
+  const before = expires ? lineOf(record, digest) : undefined;
   const repeated = before && { count: before.count + 1 };
   const event = { kind: 'announced', generation, digest, attempt: 0, change, ...repeated } as const;
   yield* perform('save', { slot, record: { ...record, announcements: [...waiting, added] }, event });

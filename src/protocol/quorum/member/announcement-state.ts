@@ -41,6 +41,6 @@ export function* announcementState(
   const isCurrent = announcement?.objectors === objectorsId(account);
   return {
     ...(isCurrent && { readyTime: Math.max(0, Math.floor(member.now.wallMs + waitMs - waitedMs)) }),
-    ...(hasExpired(member, waitMs, waitedMs, line) && { expired: true }),
+    ...(hasExpired(member, announcement?.waitMs ?? waitMs, waitedMs, line) && { expired: true }),
   };
 }
