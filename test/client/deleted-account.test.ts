@@ -3,7 +3,8 @@ import './fast-signatures.ts';
 import { expect, test } from 'vitest';
 import { generateKey, PASSCODE } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
-import { DAY_MS, Device, NEW_PIN, PIN } from './device.ts';
+import { cutShort } from './cut-short.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { watchNodes } from './watch-nodes.ts';
 
 const [oldKey, key] = [generateKey(), generateKey()];
@@ -47,16 +48,22 @@ test.for([undefined, 'activate'])(
 
 test('the note of an interrupted first store does not delete a later history', async () => {
   const fleet = await deletedByLogin();
-  const device = new Device(fleet, 'dana');
-  const tablet = await device.connect();
-  device.fail('write', 1);
-  await expect(tablet.store(PIN, key)).rejects.toMatchObject({ code: 'device-storage' });
-  device.mend();
+  const tablet = await cutShort(fleet, (vault) => vault.store(PIN, key), 'register');
   const phone = await fleet.connect('dana');
   await phone.store(PIN, key);
   const { key: rotated } = await phone.rotate(key, NEW_PIN);
-  await tablet.store(PIN, generateKey(), { replace: rotated });
+  const next = generateKey();
+  await tablet.store(PIN, next, { replace: rotated });
   expect(await phone.earlierKeys(rotated)).toEqual([key]);
+});
+
+test('a key that is stored again after a deletion by login keeps its earlier keys', async () => {
+  const { fleet, phone, rotated } = await rotatedAccount();
+  await phone.account.delete();
+  fleet.advance(7 * DAY_MS);
+  await phone.account.delete();
+  await phone.store(PIN, rotated);
+  expect(await phone.earlierKeys(rotated)).toEqual([oldKey]);
 });
 
 test('the history of a replaced key still needs consent', async () => {

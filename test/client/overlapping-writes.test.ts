@@ -1,7 +1,14 @@
 /** No write takes the place of what its caller has not seen. test/account generates such overlaps. */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { choosePasscode, generateKey, PASSCODE, RECOVERY_CODE, type Vault } from '../../src/client/index.ts';
+import {
+  choosePasscode,
+  generateKey,
+  ownerOf,
+  PASSCODE,
+  RECOVERY_CODE,
+  type Vault,
+} from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { cutShort, pausedAt } from './cut-short.ts';
@@ -246,4 +253,87 @@ test('`resume` does not finish the saved copy of a move once the account is dele
   await tablet.delete(oldKey);
   expect(await saved.account.resume()).toMatchObject([{ outcome: { kind: 'superseded' } }]);
   expect(await kindsIn(tablet)).toEqual([]);
+});
+
+test('a deletion finds an account that moves between its readings of two fleets', async () => {
+  const { fleet } = await account();
+  fleet.replace();
+  const mover = await fleet.connect('dana');
+  const { fetch } = fleet.optionsFor('dana');
+  let moving: Promise<unknown> | undefined;
+  let isDeleting = false;
+  const tablet = await fleet.connect('dana', {
+    fleet: 'active',
+    async fetch(url, init) {
+      if (isDeleting && mover.fleet.nodes.some((node) => url.startsWith(node.url))) {
+        moving ??= mover.move(oldKey);
+        await moving;
+      }
+      return fetch(url, init);
+    },
+  });
+  isDeleting = true;
+  const error = await errorOf(tablet.delete(oldKey));
+  expect([error?.code, await kindsIn(tablet)]).toBeOneOf([
+    [undefined, []],
+    ['stale-generation', ['passcode']],
+  ]);
+});
+
+test('a vault that does not know the new fleet does not take a moved account for a deleted one', async () => {
+  const { fleet, phone } = await account();
+  fleet.replace();
+  await (await fleet.connect('dana')).move(oldKey);
+  for (const call of [
+    () => phone.delete(oldKey),
+    () => phone.account.delete(),
+    () => phone.account.announceDeletion('1'),
+  ])
+    expect(await errorOf(call())).toEqual({ code: 'unreachable' });
+});
+
+test('a removal spares a code that has replaced its own meanwhile', async () => {
+  const { fleet, phone } = await account();
+  await phone.addRecoveryCode(oldKey);
+  const [, code] = await phone.account.methods();
+  const tablet = await pausedAt(fleet, 'register', () => phone.addRecoveryCode(oldKey));
+  expect(await errorOf(tablet.account.remove(code!, ownerOf(secret(oldKey))))).toEqual({
+    code: 'stale-generation',
+  });
+  expect(await kindsIn(phone)).toContain('recovery-code');
+});
+
+test('a call that adds or replaces never carries out a deletion that this device has announced', async () => {
+  const { fleet, phone } = await account();
+  const add = (name: string) =>
+    phone.addPasskey(oldKey, { ...PASSKEY, name, authenticators: new SoftwareAuthenticator() });
+  await add('first');
+  await phone.account.delete();
+  fleet.advance(8 * DAY_MS);
+  await add('second');
+  expect(await errorOf(phone.store(NEW_PIN, key, { replace: true }))).toEqual({ code: 'cooling-off' });
+  expect(await kindsIn(phone)).toEqual(['passcode', 'passkey', 'passkey']);
+});
+
+test('a replacement that is aborted during its report says that it may be active', async () => {
+  const { fleet } = await account();
+  const { fetch } = fleet.optionsFor('dana');
+  for (let statuses = 1, isHit = true; isHit; statuses += 4) {
+    const abort = new AbortController();
+    const [old, next] = [generateKey(), generateKey()];
+    await (await fleet.connect(`user ${statuses}`)).store(PIN, old);
+    let left = Infinity;
+    const vault = await fleet.connect(`user ${statuses}`, {
+      fetch(url, init) {
+        left = url.endsWith('activate') ? statuses : left - 1;
+        if (left === 0) abort.abort();
+        return fetch(url, init);
+      },
+    });
+    const error = await errorOf(
+      vault.store(NEW_PIN, next, { replace: old, report() {}, signal: abort.signal }),
+    );
+    isHit = abort.signal.aborted;
+    if (error) expect(error).toEqual({ code: 'aborted', mayBeInForce: true });
+  }
 });

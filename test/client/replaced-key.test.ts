@@ -10,6 +10,7 @@ import {
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
+import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN, WRONG } from './device.ts';
 import { secret } from './rotation/account.ts';
 import { PASSKEY } from './vault-cases.ts';
@@ -91,3 +92,18 @@ test('the current key does not wait for a deletion that this device announced wi
   await tablet.delete(key);
   expect(await tablet.account.methods()).toEqual([]);
 });
+
+test.for(['resume', 'delete'] as const)(
+  'an approval that was saved before the replacement deletes nothing by `%s`',
+  async (call) => {
+    const fleet = new MemoryFleet();
+    const phone = await fleet.connect('dana');
+    await phone.store(PIN, oldKey);
+    await phone.addRecoveryCode(oldKey);
+    await phone.addPasskey(oldKey, { ...PASSKEY, authenticators: new SoftwareAuthenticator() });
+    const tablet = await cutShort(fleet, (vault) => vault.delete(oldKey), 'register');
+    await phone.store(NEW_PIN, key, { replace: oldKey });
+    await tablet.account[call]();
+    expect(await phone.account.methods()).toHaveLength(3);
+  },
+);

@@ -2,7 +2,7 @@
 import './fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { generateKey, type Vault, VaultClient } from '../../src/client/index.ts';
+import { generateKey, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';
 import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/testing/index.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
@@ -139,6 +139,65 @@ test('a repeated announcement deletes nothing, although nodes that seemed to lac
   hidesEvents = false;
   expect(await kindsIn(old)).toEqual(ALL);
 });
+
+test('an interrupted finish is repeated while another node is down', async () => {
+  const { fleet } = await account();
+  const phone = await cutShort(fleet, async (vault) => {
+    await vault.startOver();
+    fleet.advance(WEEK_MS);
+    fleet.stop(3);
+    await vault.finishStartOver(NEW_PIN, key);
+  });
+  fleet.start(3);
+  fleet.stop(1);
+  await phone.finishStartOver(NEW_PIN, key);
+});
+
+test('the votes of an interrupted move are closed before anything is deleted', async () => {
+  const { fleet } = await account();
+  fleet.replace();
+  await cutShort(fleet, (vault) => vault.move(oldKey));
+  const phone = await fleet.connect('dana');
+  await phone.startOver();
+  await expect(phone.finishStartOver(NEW_PIN, key)).rejects.toMatchObject({
+    evidence: { secondsLeft: 7 * 86_400 },
+  });
+  fleet.advance(WEEK_MS);
+  await expect(phone.finishStartOver(NEW_PIN, key)).rejects.toMatchObject({
+    evidence: { secondsLeft: 3600 },
+  });
+  expect(await kindsIn(phone)).toEqual(ALL);
+  fleet.advance(3_600_000);
+  await phone.finishStartOver(NEW_PIN, key);
+});
+
+test.for(['before', 'after'])(
+  'a code whose activation arrives %s the new key does not come back beside it',
+  async (when) => {
+    const fleet = new MemoryFleet();
+    await (await fleet.connect('dana')).store(PIN, oldKey);
+    const holder = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+    fleet.replace();
+    const { fetch } = fleet.optionsFor('dana');
+    let hasDeleted = false;
+    const phone = await fleet.connect('dana', {
+      async fetch(url, init) {
+        hasDeleted ||= url.endsWith('activate');
+        // The last review has read the slots by now.
+        if (hasDeleted && url.endsWith('events') && when === 'before')
+          await holder.client.push(RECOVERY_CODE);
+        return fetch(url, init);
+      },
+    });
+    await phone.startOver();
+    fleet.advance(WEEK_MS);
+    expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe(when === 'before' ? 'cancelled' : 'done');
+    await holder.client.push(RECOVERY_CODE);
+    expect(await kindsIn(await fleet.connect('dana'))).toEqual([
+      when === 'before' ? 'recovery-code' : 'passcode',
+    ]);
+  },
+);
 
 /** Returns the profile of an entry in which no fleet is active. */
 function retiringOnly(profile: unknown): object {

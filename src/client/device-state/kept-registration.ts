@@ -6,6 +6,7 @@
 import { equalBytes, type Id, utf8 } from '#protocol/base';
 import type { PendingDeposit, SlotStatus } from '#protocol/client';
 import type { Fleet } from '#protocol/fleet';
+import { parseRegistration } from '#protocol/registration';
 import { decodeMessage, hash } from '#protocol/statements';
 import type { PendingStore } from './pending-store.ts';
 
@@ -13,6 +14,9 @@ const storeKeyOf = (slot: Id): Id => hash(utf8(`registration ${slot}`));
 
 export const generationOf = (kept: PendingDeposit | undefined): number =>
   kept ? decodeMessage('unlock/activate', kept.activation.bytes).generation : 0;
+
+export const isTombstone = ({ registration }: PendingDeposit, fleet: Fleet): boolean =>
+  parseRegistration(registration, fleet).core.tombstone;
 
 /** The copy is a precaution, so a store that fails here must not fail the operation. */
 export async function loadKept(pendingStore: PendingStore, slot: Id): Promise<PendingDeposit | undefined> {

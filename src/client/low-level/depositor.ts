@@ -13,6 +13,7 @@ import {
   type Input,
   type Owner,
   ownerOf,
+  type PendingDeposit,
   type Permission,
   type SlotStatus,
   type SlotVersion,
@@ -23,13 +24,18 @@ import {
   isRemoval,
   KDF_MIN,
   PASSCODE,
-  parseRegistration,
   type RecoveryMethodId,
   type Registration,
   type SlotAddress,
 } from '#protocol/registration';
 import { decodeMessage } from '#protocol/statements';
-import { dropDeposit, forgetUnacknowledged, loadKept, saveKept } from '../device-state/kept-registration.ts';
+import {
+  dropDeposit,
+  forgetUnacknowledged,
+  isTombstone,
+  loadKept,
+  saveKept,
+} from '../device-state/kept-registration.ts';
 import { memoryPendingStore, type PendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { withResetOrder } from '../old-names.ts';
@@ -82,6 +88,8 @@ export class Depositor {
       const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);
       return { ...dealt, ...(note !== undefined && { note }) };
     };
+    if (options.replaces !== undefined && !isTransient(options))
+      await this.#dropSavedIf((saved) => isTombstone(saved, fleet) && saved.votes === undefined);
     const outcome = await this.#send({ deal }, options);
     return outcome.kind === 'refused' && (await this.#closeOpenVotes(authorityOf(options, secret)))
       ? this.#send({ deal }, options)
@@ -126,7 +134,8 @@ export class Depositor {
         : this.#send({ deal, pendingStore }, options);
     }
     if (isTransient(options)) return this.#send({ deal }, options);
-    if (options.replaces !== undefined) await this.#dropUnlessSameDeletion(options);
+    if (options.replaces !== undefined)
+      await this.#dropSavedIf(async (saved) => !(await this.#continues(saved, options)));
     const wasUnfinished = options.replaces === undefined && (await this.#account.hasUnfinished(method));
     const outcome = await this.#send({ deal }, options);
     // That may have finished a deposit that this device had begun here. Then the recovery method is still active.
@@ -146,18 +155,21 @@ export class Depositor {
     return this.#send({ deal: overtaken, pendingStore }, { replaces, precondition }, false);
   }
 
-  /**
-   * Drops an unfinished deposit of this device, which would otherwise be finished in place of the deletion. A tombstone
-   * stays, because its waiting time counts, unless an owner key of the account approves the deletion now.
-   */
-  async #dropUnlessSameDeletion({ owner, resetOrder }: RemoveOptions): Promise<void> {
-    const { pendingStore, fleet } = this.#session;
+  /** Drops an unfinished change of this device, which would otherwise be finished in place of the new one. */
+  async #dropSavedIf(isObsolete: (saved: PendingDeposit) => boolean | Promise<boolean>): Promise<void> {
+    const { pendingStore } = this.#session;
     const slot = this.#account.slot(this.#place.method);
     const { deposit: saved } = await pendingStore.load(slot);
-    if (saved === undefined || saved.told) return;
-    const isTombstone = parseRegistration(saved.registration, fleet).core.tombstone;
-    if (!isTombstone || (owner !== undefined && !resetOrder && (await this.#controlsAccount(owner))))
+    if (saved !== undefined && !saved.told && (await isObsolete(saved)))
       await dropDeposit(pendingStore, slot);
+  }
+
+  /** Tells whether a deletion goes on with what is saved: a tombstone, unless its approval is no longer the caller's. */
+  async #continues(saved: PendingDeposit, { owner, resetOrder }: RemoveOptions): Promise<boolean> {
+    if (!isTombstone(saved, this.#session.fleet)) return false;
+    if (owner === undefined) return saved.approval === undefined || saved.announced === true;
+    // An owner of the account need not wait.
+    return resetOrder !== undefined || !(await this.#controlsAccount(owner));
   }
 
   async #controlsAccount({ publicKey }: Owner): Promise<boolean> {

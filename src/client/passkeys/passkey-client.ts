@@ -94,6 +94,8 @@ export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> 
   readonly evenAsOnlyMethod?: boolean;
   /** @deprecated Use `evenAsOnlyMethod`. */
   readonly evenAsOnlyWayIn?: boolean;
+  /** @internal The caller has finished those changes of passkeys that may go on. */
+  readonly skipsUnfinished?: boolean;
   /** By default `navigator.credentials`. */
   readonly authenticators?: Authenticators;
 }
@@ -175,7 +177,7 @@ export class PasskeyClient extends VaultClient {
     this.requireRegistering();
     const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(key);
     const others = await this.#otherMethods();
-    for (const method of PASSKEYS) await this.finish(method);
+    if (!options.skipsUnfinished) for (const method of PASSKEYS) await this.finish(method);
     const existing = await this.passkeys();
     const methods = [...others, ...existing];
     // Nodes would say the same, but only after the person was asked.

@@ -37,7 +37,7 @@ import {
   skipFleet,
 } from './account/account.ts';
 import { residualAccess } from './account/key-state.ts';
-import { finishSavedChange } from './account/saved-changes.ts';
+import { finishSavedDeposit } from './account/saved-changes.ts';
 import { isCurrentOwner, isOccupied, readSlot, type Slot } from './account/slots.ts';
 import { endRecovery, handOverContacts } from './contacts.ts';
 import { deleteOriginals } from './data-slots.ts';
@@ -120,7 +120,8 @@ export async function store(
     fail('stale-generation', 'another call stores a key at the same time');
   await deleteLeftoverHistory(account, key).catch(failInDoubt);
   await (old ? handOver(account, old, key, how) : endRecovery(account, key));
-  if (how.replace) how.report?.(await residualAccess(account, key).catch(ignoreFleetFailure));
+  if (how.replace)
+    how.report?.(await residualAccess(account, key).catch(ignoreFleetFailure).catch(failInDoubt));
 }
 
 /** Finds the passcode of an account that has not moved yet. If that fleet does not answer, the nodes admit no key here. */
@@ -179,7 +180,7 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
   await requireKey(account, key);
   const deposit = async (): Promise<Deposited> => {
     // The client would finish a deposit of its own in place of this one.
-    await finishSavedChange(account, RECOVERY_CODE);
+    await finishSavedDeposit(account, RECOVERY_CODE);
     const { version } = await readSlot(account, RECOVERY_CODE);
     // Again, after the slot was read: otherwise this could overwrite the code of a newer key.
     const policy = { ...(await requireKey(account, key)), guesses: UNLIMITED_GUESSES };
@@ -209,12 +210,12 @@ export async function addPasskey(account: Account, key: BackupKey, options: NewP
   const approver = options.owner ?? options.authority?.opened.owner ?? ownerOf(key);
   if (!isCurrentOwner(await readSlot(account, PASSCODE), approver)) refuseKey();
   for (const method of PASSKEYS) {
-    if ((await finishSavedChange(account, method))?.kind !== 'deposited') continue;
+    if ((await finishSavedDeposit(account, method))?.kind !== 'deposited') continue;
     // An earlier call for this passkey was cut short.
     if (
       (await client.passkeys()).some((passkey) => passkey.method === method && passkey.name === options.name)
     )
       return;
   }
-  requireDeposited(await client.addPasskey(key, options));
+  requireDeposited(await client.addPasskey(key, { ...options, skipsUnfinished: true }));
 }

@@ -1,7 +1,8 @@
 /** Decides whether a deposit that this device has saved may still be finished. */
-import { equalBytes } from '#protocol/base';
 import type { Deposited } from '#protocol/client';
-import { PASSCODE, parseRegistration, type RecoveryMethodId } from '#protocol/registration';
+import { PASSCODE, type RecoveryMethodId } from '#protocol/registration';
+import { decodeMessage, keyId } from '#protocol/statements';
+import { isTombstone } from '../../device-state/kept-registration.ts';
 import { forgetChange } from '../interrupted.ts';
 import { preconditionOf } from '../move/first-copy.ts';
 import type { Account } from './account.ts';
@@ -17,13 +18,12 @@ export async function finishSavedChange(
   if (deposit === undefined || deposit.told) return undefined;
   // This also brings back what a restored fleet lacks, which the deposit may be based on.
   const { registration: passcode } = await readSlot(account, PASSCODE);
-  const { core } = parseRegistration(deposit.registration, fleet);
+  const { approval, replaces, votes, announced } = deposit;
+  const approver = approval && decodeMessage('owner/approve', approval.bytes).signer;
+  // An announced tombstone has waited, whoever approved it in vain.
+  const needsApproval = votes === undefined && !(announced && isTombstone(deposit, fleet));
   const isOfReplacedKey =
-    passcode !== undefined &&
-    !core.tombstone &&
-    !equalBytes(core.ownerKey, passcode.core.ownerKey) &&
-    deposit.replaces !== undefined &&
-    deposit.votes === undefined;
+    replaces && approver && needsApproval && passcode && approver !== keyId(passcode.core.ownerKey);
   if (method !== PASSCODE && (isOfReplacedKey || (await isEmpty(account)))) {
     const { registration } = await client.status(method);
     await forgetChange(account, method);
@@ -31,4 +31,15 @@ export async function finishSavedChange(
   }
   await client.push(method);
   return client.finish(method, { precondition: preconditionOf(account, deposit.note) });
+}
+
+/** The same for a call that adds a recovery method. It must not carry out a deletion that this device has announced. */
+export async function finishSavedDeposit(
+  account: Account,
+  method: RecoveryMethodId,
+): Promise<Deposited | undefined> {
+  const { deposit } = await account.pendingStore.load(account.client.slot(method));
+  return deposit?.announced && isTombstone(deposit, account.fleet)
+    ? undefined
+    : finishSavedChange(account, method);
 }

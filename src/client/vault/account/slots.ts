@@ -1,5 +1,5 @@
 /** Reads and writes the slots of a whole account, for a move, a rotation or a deletion. Each write is a compare-and-swap. */
-import { equalBytes, fail, type Id, RECORD_LOST, Secret, unlessLost } from '#protocol/base';
+import { equalBytes, fail, type Id, RECORD_LOST, Secret, toHex, unlessLost } from '#protocol/base';
 import {
   type Deposited,
   type Owner,
@@ -43,6 +43,8 @@ export interface Slot {
   readonly isLocked?: boolean;
   /** It has a tombstone that is neither from a move nor only closes votes. */
   readonly isRemoved: boolean;
+  /** The id of the fleet that its tombstone names. */
+  readonly movedTo?: string | undefined;
   /** Empty if the record is lost, or the nodes run a release without this slot. */
   readonly reports: readonly Status[];
 }
@@ -68,7 +70,20 @@ export async function readSlot(
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
     const { reports, locked: isLocked } = status;
-    return { at, method, registration, generation, version, isLost: false, isLocked, isRemoved, reports };
+    const tombstone = registration || isRemoved ? undefined : status.registration;
+    const movedTo = tombstone && toHex(tombstone.core.credential);
+    return {
+      at,
+      method,
+      registration,
+      generation,
+      version,
+      isLost: false,
+      isLocked,
+      isRemoved,
+      movedTo,
+      reports,
+    };
   }
   const [pauseMs, ...later] = pausesMs;
   if (pauseMs === undefined)
@@ -126,6 +141,16 @@ export async function readCurrentPasscode(account: Account): Promise<Slot | unde
     if (isOccupied(slot)) return slot;
   }
   return undefined;
+}
+
+/** @throws `unreachable` if the account has moved to a fleet that this vault's entry lacks, and only looks empty */
+export function requireKnownFleets(slots: readonly Slot[]): void {
+  const hasLeft = ({ at, method, movedTo }: Slot): boolean =>
+    method === PASSCODE &&
+    movedTo !== undefined &&
+    !inAllFleets(at).some(({ fleet }) => fleet.id === movedTo);
+  if (currentPasscodeAmong(slots) === undefined && slots.some(hasLeft))
+    fail('unreachable', 'the account has moved to a fleet that this connection does not know: connect again');
 }
 
 /** Sorts the active fleets first, and then the one that began to retire last. */

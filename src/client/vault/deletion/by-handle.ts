@@ -8,8 +8,8 @@
 import { fail } from '#protocol/base';
 import { KEY_HISTORY, PASSCODE, SECRETS } from '#protocol/registration';
 import { type Account, inAllFleets } from '../account/account.ts';
-import { isOccupied, readSlot, type Slot } from '../account/slots.ts';
-import { type Planner, runDeletion, type StepResult } from './execute.ts';
+import { isOccupied, requireKnownFleets, type Slot } from '../account/slots.ts';
+import { type Planner, runDeletion } from './execute.ts';
 import {
   deletionOf,
   encodeHandle,
@@ -40,6 +40,7 @@ export async function announceDeletion(account: Account, requestId: string): Pro
   if (typeof requestId !== 'string' || requestId === '' || requestId.length > REQUEST_ID_MAX)
     fail('malformed', `the id of a request is a string of 1 to ${REQUEST_ID_MAX} characters`);
   const slots = await readAccount(inAllFleets(account));
+  requireKnownFleets(slots);
   const used = slots.filter(({ method, version }) => method !== KEY_HISTORY && version !== 'unused');
   // The owner can set up any recovery method again, but may have no other copy of the secrets.
   const ordered = inDeletionOrder(used.filter(isOccupied), ({ method }) => method === SECRETS);
@@ -115,24 +116,14 @@ export const plannerFor =
       ...later.map(({ dueMs }) => Math.ceil((dueMs - account.clock()) / 1000)),
     ]);
     if (state.secondsLeft > 0 || !mayDelete) return { result: state };
-    return first ? [{ ...first, action: 'delete' }] : planEnd(account, handle, results);
+    // The votes of a move would undo the deletion, or keep a new key out.
+    const moving = seen.slots.find((slot) => mayReceiveMove(slot, results));
+    if (moving && (first?.dueMs ?? 0) <= account.clock()) {
+      const generation = await moving.at.client.nextGeneration(PASSCODE);
+      return [{ ...deletionOf(handle, moving, generation), action: 'delete' }];
+    }
+    return first ? [{ ...first, action: 'delete' }] : { result: { kind: 'done' } };
   };
-
-/** Ends a deletion once no move can undo it. A reset need not wait for that, because its new key takes the slot. */
-async function planEnd(
-  account: Account,
-  handle: Handle,
-  results: readonly StepResult[],
-): ReturnType<Planner<DeletionState>> {
-  const mayMove = handle.purpose === 'deletion' && inAllFleets(account).some(({ isActive }) => !isActive);
-  for (const at of mayMove ? inAllFleets(account) : []) {
-    const slot = await readSlot(at, PASSCODE);
-    if (isOccupied(slot)) return { result: { kind: 'changed' } };
-    if (mayReceiveMove(slot, results))
-      return [{ ...deletionOf(handle, slot, await at.client.nextGeneration(PASSCODE)), action: 'delete' }];
-  }
-  return { result: { kind: 'done' } };
-}
 
 const waiting = (seconds: readonly number[]) =>
   ({ kind: 'waiting', secondsLeft: Math.max(0, ...seconds) }) as const;

@@ -17,6 +17,7 @@ import {
   isCurrentOwner,
   isOccupied,
   namesOwner,
+  requireKnownFleets,
   type Slot,
 } from '../account/slots.ts';
 import { settleAll } from '../interrupted.ts';
@@ -84,6 +85,7 @@ function deleteAll(
     const slots = readings++ === 0 ? first : await readAccount(fleets);
     if (slots.some((slot) => isNewPasscode(slot, first, results)))
       fail('stale-generation', 'another device has stored a passcode meanwhile, so the deletion has stopped');
+    if (!options.resetOrder && !options.keepPasscode) requireKnownFleets(slots);
     const unsettled = closesVotes ? fleets.flatMap((at) => unsettledIn(at, slots, results)) : [];
     const planned = planSteps(slots, unsettled.filter(hasOpenVote), options, results);
     const steps = planned.filter(({ slot }) => waitOf(slot, results) === undefined);

@@ -5,7 +5,7 @@ import { ALL_METHODS, PASSCODE } from '#protocol/registration';
 import { maxFaulty } from '#protocol/votes';
 import { type Account, inAllFleets } from '../account/account.ts';
 import { isOccupied, readSlot, type Slot } from '../account/slots.ts';
-import { deletionOf, type Handle, type SlotDeletion, type SlotRecord } from './handle.ts';
+import { deletionOf, type Handle, type SlotDeletion } from './handle.ts';
 import { waitSecondsOf } from './plan.ts';
 
 /** A tombstone that a quorum has not activated yet. */
@@ -22,8 +22,8 @@ export interface Announcement extends SlotDeletion {
 export type Review =
   | { readonly kind: 'cancelled' }
   | { readonly kind: 'changed' }
-  /** `left` is in the order of deletion. */
-  | { readonly kind: 'unchanged'; readonly left: readonly Announcement[] };
+  /** `left` is in the order of deletion. `slots` are all that were read. */
+  | { readonly kind: 'unchanged'; readonly left: readonly Announcement[]; readonly slots: readonly Slot[] };
 
 /** Reads the events in the fleets of these slots. @returns a function that gives those of a slot's fleet */
 export async function readEvents(slots: readonly Slot[]): Promise<(slot: Slot) => AccountEvents> {
@@ -35,7 +35,7 @@ export async function readEvents(slots: readonly Slot[]): Promise<(slot: Slot) =
 
 /** @throws `no-quorum` also if only a node that does not answer could tell whether the account has changed */
 export async function review(account: Account, handle: Handle): Promise<Review> {
-  const { deletions, isChanged } = await compareSlots(account, handle);
+  const { slots, deletions, isChanged } = await compareSlots(account, handle);
   const eventsAt = await readEvents(deletions.map(({ slot }) => slot));
   const seenAs = (kind: SeenEvent['kind'], { slot, digest }: SlotDeletion): SeenEvent['seen'] =>
     eventsAt(slot).events.find((event) => event.kind === kind && event.digest === digest)?.seen ?? [];
@@ -57,42 +57,38 @@ export async function review(account: Account, handle: Handle): Promise<Review> 
     .map((deletion) =>
       announcementOf(deletion, seenAs('announced', deletion), eventsAt(deletion.slot).nodes.length),
     );
-  return { kind: 'unchanged', left };
+  return { kind: 'unchanged', left, slots };
 }
 
 async function compareSlots(
   account: Account,
   handle: Handle,
-): Promise<{ readonly deletions: readonly SlotDeletion[]; readonly isChanged: boolean }> {
+): Promise<{ slots: readonly Slot[]; deletions: readonly SlotDeletion[]; isChanged: boolean }> {
+  const positionOf = ({ at, method }: Pick<Slot, 'at' | 'method'>): number =>
+    handle.slots.findIndex(({ fleet, slot }) => fleet === at.fleet.id && slot === at.client.slot(method));
   const addresses = inAllFleets(account).flatMap((at) => ALL_METHODS.map((method) => ({ at, method })));
-  const isAt = (record: SlotRecord, { at, method }: Pick<Slot, 'at' | 'method'>): boolean =>
-    record.fleet === at.fleet.id && record.slot === at.client.slot(method);
-  const isIgnored = (slot: Slot): boolean =>
-    !isOccupied(slot) &&
-    (handle.purpose === 'reset' || isActive(deletionOf(handle, slot, slot.generation || 1)));
-  const deletions: SlotDeletion[] = [];
-  let isChanged = false;
+  const slots: Slot[] = [];
   // Against the order of deletion, so that the progress of an overlapping call never shows as a gap.
-  for (const record of [...handle.slots].reverse()) {
-    const address = addresses.find((candidate) => isAt(record, candidate));
-    if (address === undefined) return { deletions: [], isChanged: true };
-    const slot = await readSlot(address.at, address.method);
-    const deletion = record.generation
-      ? deletionOf(handle, slot, record.generation, record.saved)
-      : undefined;
-    const isAsExpected = slot.version === record.inForce || slot.version === deletion?.digest;
-    if (!isAsExpected && isIgnored(slot)) continue;
+  for (const { at, method } of addresses.sort((a, b) => positionOf(b) - positionOf(a)))
+    slots.push(await readSlot(at, method));
+
+  const deletions: SlotDeletion[] = [];
+  let isChanged = slots.filter((slot) => positionOf(slot) >= 0).length < handle.slots.length;
+  for (const slot of slots) {
+    const { inForce = 'unused', generation, saved } = handle.slots[positionOf(slot)] ?? {};
+    const deletion = generation ? deletionOf(handle, slot, generation, saved) : undefined;
+    const isAsExpected = slot.version === inForce || slot.version === deletion?.digest;
+    if (!isAsExpected && isIgnored(slot, handle)) continue;
     if (deletion !== undefined) deletions.unshift(deletion);
     isChanged ||= !isAsExpected;
   }
-  for (const { at, method } of addresses.filter(
-    (address) => !handle.slots.some((own) => isAt(own, address)),
-  )) {
-    const slot = await readSlot(at, method);
-    isChanged ||= slot.version !== 'unused' && !isIgnored(slot);
-  }
-  return { deletions, isChanged };
+  return { slots, deletions, isChanged };
 }
+
+/** Tells whether a slot was emptied by the handle's closing of votes, or by anybody during a reset. */
+const isIgnored = (slot: Slot, handle: Handle): boolean =>
+  !isOccupied(slot) &&
+  (handle.purpose === 'reset' || isActive(deletionOf(handle, slot, slot.generation || 1)));
 
 function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answering: number): Announcement {
   const { at, isLost } = deletion.slot;
@@ -100,12 +96,11 @@ function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answeri
   const waitMs = 1000 * waitSecondsOf(deletion.slot);
   if (waitMs === 0 || isActive(deletion)) return { ...deletion, state: 'listed', dueMs: 0 };
   if (seen.length === 0) return { ...deletion, state: 'unknown', dueMs: 0 };
-  // Nodes that tell the kind of a change also tell its date while they count its wait. Earlier releases tell neither.
+  // A node that tells the kind of a change also tells its date, until it votes or begins the wait anew.
+  const isCounting = ({ node, isExpired, change, readyTimeMs }: SeenEvent['seen'][number]): boolean =>
+    !isExpired && (change === undefined || readyTimeMs !== undefined || votersOf(deletion).includes(node));
   const ends = seen
-    .filter(
-      ({ isExpired, change, readyTimeMs }) =>
-        !isExpired && (change === undefined || readyTimeMs !== undefined),
-    )
+    .filter(isCounting)
     .map(({ readyTimeMs, timeMs }) => readyTimeMs ?? (isLost ? 0 : timeMs + waitMs))
     .sort((a, b) => a - b);
   const dueMs = ends[Math.min(quorum, ends.length) - 1] ?? 0;

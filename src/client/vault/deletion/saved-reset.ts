@@ -8,7 +8,7 @@ import { serialisePending } from '../../device-state/pending-store.ts';
 import { type Account, inAllFleets } from '../account/account.ts';
 import { controlsAccount } from '../account/slots.ts';
 import { encodeHandle, type Handle, parseHandle, recordOf, type SlotRecord } from './handle.ts';
-import { inDeletionOrder, readAccount } from './plan.ts';
+import { readAccount, waitSecondsOf } from './plan.ts';
 
 export interface SavedReset {
   readonly handle: Handle;
@@ -39,7 +39,9 @@ export async function loadReset(account: Account): Promise<SavedReset | undefine
 /** Release 0.7 saved a tombstone for each slot that must wait, and no handle. A slot that has changed is left out. */
 async function handleOfOldReset(account: Account): Promise<Handle> {
   const slots: SlotRecord[] = [];
-  for (const slot of inDeletionOrder((await readAccount(inAllFleets(account))).filter(controlsAccount))) {
+  const occupied = (await readAccount(inAllFleets(account))).filter(controlsAccount);
+  // In that release's order, because it may have begun to finish.
+  for (const slot of occupied.sort((a, b) => waitSecondsOf(b) - waitSecondsOf(a))) {
     const { client, pendingStore } = slot.at;
     const { deposit, begun } = await pendingStore.load(hash(utf8(`start over ${client.slot(slot.method)}`)));
     if (begun?.before !== slot.generation && !(slot.isLost && deposit)) continue;
