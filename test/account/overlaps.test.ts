@@ -1,0 +1,38 @@
+/** Generated scenarios in which calls overlap, devices have outdated keys, and nodes lag. seeds.ts says how to run more. */
+import '../client/fast-signatures.ts';
+import { beforeAll, expect, test, vi } from 'vitest';
+import { useNativeBase64url } from '../../src/platform/native-base64url.ts';
+import { hashWithOpenSsl } from '../../src/platform/openssl/hash.ts';
+import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
+import { report, run, shrink } from './overlaps/run.ts';
+import { scenariosOf } from './overlaps/scenarios.ts';
+import { fleetSizeFor, SEEDS, SHRINK_MS } from './seeds.ts';
+
+const RANDOM_SCENARIOS = 150;
+
+beforeAll(() => {
+  hashWithOpenSsl();
+  multiplyWithOpenSsl();
+  useNativeBase64url();
+  // On a busy machine a paused request would time out, or be sent again through another node.
+  const start = setTimeout;
+  vi.stubGlobal('setTimeout', (wake: () => void, ms = 0) => start(wake, ms >= 1000 ? 100 * ms : ms));
+  return () => void vi.unstubAllGlobals();
+});
+
+test.for(SEEDS)('overlapping calls keep the invariants, with seed %i', async (seed) => {
+  const size = fleetSizeFor(seed);
+  const violations: string[] = [];
+  let shrinkingMs = 0;
+  for (const [index, steps] of scenariosOf(seed, RANDOM_SCENARIOS).entries()) {
+    const failure = await run(size, steps);
+    if (failure === undefined) continue;
+    const startMs = Date.now();
+    const smallest = shrinkingMs < SHRINK_MS ? await shrink(size, failure) : failure;
+    shrinkingMs += Date.now() - startMs;
+    // A long run would show its failures only at its end.
+    process.stderr.write(`seed ${seed}, scenario ${index + 1}, ${size} nodes: ${report(smallest)}\n`);
+    violations.push(smallest.violation);
+  }
+  expect(violations).toEqual([]);
+});

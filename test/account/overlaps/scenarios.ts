@@ -1,0 +1,131 @@
+/** Generates scenarios: an account with a past, two calls that overlap, and what the devices do afterwards. */
+import fc from 'fast-check';
+import type { Action, CallStep, FleetStep, Point, Step } from './steps.ts';
+
+/** The calls that write at once. Each seed overlaps each of them with each. */
+const MAIN: readonly Action[] = ['passcode', 'replace', 'rotate', 'code', 'move', 'delete'];
+const WITH_KEY: readonly Action[] = [
+  ...MAIN,
+  'storeAnyway',
+  'deleteAsOwner',
+  'passkey',
+  'secret',
+  'removeCode',
+  'removePasscode',
+  'cancel',
+];
+/** The calls that finish after the waiting time, each with the call that announces it. */
+const ANNOUNCED_BY: Partial<Record<Action, Action>> = {
+  replaceByLogin: 'replaceByLogin',
+  deleteByLogin: 'deleteByLogin',
+  finishDeletion: 'announceDeletion',
+  finishStartOver: 'startOver',
+};
+const FINISHING = Object.keys(ANNOUNCED_BY) as Action[];
+const ALL: readonly Action[] = [...WITH_KEY, ...FINISHING, 'announceDeletion', 'startOver', 'resume'];
+
+type Steps = fc.Arbitrary<readonly Step[]>;
+type Device = CallStep['device'];
+
+const inOrder = (...parts: Steps[]): Steps => fc.tuple(...parts).map((all) => all.flat());
+const nothing: Steps = fc.constant([]);
+const event = (name: Exclude<FleetStep['event'], 'outage'>): Steps => fc.constant([{ event: name }]);
+const withChance = (percent: number, steps: Steps, otherwise = nothing): Steps =>
+  fc.oneof({ weight: percent, arbitrary: steps }, { weight: 100 - percent, arbitrary: otherwise });
+
+const call = (device: Device, action: Action, faults: fc.Arbitrary<Partial<CallStep>> = fc.constant({})): Steps =>
+  fc.tuple(fc.nat(4), faults).map(([coordinator, rest]) => [{ device, action, coordinator, ...rest }]);
+const oneOf = (actions: readonly Action[], steps: (action: Action) => Steps): Steps =>
+  fc.constantFrom(...actions).chain(steps);
+
+/** A call has read all that it decides by, and has changed nothing yet. */
+const firstWrite: fc.Arbitrary<Point> = fc.constant({ unit: 'write', index: 0 });
+const pointIn = (unit: Point['unit'], ...limits: number[]): fc.Arbitrary<Point> =>
+  fc.record({
+    unit: fc.constant(unit),
+    index: fc.oneof(...limits.map((limit) => fc.nat(limit))),
+    isServed: fc.boolean(),
+  });
+/** Most calls have two writes and a few reads. A deletion or a rotation has many more. */
+const anyPoint = fc.oneof(pointIn('write', 1, 3, 9), pointIn('write', 1, 3, 9), pointIn('request', 5, 20, 70));
+
+const interrupted = fc
+  .tuple(anyPoint, fc.boolean(), fc.constantFrom(false, false, true))
+  .map(([point, isStuck, isRepeated]) => ({ interruption: { ...point, isStuck }, isRepeated }));
+const perhapsInterrupted = (device: Device, action: Action, percent: number): Steps =>
+  withChance(percent, call(device, action, interrupted), call(device, action));
+
+const outage: Steps = fc.nat(4).map((node) => [{ event: 'outage', node }]);
+
+/** A call without the key runs on the laptop. One with a handle may also run on a device with an empty storage. */
+function deviceFor(action: Action, usual: Device): fc.Arbitrary<Device> {
+  if (action === 'finishDeletion' || action === 'finishStartOver') return fc.constantFrom('laptop', 'new');
+  return fc.constant(FINISHING.includes(action) ? 'laptop' : usual);
+}
+
+/** Both devices have the key. Then the phone may change it, which leaves the tablet with the old one. */
+function past(actions: readonly Action[], faultPercent: number): Steps {
+  const announcements = actions.flatMap((action) => ANNOUNCED_BY[action] ?? []);
+  const replacedByLogin = inOrder(call('phone', 'replaceByLogin'), event('eight days'), call('phone', 'replaceByLogin'));
+  const newKey = fc.oneof(call('phone', 'replace'), replacedByLogin, perhapsInterrupted('phone', 'rotate', 50));
+  return inOrder(
+    call('phone', 'passcode'),
+    call('tablet', 'recover'),
+    withChance(faultPercent, outage),
+    withChance(80, perhapsInterrupted('phone', 'code', faultPercent / 2)),
+    withChance(25, perhapsInterrupted('phone', 'secret', faultPercent)),
+    withChance(10, perhapsInterrupted('tablet', 'passkey', faultPercent)),
+    withChance(faultPercent, newKey),
+    withChance(faultPercent / 2, oneOf(WITH_KEY, (action) => call('tablet', action, interrupted))),
+    withChance(actions.includes('move') ? 100 : faultPercent / 2, event('new fleet')),
+    ...announcements.map((action) => perhapsInterrupted('laptop', action, faultPercent / 2)),
+    announcements.length > 0 ? withChance(90, event('eight days'), event('four days')) : nothing,
+    withChance(faultPercent, fc.oneof(outage, event('return'))),
+  );
+}
+
+function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faultPercent: number): Steps {
+  const sides = fc.constantFrom<[Device, Device]>(['tablet', 'phone'], ['phone', 'tablet']);
+  return sides.chain(([first, second]) => {
+    const meanwhile = inOrder(
+      withChance(faultPercent / 2, outage),
+      deviceFor(other, second).chain((device) => perhapsInterrupted(device, other, faultPercent / 2)),
+      withChance(faultPercent / 2, oneOf([...MAIN, 'resume'], (action) => call(second, action))),
+      withChance(faultPercent / 2, outage),
+    );
+    const faults = fc
+      .tuple(point, meanwhile, fc.constantFrom(false, false, true))
+      .map(([at, steps, isRepeated]) => ({ pause: { ...at, meanwhile: steps }, isRepeated }));
+    return deviceFor(paused, first).chain((device) => call(device, paused, faults));
+  });
+}
+
+/** What the devices have saved gets its chance, after any waiting time. In the end the account must still work. */
+const aftermath: Steps = inOrder(
+  withChance(40, oneOf(['storeAnyway', 'deleteAsOwner', 'delete', 'removePasscode'], (one) => call('tablet', one))),
+  withChance(15, oneOf(ALL, (action) => call('phone', action))),
+  withChance(50, event('catch up')),
+  event('eight days'),
+  ...(['phone', 'tablet', 'laptop'] as const).map((device) => call(device, 'resume')),
+  event('catch up'),
+  call('laptop', 'recover'),
+  withChance(15, inOrder(call('laptop', 'delete'), call('tablet', 'resume'), call('new', 'passcode'))),
+);
+
+/** @param faultPercent how likely each outage, interruption or earlier change of the key is; an even number */
+function scenario(paused: Action, other: Action, point: fc.Arbitrary<Point>, faultPercent: number): Steps {
+  return inOrder(past([paused, other], faultPercent), overlap(paused, other, point, faultPercent), aftermath);
+}
+
+const anyAction = fc.constantFrom(...ALL, ...MAIN, ...FINISHING);
+const anyScenario = fc.tuple(anyAction, anyAction).chain(([paused, other]) => scenario(paused, other, anyPoint, 30));
+
+/**
+ * Covers each pair of the main calls twice, paused at the first write: random pairs would need thousands of scenarios
+ * for that. The others have any calls, any point and more faults.
+ */
+export function scenariosOf(seed: number, randomCount: number): (readonly Step[])[] {
+  const pairs = MAIN.flatMap((paused) => MAIN.map((other) => scenario(paused, other, firstWrite, 10)));
+  const all = fc.tuple(...pairs, ...pairs, ...Array<Steps>(randomCount).fill(anyScenario));
+  return fc.sample(all, { seed, numRuns: 1, unbiased: true })[0]!;
+}
