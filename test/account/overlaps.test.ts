@@ -1,9 +1,6 @@
 /** Generated scenarios in which calls overlap, devices have outdated keys, and nodes lag. seeds.ts says how to run more. */
-import '../client/fast-signatures.ts';
+import './overlaps/fast-crypto.ts';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { useNativeBase64url } from '../../src/platform/native-base64url.ts';
-import { hashWithOpenSsl } from '../../src/platform/openssl/hash.ts';
-import { multiplyWithOpenSsl } from '../../src/platform/openssl/multiply.ts';
 import { report, run, shrink } from './overlaps/run.ts';
 import { scenariosOf } from './overlaps/scenarios.ts';
 import { fleetSizeFor, SEEDS, SHRINK_MS } from './seeds.ts';
@@ -11,9 +8,6 @@ import { fleetSizeFor, SEEDS, SHRINK_MS } from './seeds.ts';
 const RANDOM_SCENARIOS = 150;
 
 beforeAll(() => {
-  hashWithOpenSsl();
-  multiplyWithOpenSsl();
-  useNativeBase64url();
   // On a busy machine a paused request would time out, or be sent again through another node.
   const start = setTimeout;
   vi.stubGlobal('setTimeout', (wake: () => void, ms = 0) => start(wake, ms >= 1000 ? 100 * ms : ms));

@@ -124,13 +124,12 @@ export class Person {
       case 'finishDeletion':
         return (await account.finishDeletion(this.#handles.deletion!)).kind;
       case 'startOver': {
-        const { handle } = (await vault.startOver()) as { handle?: string };
-        if (handle !== undefined) this.#handles.startOver = handle;
+        this.#handles.startOver = (await vault.startOver()).handle;
         return 'waiting';
       }
       case 'finishStartOver': {
         const handle = this.#handles.startOver;
-        return void (await vault.finishStartOver(passcode, newKey, handle ? ({ handle } as object) : {}));
+        return void (await vault.finishStartOver(passcode, newKey, handle ? { handle } : {}));
       }
       case 'resume':
         return (await account.resume()).map(({ outcome }) => outcome.kind).join(', ') || 'nothing';

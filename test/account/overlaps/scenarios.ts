@@ -14,6 +14,8 @@ const WITH_KEY: readonly Action[] = [
   'removePasscode',
   'cancel',
 ];
+/** What a device with a replaced key could do harm with. */
+const DESTRUCTIVE: readonly Action[] = ['storeAnyway', 'storeAnyway', 'deleteAsOwner', 'deleteAsOwner', 'delete', 'removePasscode'];
 /** The calls that finish after the waiting time, each with the call that announces it. */
 const ANNOUNCED_BY: Partial<Record<Action, Action>> = {
   replaceByLogin: 'replaceByLogin',
@@ -30,8 +32,9 @@ type Device = CallStep['device'];
 const inOrder = (...parts: Steps[]): Steps => fc.tuple(...parts).map((all) => all.flat());
 const nothing: Steps = fc.constant([]);
 const event = (name: Exclude<FleetStep['event'], 'outage'>): Steps => fc.constant([{ event: name }]);
+const chance = (percent: number): fc.Arbitrary<boolean> => fc.nat(99).map((drawn) => drawn < percent);
 const withChance = (percent: number, steps: Steps, otherwise = nothing): Steps =>
-  fc.oneof({ weight: percent, arbitrary: steps }, { weight: 100 - percent, arbitrary: otherwise });
+  chance(percent).chain((isChosen) => (isChosen ? steps : otherwise));
 
 const call = (device: Device, action: Action, faults: fc.Arbitrary<Partial<CallStep>> = fc.constant({})): Steps =>
   fc.tuple(fc.nat(4), faults).map(([coordinator, rest]) => [{ device, action, coordinator, ...rest }]);
@@ -50,7 +53,7 @@ const pointIn = (unit: Point['unit'], ...limits: number[]): fc.Arbitrary<Point> 
 const anyPoint = fc.oneof(pointIn('write', 1, 3, 9), pointIn('write', 1, 3, 9), pointIn('request', 5, 20, 70));
 
 const interrupted = fc
-  .tuple(anyPoint, fc.boolean(), fc.constantFrom(false, false, true))
+  .tuple(anyPoint, fc.boolean(), chance(30))
   .map(([point, isStuck, isRepeated]) => ({ interruption: { ...point, isStuck }, isRepeated }));
 const perhapsInterrupted = (device: Device, action: Action, percent: number): Steps =>
   withChance(percent, call(device, action, interrupted), call(device, action));
@@ -72,7 +75,7 @@ function past(actions: readonly Action[], faultPercent: number): Steps {
     call('phone', 'passcode'),
     call('tablet', 'recover'),
     withChance(faultPercent, outage),
-    withChance(80, perhapsInterrupted('phone', 'code', faultPercent / 2)),
+    withChance(100 - faultPercent / 2, perhapsInterrupted('phone', 'code', faultPercent / 2)),
     withChance(25, perhapsInterrupted('phone', 'secret', faultPercent)),
     withChance(10, perhapsInterrupted('tablet', 'passkey', faultPercent)),
     withChance(faultPercent, newKey),
@@ -94,38 +97,45 @@ function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faul
       withChance(faultPercent / 2, outage),
     );
     const faults = fc
-      .tuple(point, meanwhile, fc.constantFrom(false, false, true))
+      .tuple(point, meanwhile, chance(faultPercent))
       .map(([at, steps, isRepeated]) => ({ pause: { ...at, meanwhile: steps }, isRepeated }));
     return deviceFor(paused, first).chain((device) => call(device, paused, faults));
   });
 }
 
 /** What the devices have saved gets its chance, after any waiting time. In the end the account must still work. */
-const aftermath: Steps = inOrder(
-  withChance(40, oneOf(['storeAnyway', 'deleteAsOwner', 'delete', 'removePasscode'], (one) => call('tablet', one))),
-  withChance(15, oneOf(ALL, (action) => call('phone', action))),
-  withChance(50, event('catch up')),
-  event('eight days'),
-  ...(['phone', 'tablet', 'laptop'] as const).map((device) => call(device, 'resume')),
-  event('catch up'),
-  call('laptop', 'recover'),
-  withChance(15, inOrder(call('laptop', 'delete'), call('tablet', 'resume'), call('new', 'passcode'))),
-);
+function aftermath(faultPercent: number): Steps {
+  const anyCall = fc.constantFrom<Device>('phone', 'tablet').chain((device) => oneOf(ALL, (one) => call(device, one)));
+  return inOrder(
+    withChance(faultPercent, anyCall),
+    withChance(50, event('catch up')),
+    event('eight days'),
+    ...(['phone', 'tablet', 'laptop'] as const).map((device) => call(device, 'resume')),
+    withChance(60, oneOf(DESTRUCTIVE, (action) => call('tablet', action))),
+    event('catch up'),
+    call('laptop', 'recover'),
+    withChance(15, inOrder(call('laptop', 'delete'), call('tablet', 'resume'), call('new', 'passcode'))),
+  );
+}
 
-/** @param faultPercent how likely each outage, interruption or earlier change of the key is; an even number */
+/** @param faultPercent how likely each outage, interruption, repetition or earlier change of the key is */
 function scenario(paused: Action, other: Action, point: fc.Arbitrary<Point>, faultPercent: number): Steps {
-  return inOrder(past([paused, other], faultPercent), overlap(paused, other, point, faultPercent), aftermath);
+  return inOrder(
+    past([paused, other], faultPercent),
+    overlap(paused, other, point, faultPercent),
+    aftermath(faultPercent),
+  );
 }
 
 const anyAction = fc.constantFrom(...ALL, ...MAIN, ...FINISHING);
 const anyScenario = fc.tuple(anyAction, anyAction).chain(([paused, other]) => scenario(paused, other, anyPoint, 30));
 
 /**
- * Covers each pair of the main calls twice, paused at the first write: random pairs would need thousands of scenarios
- * for that. The others have any calls, any point and more faults.
+ * Begins with each pair of the main calls, paused at the first write and without other faults: random pairs would need
+ * thousands of scenarios to cover those. The others have any calls, any point and faults.
  */
 export function scenariosOf(seed: number, randomCount: number): (readonly Step[])[] {
-  const pairs = MAIN.flatMap((paused) => MAIN.map((other) => scenario(paused, other, firstWrite, 10)));
-  const all = fc.tuple(...pairs, ...pairs, ...Array<Steps>(randomCount).fill(anyScenario));
+  const pairs = MAIN.flatMap((paused) => MAIN.map((other) => scenario(paused, other, firstWrite, 0)));
+  const all = fc.tuple(...pairs, ...Array<Steps>(randomCount).fill(anyScenario));
   return fc.sample(all, { seed, numRuns: 1, unbiased: true })[0]!;
 }
