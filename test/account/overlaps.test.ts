@@ -3,9 +3,9 @@ import './overlaps/fast-crypto.ts';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { report, run, shrink } from './overlaps/run.ts';
 import { scenariosOf } from './overlaps/scenarios.ts';
-import { fleetSizeFor, SEEDS, SHRINK_MS } from './seeds.ts';
+import { fleetSizeFor, IS_DEEP, SEEDS, SHRINK_MS } from './seeds.ts';
 
-const RANDOM_SCENARIOS = 150;
+const RANDOM_SCENARIOS = IS_DEEP ? 500 : 110;
 
 beforeAll(() => {
   // On a busy machine a paused request would time out, or be sent again through another node.
@@ -14,19 +14,23 @@ beforeAll(() => {
   return () => void vi.unstubAllGlobals();
 });
 
-test.for(SEEDS)('overlapping calls keep the invariants, with seed %i', async (seed) => {
-  const size = fleetSizeFor(seed);
-  const violations: string[] = [];
-  let shrinkingMs = 0;
-  for (const [index, steps] of scenariosOf(seed, RANDOM_SCENARIOS).entries()) {
-    const failure = await run(size, steps);
-    if (failure === undefined) continue;
-    const startMs = Date.now();
-    const smallest = shrinkingMs < SHRINK_MS ? await shrink(size, failure) : failure;
-    shrinkingMs += Date.now() - startMs;
-    // A long run would show its failures only at its end.
-    process.stderr.write(`seed ${seed}, scenario ${index + 1}, ${size} nodes: ${report(smallest)}\n`);
-    violations.push(smallest.violation);
-  }
-  expect(violations).toEqual([]);
-});
+test.for(SEEDS)(
+  'overlapping calls keep the invariants, with seed %i',
+  { timeout: 1_800_000 + SHRINK_MS },
+  async (seed) => {
+    const size = fleetSizeFor(seed);
+    const violations: string[] = [];
+    let shrinkingMs = 0;
+    for (const [index, steps] of scenariosOf(seed, RANDOM_SCENARIOS).entries()) {
+      const failure = await run(size, steps);
+      if (failure === undefined) continue;
+      const startMs = Date.now();
+      const smallest = shrinkingMs < SHRINK_MS ? await shrink(size, failure) : failure;
+      shrinkingMs += Date.now() - startMs;
+      // A long run would show its failures only at its end.
+      process.stderr.write(`seed ${seed}, scenario ${index + 1}, ${size} nodes: ${report(smallest)}\n`);
+      violations.push(smallest.violation);
+    }
+    expect(violations).toEqual([]);
+  },
+);

@@ -47,6 +47,7 @@ export class Connection {
       (isWrite || point.unit === 'request') &&
       this.#counts[point.unit] === point.index;
 
+    if (url.endsWith('/register')) this.#history.noteSent(call, JSON.parse(String(init.body)).registration);
     if (isAt(pause, false)) await this.#guard(meanwhile);
     this.isLost ||= isAt(interruption, false);
     if (this.isLost) throw new TypeError('fetch failed');
@@ -70,9 +71,11 @@ export class Connection {
   #record(call: Call, url: string, body: string): void {
     const { nowMs } = this.#fleet.memory;
     const json = JSON.parse(body);
-    if (url.endsWith('/register')) this.#history.noteSent(call, json.registration, nowMs);
+    if (url.endsWith('/register')) this.#history.noteArrived(json.registration, nowMs);
     this.#history.noteServed(call, this.#fleet.activeSlots(), nowMs);
-    if (url.endsWith('/status') && decodeJson(requests.status, json, 'the body').method.kind === 'passcode')
-      call.readAt ??= this.#history.now;
+    if (!url.endsWith('/status')) return;
+    if (decodeJson(requests.status, json, 'the body').method.kind !== 'passcode') return;
+    call.readAt ??= this.#history.now;
+    if (this.#counts.write === 0) call.plannedAt = this.#history.now;
   }
 }

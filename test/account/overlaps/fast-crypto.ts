@@ -12,7 +12,8 @@ vi.mock('../../../src/protocol/oprf/point.ts', async (original) => {
   const decoded = new LruCache<string, Points.Point>(4096);
   return {
     ...points,
-    decodePoint: (bytes: Uint8Array) => decoded.get(Buffer.from(bytes).toString('hex'), () => points.decodePoint(bytes)),
+    decodePoint: (bytes: Uint8Array) =>
+      decoded.get(Buffer.from(bytes).toString('hex'), () => points.decodePoint(bytes)),
   };
 });
 

@@ -23,6 +23,8 @@ export interface Call {
   readonly startedAt: number;
   /** When the nodes first told it the passcode's status. */
   readAt?: number;
+  /** When they last did so before its first write. */
+  plannedAt?: number;
   /** `done`, `waiting`, another outcome or an error code. Undefined while it runs. */
   result?: string;
   /** Set if it threw. */
@@ -44,7 +46,7 @@ export interface Change {
   readonly author: Call;
   /** The call that activated it. That can be a repetition or `resume`. */
   readonly actor: Call;
-  /** When the author first sent it. */
+  /** When it first reached a node. An announcement waits from then. */
   readonly sentAt: number;
   readonly waitedMs: number;
   /** The item that the account has lost, and the one that it has gained. */
@@ -56,7 +58,8 @@ export class History {
   readonly changes: Change[] = [];
   /** The account's items at each moment, those of the newest fleet first. */
   readonly #states: (readonly Item[])[] = [[]];
-  readonly #sent = new Map<string, { author: Call; at: number; atMs: number }>();
+  readonly #authors = new Map<string, Call>();
+  readonly #arrivals = new Map<string, { at: number; atMs: number }>();
   readonly #items = new Map<string, Item>();
   readonly #keyOf: (owner: string) => number;
   #slots = new Map<string, Item | undefined>();
@@ -78,8 +81,13 @@ export class History {
     return this.itemsAt(moment).find(({ kind }) => kind === 'passcode');
   }
 
-  noteSent(author: Call, registration: string, atMs: number): void {
-    if (!this.#sent.has(registration)) this.#sent.set(registration, { author, at: this.now, atMs });
+  /** Call it also for a request that is lost, because the device has saved its registration. */
+  noteSent(author: Call, registration: string): void {
+    if (!this.#authors.has(registration)) this.#authors.set(registration, author);
+  }
+
+  noteArrived(registration: string, atMs: number): void {
+    if (!this.#arrivals.has(registration)) this.#arrivals.set(registration, { at: this.now, atMs });
   }
 
   /** Adds a moment. Call it after each request, with the slots as the request has left them. */
@@ -95,7 +103,8 @@ export class History {
       const removed = old && !has.includes(old) ? old : undefined;
       const added = item && !had.includes(item) ? item : undefined;
       if (!removed && !added) continue;
-      const { author, at: sentAt, atMs } = this.#sent.get(registration)!;
+      const author = this.#authors.get(registration)!;
+      const { at: sentAt, atMs } = this.#arrivals.get(registration)!;
       this.changes.push({ at, kind, author, actor, sentAt, waitedMs: nowMs - atMs, removed, added });
     }
   }
@@ -103,8 +112,9 @@ export class History {
   #itemIn({ kind, registration, content }: ActiveSlot, activeAt: number): Item | undefined {
     if (content === undefined) return undefined;
     const name = `${content.id} ${content.owner}`;
-    const { author } = this.#sent.get(registration)!;
-    if (!this.#items.has(name)) this.#items.set(name, { kind, key: this.#keyOf(content.owner), author, activeAt });
+    const author = this.#authors.get(registration)!;
+    if (!this.#items.has(name))
+      this.#items.set(name, { kind, key: this.#keyOf(content.owner), author, activeAt });
     return this.#items.get(name);
   }
 }

@@ -25,7 +25,11 @@ const MAY_WAIT: readonly Action[] = [
 const DELETES_WITH_KEY: readonly Action[] = ['delete', 'deleteAsOwner'];
 const DELETES_WITHOUT_KEY: readonly Action[] = ['deleteByLogin', 'finishDeletion', 'finishStartOver'];
 /** The kind of item that a call adds, unless that is a passcode. */
-const ADDS: Partial<Record<Action, string>> = { code: 'recovery-code', passkey: 'passkey', secret: 'secrets' };
+const ADDS: Partial<Record<Action, string>> = {
+  code: 'recovery-code',
+  passkey: 'passkey',
+  secret: 'secrets',
+};
 
 /** Yields a sentence for each violation. */
 type Invariant = (history: History, calls: readonly Call[]) => Iterable<string>;
@@ -52,14 +56,31 @@ function hasWaited(history: History, { author, waitedMs, sentAt, removed }: Chan
   return MAY_WAIT.includes(author.action) && waitedMs >= WAIT_MS && isSameItem;
 }
 
+/**
+ * Returns the moment whose passcode the author has seen. That is its first reading, except for a call that never had
+ * the key: it announces what it reads last, and the owner has a week to cancel that.
+ */
+function momentSeen(history: History, change: Change): number {
+  const { key, readAt = change.sentAt, plannedAt = readAt } = change.author;
+  return history.passcodeAt(readAt)?.key !== key && hasWaited(history, change) ? plannedAt : readAt;
+}
+
 /** Tells whether the author's key was entitled to a change without waiting. */
-function isByOwner(history: History, { at, kind, author, removed }: Change): boolean {
+function isByOwner(history: History, calls: readonly Call[], { at, kind, author, removed }: Change): boolean {
   const keys = [author.key, author.stores?.key];
   const isOwn = (item: Item | undefined): boolean => item !== undefined && keys.includes(item.key);
   const items = history.itemsAt(at - 1);
   const passcode = history.passcodeAt(at - 1);
   if (passcode === undefined) return removed === undefined || items.some(isOwn);
   if (isOwn(passcode)) return true;
+  // A device may store over a key of its own whose call threw, as long as no call has given that key to an app.
+  const isUnreported = !calls.some(
+    (call) =>
+      call.startedAt < author.startedAt &&
+      (call.result === `key ${passcode.key}` || (isDone(call) && call.stores?.key === passcode.key)),
+  );
+  if (kind === 'passcode' && author.stores && passcode.author.device === author.device && isUnreported)
+    return true;
   // Slots change one at a time, so the passcode can change after a call has read it. The call may then still finish
   // a write that takes nothing from the new key.
   const wasOwner = history.changes.some((change) => change.at > author.startedAt && isOwn(change.removed));
@@ -90,14 +111,14 @@ const INVARIANTS: Record<string, Invariant> = {
       const confirming = calls.find((call) => isDone(call) && isResultOf(passcode, call));
       // A store that finishes an announced replacement writes the same passcode once more.
       if (confirming === undefined || confirming === change.author) continue;
-      if ((change.author.readAt ?? change.sentAt) < passcode.activeAt)
+      if (momentSeen(history, change) < passcode.activeAt)
         yield `${describeChange(change)}, which ${nameOf(confirming)} had confirmed`;
     }
   },
 
-  *"without the passcode's key, a call changes only what it announced a week ago"(history) {
+  *"without the passcode's key, a call changes only what it announced a week ago"(history, calls) {
     for (const change of history.changes)
-      if (!isByOwner(history, change) && !hasWaited(history, change)) yield describeChange(change);
+      if (!isByOwner(history, calls, change) && !hasWaited(history, change)) yield describeChange(change);
   },
 
   *'only a deletion or a new key ends a method of another kind than the call names'({ changes }) {

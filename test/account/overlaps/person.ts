@@ -15,7 +15,10 @@ interface Device {
 }
 
 /** The arguments of a call. `typed` is the passcode of a recovery, and `id` names a code or a secret. */
-export type Request = Pick<Call, 'action' | 'key' | 'stores'> & { readonly id: number; readonly typed: number };
+export type Request = Pick<Call, 'action' | 'key' | 'stores'> & {
+  readonly id: number;
+  readonly typed: number;
+};
 
 const WITHOUT_KEY: readonly Action[] = [
   'replaceByLogin',

@@ -1,6 +1,6 @@
 /** Runs one scenario on a fleet of its own, and checks the invariants after each call. */
-import { argon2Sync } from 'node:crypto';
 import { type ConnectOptions, HoldfastError } from '../../../src/client/index.ts';
+import { nativeArgon2id } from '../../../src/client/node/argon2id.ts';
 import { useTimer } from '../../../src/client/transport/abort.ts';
 import { Connection } from './connection.ts';
 import { LaggingFleet } from './fleet.ts';
@@ -13,8 +13,8 @@ import type { CallStep, Step } from './steps.ts';
 const USER = 'dana';
 
 /** `MemoryFleet` also gives it little memory, but computes it in JavaScript. */
-const argon2id: ConnectOptions['argon2id'] = (message, nonce, { passes, parallelism }) =>
-  Uint8Array.from(argon2Sync('argon2id', { message, nonce, passes, parallelism, memory: 64, tagLength: 32 }));
+const argon2id: ConnectOptions['argon2id'] = (password, salt, given) =>
+  nativeArgon2id(password, salt, { ...given, memoryKiB: 64 });
 
 export interface Failure {
   readonly steps: readonly Step[];
@@ -89,7 +89,12 @@ class Run {
     const { memory, isDegraded, isRetiring } = this.#fleet;
     const connection = new Connection(this.#fleet, this.#history, memory.optionsFor(USER).fetch);
     // `connect` passes `first` on to the low-level client, which would otherwise begin at a random node.
-    const options = { storage: device.storage, fetch: connection.fetch, argon2id, first: step.coordinator ?? 0 };
+    const options = {
+      storage: device.storage,
+      fetch: connection.fetch,
+      argon2id,
+      first: step.coordinator ?? 0,
+    };
     const vault = await memory.connect(USER, options as Partial<ConnectOptions>);
     const call: Call = { ...request, device: step.device, startedAt: this.#history.now };
     const isUndisturbed = !step.pause && !step.interruption && !isDegraded && this.#paused.length === 0;
@@ -169,6 +174,10 @@ function* simplifications(steps: readonly Step[]): Iterable<readonly Step[]> {
 }
 
 export function report({ steps, violation, log }: Failure): string {
-  const lines = [violation, ...steps.map((step) => `  ${JSON.stringify(step)},`), 'in the order of their ends:'];
+  const lines = [
+    violation,
+    ...steps.map((step) => `  ${JSON.stringify(step)},`),
+    'in the order of their ends:',
+  ];
   return [...lines, ...log.map((line) => `  ${line}`)].join('\n');
 }

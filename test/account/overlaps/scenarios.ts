@@ -15,7 +15,14 @@ const WITH_KEY: readonly Action[] = [
   'cancel',
 ];
 /** What a device with a replaced key could do harm with. */
-const DESTRUCTIVE: readonly Action[] = ['storeAnyway', 'storeAnyway', 'deleteAsOwner', 'deleteAsOwner', 'delete', 'removePasscode'];
+const DESTRUCTIVE: readonly Action[] = [
+  'storeAnyway',
+  'storeAnyway',
+  'deleteAsOwner',
+  'deleteAsOwner',
+  'delete',
+  'removePasscode',
+];
 /** The calls that finish after the waiting time, each with the call that announces it. */
 const ANNOUNCED_BY: Partial<Record<Action, Action>> = {
   replaceByLogin: 'replaceByLogin',
@@ -27,6 +34,13 @@ const FINISHING = Object.keys(ANNOUNCED_BY) as Action[];
 const ALL: readonly Action[] = [...WITH_KEY, ...FINISHING, 'announceDeletion', 'startOver', 'resume'];
 
 type Steps = fc.Arbitrary<readonly Step[]>;
+interface Odds {
+  /** That the account has a recovery code. The nodes obey a replaced key while its code is left. */
+  readonly codePercent: number;
+  /** Scales the odds of outages, interruptions, repetitions and an earlier change of the key. */
+  readonly faultPercent: number;
+}
+
 type Device = CallStep['device'];
 
 const inOrder = (...parts: Steps[]): Steps => fc.tuple(...parts).map((all) => all.flat());
@@ -36,7 +50,11 @@ const chance = (percent: number): fc.Arbitrary<boolean> => fc.nat(99).map((drawn
 const withChance = (percent: number, steps: Steps, otherwise = nothing): Steps =>
   chance(percent).chain((isChosen) => (isChosen ? steps : otherwise));
 
-const call = (device: Device, action: Action, faults: fc.Arbitrary<Partial<CallStep>> = fc.constant({})): Steps =>
+const call = (
+  device: Device,
+  action: Action,
+  faults: fc.Arbitrary<Partial<CallStep>> = fc.constant({}),
+): Steps =>
   fc.tuple(fc.nat(4), faults).map(([coordinator, rest]) => [{ device, action, coordinator, ...rest }]);
 const oneOf = (actions: readonly Action[], steps: (action: Action) => Steps): Steps =>
   fc.constantFrom(...actions).chain(steps);
@@ -50,7 +68,11 @@ const pointIn = (unit: Point['unit'], ...limits: number[]): fc.Arbitrary<Point> 
     isServed: fc.boolean(),
   });
 /** Most calls have two writes and a few reads. A deletion or a rotation has many more. */
-const anyPoint = fc.oneof(pointIn('write', 1, 3, 9), pointIn('write', 1, 3, 9), pointIn('request', 5, 20, 70));
+const anyPoint = fc.oneof(
+  pointIn('write', 1, 3, 9),
+  pointIn('write', 1, 3, 9),
+  pointIn('request', 5, 20, 70),
+);
 
 const interrupted = fc
   .tuple(anyPoint, fc.boolean(), chance(30))
@@ -67,19 +89,30 @@ function deviceFor(action: Action, usual: Device): fc.Arbitrary<Device> {
 }
 
 /** Both devices have the key. Then the phone may change it, which leaves the tablet with the old one. */
-function past(actions: readonly Action[], faultPercent: number): Steps {
+function past(actions: readonly Action[], { codePercent, faultPercent }: Odds): Steps {
   const announcements = actions.flatMap((action) => ANNOUNCED_BY[action] ?? []);
-  const replacedByLogin = inOrder(call('phone', 'replaceByLogin'), event('eight days'), call('phone', 'replaceByLogin'));
-  const newKey = fc.oneof(call('phone', 'replace'), replacedByLogin, perhapsInterrupted('phone', 'rotate', 50));
+  const replacedByLogin = inOrder(
+    call('phone', 'replaceByLogin'),
+    event('eight days'),
+    call('phone', 'replaceByLogin'),
+  );
+  const newKey = fc.oneof(
+    call('phone', 'replace'),
+    replacedByLogin,
+    perhapsInterrupted('phone', 'rotate', 50),
+  );
   return inOrder(
     call('phone', 'passcode'),
     call('tablet', 'recover'),
     withChance(faultPercent, outage),
-    withChance(100 - faultPercent / 2, perhapsInterrupted('phone', 'code', faultPercent / 2)),
+    withChance(codePercent, perhapsInterrupted('phone', 'code', faultPercent / 2)),
     withChance(25, perhapsInterrupted('phone', 'secret', faultPercent)),
     withChance(10, perhapsInterrupted('tablet', 'passkey', faultPercent)),
-    withChance(faultPercent, newKey),
-    withChance(faultPercent / 2, oneOf(WITH_KEY, (action) => call('tablet', action, interrupted))),
+    withChance(1.5 * faultPercent, newKey),
+    withChance(
+      faultPercent / 2,
+      oneOf(WITH_KEY, (action) => call('tablet', action, interrupted)),
+    ),
     withChance(actions.includes('move') ? 100 : faultPercent / 2, event('new fleet')),
     ...announcements.map((action) => perhapsInterrupted('laptop', action, faultPercent / 2)),
     announcements.length > 0 ? withChance(90, event('eight days'), event('four days')) : nothing,
@@ -93,7 +126,10 @@ function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faul
     const meanwhile = inOrder(
       withChance(faultPercent / 2, outage),
       deviceFor(other, second).chain((device) => perhapsInterrupted(device, other, faultPercent / 2)),
-      withChance(faultPercent / 2, oneOf([...MAIN, 'resume'], (action) => call(second, action))),
+      withChance(
+        faultPercent / 2,
+        oneOf([...MAIN, 'resume'], (action) => call(second, action)),
+      ),
       withChance(faultPercent / 2, outage),
     );
     const faults = fc
@@ -105,37 +141,47 @@ function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faul
 
 /** What the devices have saved gets its chance, after any waiting time. In the end the account must still work. */
 function aftermath(faultPercent: number): Steps {
-  const anyCall = fc.constantFrom<Device>('phone', 'tablet').chain((device) => oneOf(ALL, (one) => call(device, one)));
+  const anyCall = fc
+    .constantFrom<Device>('phone', 'tablet')
+    .chain((device) => oneOf(ALL, (one) => call(device, one)));
   return inOrder(
     withChance(faultPercent, anyCall),
     withChance(50, event('catch up')),
     event('eight days'),
     ...(['phone', 'tablet', 'laptop'] as const).map((device) => call(device, 'resume')),
-    withChance(60, oneOf(DESTRUCTIVE, (action) => call('tablet', action))),
+    withChance(
+      60,
+      oneOf(DESTRUCTIVE, (action) => call('tablet', action)),
+    ),
     event('catch up'),
     call('laptop', 'recover'),
     withChance(15, inOrder(call('laptop', 'delete'), call('tablet', 'resume'), call('new', 'passcode'))),
   );
 }
 
-/** @param faultPercent how likely each outage, interruption, repetition or earlier change of the key is */
-function scenario(paused: Action, other: Action, point: fc.Arbitrary<Point>, faultPercent: number): Steps {
+function scenario(paused: Action, other: Action, point: fc.Arbitrary<Point>, odds: Odds): Steps {
   return inOrder(
-    past([paused, other], faultPercent),
-    overlap(paused, other, point, faultPercent),
-    aftermath(faultPercent),
+    past([paused, other], odds),
+    overlap(paused, other, point, odds.faultPercent),
+    aftermath(odds.faultPercent),
   );
 }
 
 const anyAction = fc.constantFrom(...ALL, ...MAIN, ...FINISHING);
-const anyScenario = fc.tuple(anyAction, anyAction).chain(([paused, other]) => scenario(paused, other, anyPoint, 30));
+const anyScenario = fc
+  .tuple(anyAction, anyAction)
+  .chain(([paused, other]) => scenario(paused, other, anyPoint, { codePercent: 75, faultPercent: 30 }));
 
 /**
- * Begins with each pair of the main calls, paused at the first write and without other faults: random pairs would need
- * thousands of scenarios to cover those. The others have any calls, any point and faults.
+ * Begins with each pair of the main calls, paused at the first write, with and without a recovery code: random pairs
+ * would need thousands of scenarios to cover those. The others have any calls, any point and faults.
  */
 export function scenariosOf(seed: number, randomCount: number): (readonly Step[])[] {
-  const pairs = MAIN.flatMap((paused) => MAIN.map((other) => scenario(paused, other, firstWrite, 0)));
+  const pairs = [100, 0].flatMap((codePercent) =>
+    MAIN.flatMap((paused) =>
+      MAIN.map((other) => scenario(paused, other, firstWrite, { codePercent, faultPercent: 0 })),
+    ),
+  );
   const all = fc.tuple(...pairs, ...Array<Steps>(randomCount).fill(anyScenario));
   return fc.sample(all, { seed, numRuns: 1, unbiased: true })[0]!;
 }
