@@ -1,20 +1,13 @@
 /** Makes the model's calls with the real SDK, and reads an account back in the model's terms. */
-import { createHash } from 'node:crypto';
-import { type FromSnapshot, HoldfastError, ownerOf, type Vault } from '../../src/client/index.ts';
-import { secretOf } from '../../src/client/vault/account/account.ts';
+import { type FromSnapshot, HoldfastError, type Vault } from '../../src/client/index.ts';
 import { equalBytes } from '../../src/protocol/base/bytes.ts';
-import { combineContacts, generateRecoveryCode } from '../../src/protocol/exports/client.ts';
+import { combineContacts } from '../../src/protocol/exports/client.ts';
 import { SoftwareAuthenticator } from '../client/authenticator.ts';
 import { PASSKEY } from '../client/vault-cases.ts';
 import { type Item, PARTS, type Part } from './model/account.ts';
 import type { Call } from './model/calls.ts';
+import { codeOf, keyOf, ownerOfKey, passcodeOf } from './values.ts';
 
-const bytesOf = (id: number): Buffer => createHash('sha256').update(`${id}`).digest();
-const keyOf = (id: number): string => bytesOf(id).toString('hex');
-const ownerOfKey = (id: number) => ownerOf(secretOf(keyOf(id)));
-const passcodeOf = (id: number): string => `${48_205_913 + 1_370_269 * id}`;
-const codeOf = (id: number): string =>
-  generateRecoveryCode((length) => bytesOf(id).subarray(0, length)).reveal();
 const kindOf = (part: Part): string => (part === 'code' ? 'recovery-code' : part);
 
 const READS: readonly ((vault: Vault, key: number) => Promise<unknown>)[] = [

@@ -21,6 +21,19 @@ const DEVICES: Partial<Record<Action, string>> = {
 /** The manual says that only a repetition tells what has become of these. The two calls together count as one. */
 const REPEATED: readonly Call['name'][] = ['startOver', 'finishStartOver', 'resume', 'recover', 'move'];
 
+/** The model does not say what these do with an outdated key. The scenarios in `overlaps` try that. */
+const NEEDS_CURRENT_KEY: readonly Action[] = [
+  'cancel',
+  'rotate',
+  'move',
+  'passkey',
+  'remove passcode',
+  'remove code',
+  'remove passkey',
+  'remove contacts',
+  'remove secret',
+];
+
 export class Owner {
   /** More than one while no call has told them apart. */
   #possible: readonly Account[] = [EMPTY];
@@ -31,6 +44,8 @@ export class Owner {
   /** An app keeps its key while the account has none. */
   #key = 1;
   #oldKey = 0;
+  /** A device begins with the account's key, and learns a later one only by making or recovering it. */
+  readonly #deviceKeys = new Map<string, number>();
   readonly #keys = new Set<number>();
   /** What `replaceByLogin` asks for, until that is done. */
   #replacement: Item | undefined;
@@ -43,8 +58,8 @@ export class Owner {
   /** @returns the result, or undefined if the model does not describe this call in this state */
   async act({ action, cut, device: wanted }: Omit<UserStep, 'user'>): Promise<string | undefined> {
     if (action === 'lock') return this.#lock(wanted);
-    if (this.#callFor(action) === undefined) return undefined;
     const role = DEVICES[action] ?? wanted;
+    if (this.#callFor(action, role) === undefined) return undefined;
     // What such a device brings back has no share for the later token (docs/spec/restore.md, "Limits").
     const isTooLate = this.#possible.some(
       ({ undone, restored }) => undone.length > 0 && restored?.mayBeForgotten,
@@ -57,12 +72,23 @@ export class Owner {
       await this.check();
     }
     this.#app.lastId += 1;
-    const call = this.#callFor(action);
+    const call = this.#callFor(action, role);
     if (call === undefined) return 'read';
     // The reply to a wrong guess can be lost after it was counted, so that a repetition is another guess.
+    if (role !== 'new' && !this.#deviceKeys.has(role)) this.#deviceKeys.set(role, this.#key);
     const result = await this.#call(device, role, call, action === 'mistype' ? undefined : cut);
     if (call.name === 'replaceByLogin' && result !== 'waiting') this.#replacement = undefined;
+    if (role !== 'new') this.#learnKey(role, call, result);
     return result;
+  }
+
+  #learnKey(role: string, call: Call, result: string): void {
+    const recovered = /key (\d+)$/.exec(result)?.[1];
+    if (recovered !== undefined) this.#deviceKeys.set(role, Number(recovered));
+    if (!('item' in call) || (call.name === 'set' && call.part !== 'passcode')) return;
+    if (result.endsWith('done')) this.#deviceKeys.set(role, call.item.key);
+    // The app has both keys then, and asks which one is the account's.
+    else if (result.startsWith('cut')) this.#deviceKeys.delete(role);
   }
 
   /** It looks only if the outcome is open, because a node that has read an account may treat it differently. */
@@ -157,12 +183,14 @@ export class Owner {
     return device;
   }
 
-  #callFor(action: Exclude<Action, 'lock'>): Call | undefined {
+  #callFor(action: Exclude<Action, 'lock'>, role: string): Call | undefined {
     const { items, mustMove } = this.#possible[0]!;
     const [key = this.#key, ...otherKeys] = keysIn(items);
     if (key !== this.#key) this.#oldKey = this.#key;
     this.#key = key;
     for (const one of keysIn(items)) this.#keys.add(one);
+    const own = this.#deviceKeys.get(role) ?? key;
+    if (own !== key && NEEDS_CURRENT_KEY.includes(action)) return undefined;
     const id = this.#app.lastId;
     const fresh = { id, key: id };
     switch (action) {
@@ -178,9 +206,10 @@ export class Owner {
       case 'resume':
         return { name: action };
       case 'read':
+        return { name: action, key };
       case 'checkKey':
       case 'delete':
-        return { name: action, key };
+        return { name: action, key: own };
       case 'delete with an old key':
         return { name: 'delete', key: this.#oldKey };
       case 'cancel':
@@ -188,7 +217,7 @@ export class Owner {
       case 'rotate':
         return items.passcode && { name: action, key, item: fresh, keys: [...this.#keys] };
       case 'replace':
-        return items.passcode && { name: action, key, item: fresh };
+        return items.passcode && { name: action, key: own, item: fresh };
       case 'replaceByLogin':
         this.#replacement ??= { id: id + 1, key: id + 1 };
         return { name: action, item: this.#replacement };
@@ -207,7 +236,7 @@ export class Owner {
       case 'code':
       case 'contacts':
       case 'secrets':
-        return { name: 'set', part: action, item: { id, key } };
+        return { name: 'set', part: action, item: { id, key: own } };
     }
     // With several keys these wait once for each key, or leave a part behind. test/client has those stories.
     if (otherKeys.length > 0) return undefined;

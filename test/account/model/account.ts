@@ -93,7 +93,10 @@ export const differences = (items: Items, other: Items): Part[] =>
 export function withItems(account: Account, items: Items): Account {
   const parts = differences(items, account.items);
   const hasSameKeys = `${keysIn(items).sort()}` === `${keysIn(account.items).sort()}`;
-  const announced = account.announced.filter(({ part }) => !parts.includes(part));
+  // A reset is one request about the whole account, so any change ends all of it.
+  const announced = account.announced.filter(({ call, part }) =>
+    call === 'startOver' ? parts.length === 0 : !parts.includes(part),
+  );
   return { ...account, items, announced: hasSameKeys ? announced : announced.map(doubted) };
 }
 
