@@ -121,11 +121,15 @@ const INVARIANTS: Record<string, Invariant> = {
       if (!isByOwner(history, calls, change) && !hasWaited(history, change)) yield describeChange(change);
   },
 
-  *'only a deletion or a new key ends a method of another kind than the call names'({ changes }) {
+  *'a change of one method, or a move, removes no other method'({ changes }) {
     for (const change of changes.filter(({ removed }) => removed !== undefined)) {
       const { action } = change.author;
       const own = { ...ADDS, passcode: 'passcode', move: 'secrets' }[action as string];
-      if (own !== undefined && own !== change.kind) yield describeChange(change);
+      // A move takes its copy back if the original was removed before the copy became active.
+      const isOwnCopy = changes.some(
+        ({ author, added }) => author === change.author && added === change.removed,
+      );
+      if (own !== undefined && own !== change.kind && !isOwnCopy) yield describeChange(change);
     }
   },
 

@@ -133,8 +133,12 @@ function overlap(paused: Action, other: Action, point: fc.Arbitrary<Point>, faul
       withChance(faultPercent / 2, outage),
     );
     const faults = fc
-      .tuple(point, meanwhile, chance(faultPercent))
-      .map(([at, steps, isRepeated]) => ({ pause: { ...at, meanwhile: steps }, isRepeated }));
+      .tuple(point, meanwhile, chance(faultPercent), chance(faultPercent / 2), interrupted)
+      .map(([at, steps, isRepeated, isInterrupted, { interruption }]) => ({
+        pause: { ...at, meanwhile: steps },
+        ...(isInterrupted && { interruption }),
+        isRepeated,
+      }));
     return deviceFor(paused, first).chain((device) => call(device, paused, faults));
   });
 }
