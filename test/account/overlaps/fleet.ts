@@ -7,7 +7,7 @@ import { KEY_HISTORY, parseRegistration } from '../../../src/protocol/exports/re
 import type { ActiveSlot } from './history.ts';
 import type { FleetStep } from './steps.ts';
 
-export const DAY_MS = 86_400_000;
+const DAY_MS = 86_400_000;
 
 export class LaggingFleet {
   readonly memory: MemoryFleet;
