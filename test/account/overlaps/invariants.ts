@@ -125,11 +125,7 @@ const INVARIANTS: Record<string, Invariant> = {
     for (const change of changes.filter(({ removed }) => removed !== undefined)) {
       const { action } = change.author;
       const own = { ...ADDS, passcode: 'passcode', move: 'secrets' }[action as string];
-      // A move takes its copy back if the original was removed before the copy became active.
-      const isOwnCopy = changes.some(
-        ({ author, added }) => author === change.author && added === change.removed,
-      );
-      if (own !== undefined && own !== change.kind && !isOwnCopy) yield describeChange(change);
+      if (own !== undefined && own !== change.kind) yield describeChange(change);
     }
   },
 

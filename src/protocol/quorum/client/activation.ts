@@ -141,16 +141,16 @@ function* collectAcknowledgements(
   before: readonly Status[],
 ): ClientMachine<Deposited> {
   const reply = yield* sendActivation(pending);
-  const { slot, generation, digest } = parseRegistration(pending.registration, client.fleet);
+  const { slot, generation, digest, core } = parseRegistration(pending.registration, client.fleet);
   const acks = verifiedStatements(client, 'node/activation-ack', reply.said, { slot, generation, digest });
   const opened = acks.filter((ack) => ack.opened).length;
   if (opened < client.fleet.quorum)
     return { kind: 'unfinished', mayBeInForce: true, ...explainRefusals(client, reply.refused) };
   // Keep it until all nodes have opened their shares, so that a later call sends it whole to those that were
   // down. (Attack: a coordinator leaves out the sealed shares of some nodes. If the client forgot them, they
-  // would be lost.)
-  const isEverywhere = opened === client.fleet.nodes.length;
-  yield* updatePending({ deposit: isEverywhere ? undefined : { ...pending, told: true } }, pending);
+  // would be lost.) A tombstone has no shares, and sent after a restore it would repeat only a part of a deletion.
+  const isFinished = core.tombstone || opened === client.fleet.nodes.length;
+  yield* updatePending({ deposit: isFinished ? undefined : { ...pending, told: true } }, pending);
   return {
     kind: 'deposited',
     generation,
