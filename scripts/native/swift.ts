@@ -140,7 +140,7 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
     ...(sent.length > 0 ? commaList('call.arguments = [', sent, ']') : []),
     ...Object.entries(params).flatMap(([param, { type }]) => callbackAssignment(param, type)),
   ];
-  const target = owner === 'holdfast' ? '' : ', target: handle';
+  const target = owner === 'holdfast' ? '' : ', target: self.handle';
   const call = `${assignments.length > 0 ? 'var' : 'let'} call = Call(method: "${owner}.${name}"${target})`;
   return [
     ...commentWithParameters(doc, ordered),

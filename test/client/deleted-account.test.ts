@@ -1,10 +1,11 @@
 /** What a deleted account leaves, and what works beside a lost record. */
 import './fast-signatures.ts';
 import { expect, test } from 'vitest';
-import { generateKey, PASSCODE } from '../../src/client/index.ts';
+import { generateKey, ownerOf, PASSCODE } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { cutShort } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
+import { secret } from './rotation/account.ts';
 import { watchNodes } from './watch-nodes.ts';
 
 const [oldKey, key] = [generateKey(), generateKey()];
@@ -98,3 +99,28 @@ test.for(['lost', 'rolled back'])(
     expect((await tablet.status()).kind).toBe('nothing');
   },
 );
+
+test('a first store that cannot delete the leftover history says that it may be active', async () => {
+  const fleet = await deletedByLogin();
+  const { fetch } = fleet.optionsFor('dana');
+  let isStored = false;
+  const phone = await fleet.connect('dana', {
+    fetch(url, init) {
+      isStored ||= url.endsWith('activate');
+      return isStored && url.endsWith('register')
+        ? Promise.reject(new TypeError('offline'))
+        : fetch(url, init);
+    },
+  });
+  await expect(phone.store(PIN, key)).rejects.toMatchObject({ evidence: { mayBeInForce: true } });
+  expect(await phone.checkKey(key)).toBe('current');
+});
+
+test('the history is no leftover while its key has a recovery method', async () => {
+  const { phone, rotated } = await rotatedAccount();
+  const owner = ownerOf(secret(rotated));
+  await phone.addRecoveryCode(rotated);
+  await phone.account.remove((await phone.account.methods())[0]!, owner);
+  await phone.store(PIN, key, { replace: true, owner });
+  expect(await phone.earlierKeys(rotated)).toEqual([oldKey]);
+});

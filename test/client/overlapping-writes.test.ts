@@ -10,6 +10,7 @@ import {
   type Vault,
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { makeEntry } from '../../src/protocol/exports/fleet.ts';
 import { SoftwareAuthenticator } from './authenticator.ts';
 import { cutShort, pausedAt } from './cut-short.ts';
 import { DAY_MS, NEW_PIN, PIN } from './device.ts';
@@ -336,4 +337,27 @@ test('a replacement that is aborted during its report says that it may be active
     isHit = abort.signal.aborted;
     if (error) expect(error).toEqual({ code: 'aborted', mayBeInForce: true });
   }
+});
+
+test('`resume` does not activate a code in an account that a login has deleted', async () => {
+  const { fleet, phone } = await account();
+  const tablet = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey));
+  await phone.account.delete();
+  fleet.advance(7 * DAY_MS);
+  await phone.account.delete();
+  expect(await tablet.account.resume()).toMatchObject([{ outcome: { kind: 'superseded' } }]);
+  expect(await kindsIn(phone)).toEqual([]);
+});
+
+test('a deletion works although the fleet that the account passed through is no longer listed', async () => {
+  const { fleet } = await account();
+  for (const _ of [1, 2]) {
+    fleet.replace();
+    await (await fleet.connect('dana')).move(oldKey);
+  }
+  const profile = Object(fleet.optionsFor('dana').profile);
+  const { fleets, ...entry } = JSON.parse(profile.entry);
+  const { line } = makeEntry({ ...entry, fleets: [fleets[0], fleets[2]] });
+  const tablet = await fleet.connect('dana', { profile: { ...profile, entry: line } });
+  expect(await tablet.account.delete()).toMatchObject([{ secondsLeft: 7 * 86_400 }]);
 });

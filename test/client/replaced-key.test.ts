@@ -107,3 +107,27 @@ test.for(['resume', 'delete'] as const)(
     expect(await phone.account.methods()).toHaveLength(3);
   },
 );
+
+test('`resume` finishes a deletion that has waited, although a stranger to the account approved it', async () => {
+  const { fleet, tablet } = await account();
+  await tablet.account.delete({ owners: [ownerOf(secret(generateKey()))], allowReplacedKey: true });
+  fleet.advance(7 * DAY_MS);
+  expect((await tablet.account.resume())[0]).toMatchObject({ outcome: { kind: 'deposited' } });
+});
+
+test('without a passcode, `delete` still refuses a key that no method has', async () => {
+  const { phone, tablet } = await account();
+  await phone.account.remove((await phone.account.methods())[0]!, ownerOf(secret(key)));
+  await expect(tablet.delete(generateKey())).rejects.toMatchObject({ code: 'not-allowed' });
+  expect(await phone.announced()).toEqual([]);
+});
+
+test('the current key removes a method in a retiring fleet while the new fleet is down', async () => {
+  const { fleet } = await account();
+  fleet.replace();
+  const { account: manager } = await fleet.connect('dana');
+  const [, code] = await manager.methods();
+  fleet.stop(1, 2, 3);
+  await manager.remove(code!, ownerOf(secret(key)));
+  expect(await manager.methods()).toHaveLength(1);
+});

@@ -2,7 +2,7 @@
 import './fast-signatures.ts';
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { generateKey, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';
+import { generateKey, PASSCODE, RECOVERY_CODE, type Vault, VaultClient } from '../../src/client/index.ts';
 import { MemoryFleet, type MemoryFleetOptions } from '../../src/client/testing/index.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import { makeEntry } from '../../src/protocol/exports/fleet.ts';
@@ -58,7 +58,7 @@ test('each request has its own handle, which serves no other account and no othe
   expect(await codeOf((await fleet.connect('erin')).pendingStartOver({ handle }))).toBe('not-allowed');
 });
 
-test('no outage is reported as a cancellation, or makes the reset wait longer', () => {
+test('no outage is reported as a cancellation, or delays the reset once the nodes are back', () => {
   const outage = fc.constantFrom<number[]>([], [1], [2], [3]);
   const invariant = fc.asyncProperty(outage, fc.array(outage, { maxLength: 2 }), async (first, later) => {
     const { fleet, phone } = await account();
@@ -68,15 +68,58 @@ test('no outage is reported as a cancellation, or makes the reset wait longer', 
     fleet.advance(WEEK_MS);
     for (const down of [...later, []]) {
       fleet.stop(...down);
-      expect([await phone.pendingStartOver(), await phone.startOver()]).toEqual([started, started]);
       const isMissing = first.length > 0 && down.length > 0 && first[0] !== down[0];
-      expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe(isMissing ? 'no-quorum' : 'done');
+      const expected = isMissing ? { handle: started.handle } : started;
+      expect([await phone.pendingStartOver(), await phone.startOver()]).toMatchObject([expected, expected]);
+      expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe(isMissing ? 'cooling-off' : 'done');
       if (!isMissing) return;
       expect(await kindsIn(phone)).toEqual(ALL);
       fleet.start(...down);
     }
   });
   return fc.assert(invariant, { numRuns: runs(5, 60), examples: [[[1], [[2], [3]]]] });
+});
+
+test('if a node that has the announcement stays down, one that missed it counts a new wait', async () => {
+  const { fleet, phone } = await account();
+  fleet.stop(1);
+  await phone.startOver();
+  fleet.start(1);
+  fleet.stop(2);
+  fleet.advance(WEEK_MS);
+  expect(await codeOf(phone.finishStartOver(NEW_PIN, key))).toBe('cooling-off');
+  expect(await phone.pendingStartOver()).toMatchObject({ untilMs: fleet.nowMs + WEEK_MS });
+  fleet.advance(WEEK_MS);
+  await phone.finishStartOver(NEW_PIN, key);
+});
+
+test('the reset of a lost record stays pending if its finish is interrupted', async () => {
+  const nodes = watchNodes();
+  const { fleet, old } = await account();
+  for (const { records } of nodes()) records.delete(old.client.slot(PASSCODE));
+  const phone = await cutShort(fleet, async (vault) => {
+    await vault.startOver();
+    fleet.advance(30 * DAY_MS);
+    await vault.finishStartOver(NEW_PIN, key);
+  });
+  expect(await phone.pendingStartOver()).toBeDefined();
+});
+
+test('another device that repeats the finish deletes the earlier keys', async () => {
+  const { fleet, old, phone } = await account();
+  const { key: rotated } = await old.rotate(oldKey, '74835912');
+  const { handle } = await phone.startOver();
+  fleet.advance(WEEK_MS);
+  const { fetch } = fleet.optionsFor('dana');
+  const cut = await fleet.connect('dana', {
+    fetch: (url, init) =>
+      url.endsWith('register') && String(init.body).includes('key-history')
+        ? Promise.reject(new TypeError('offline'))
+        : fetch(url, init),
+  });
+  expect(await codeOf(cut.finishStartOver(NEW_PIN, key, { handle }))).toBe('no-quorum');
+  await (await fleet.connect('dana')).finishStartOver(NEW_PIN, key, { handle });
+  expect(await codeOf(old.earlierKeys(rotated))).toBe('not-allowed');
 });
 
 test('an announcement that the nodes have lost is not reported as a cancellation', async () => {
@@ -233,4 +276,14 @@ test.for([
   });
   expect(await codeOf(later.finishStartOver(NEW_PIN, key, { handle }))).toBe(code);
   expect(await kindsIn(old)).toEqual(ALL);
+});
+
+test('it leaves this device nothing of the old account to resume', async () => {
+  const fleet = new MemoryFleet();
+  await (await fleet.connect('dana')).store(PIN, oldKey);
+  const phone = await cutShort(fleet, (vault) => vault.addRecoveryCode(oldKey), 'register');
+  await phone.startOver();
+  fleet.advance(WEEK_MS);
+  await phone.finishStartOver(NEW_PIN, key);
+  expect(await phone.account.resume()).toEqual([]);
 });

@@ -142,7 +142,7 @@ test("the old key's votes in a retiring fleet do not keep `delete` from emptying
   const phone = await fleet.connect('dana', { fleet: 'active' });
   await phone.store(PIN, oldKey);
   await phone.store(NEW_PIN, key, { replace: oldKey });
-  await fails(phone.delete(key), 'cooling-off');
+  await fails(phone.delete(key), 'cooling-off', { mayBeInForce: true });
   expect(await phone.client.holds(PASSCODE)).toBe('nothing');
 });
 

@@ -25,7 +25,7 @@ import { withinLimits } from '../../low-level/tenant-limits.ts';
 import { sleep } from '../../transport/abort.ts';
 import { allEnded } from '../../transport/all-settled.ts';
 import { fleetForClosing } from '../move/tombstones.ts';
-import { type Account, type BackupKey, inAllFleets, keeps } from './account.ts';
+import { type Account, type BackupKey, inAllFleets, keeps, skipFleet } from './account.ts';
 
 /** One slot of an account in one fleet. */
 export interface Slot {
@@ -134,11 +134,12 @@ export function currentPasscodeAmong(slots: readonly Slot[]): Slot | undefined {
   return passcodes.sort((a, b) => byAge(a.at, b.at))[0];
 }
 
-/** As `currentPasscodeAmong`. It asks an older fleet only if the newer ones have no passcode. */
+/** As `currentPasscodeAmong`. It asks an older fleet only if the newer ones have no passcode, or do not answer. */
 export async function readCurrentPasscode(account: Account): Promise<Slot | undefined> {
   for (const at of [...inAllFleets(account)].sort(byAge)) {
-    const slot = await readSlot(at, PASSCODE);
-    if (isOccupied(slot)) return slot;
+    const reading = readSlot(at, PASSCODE);
+    const slot = await (at === account ? reading : reading.catch(skipFleet(at)));
+    if (slot && isOccupied(slot)) return slot;
   }
   return undefined;
 }

@@ -100,7 +100,7 @@ export const plannerFor =
     // Its generation is used up, and not by a second call with this handle.
     const isOvertaken = seen.left.some((one) => resultOf(one) === 'conflict' && !isActive(one));
     if (isOvertaken || (unknown.length > 0 && !mayAnnounce)) return { result: { kind: 'changed' } };
-    if (unlisted.some((one) => resultOf(one) !== undefined || (one.state === 'undecided' && !mayAnnounce)))
+    if (unlisted.some((one) => resultOf(one) !== undefined))
       fail('no-quorum', 'too few of the nodes that answer have the announcement: try again later');
     // The first slot to be deleted is the last to be announced, so that its wait ends after all others.
     const toAnnounce = [...unlisted.filter((one) => !unknown.includes(one)), ...unknown.reverse()];

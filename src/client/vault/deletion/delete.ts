@@ -1,7 +1,7 @@
 /** Deletes an account with its key, or announces that with a login. `Vault` and `AccountManager` document these calls. */
 
 import { type AboutMethod, fail, type Id, toHex, withOldMethodName } from '#protocol/base';
-import { hasOpenVote, isSettled, type Owner, ownerOf } from '#protocol/client';
+import { failInDoubt, hasOpenVote, isSettled, type Owner, ownerOf } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type RecoveryMethodId, type ResetOrder } from '#protocol/registration';
 import { withResetOrder } from '../../old-names.ts';
 import {
@@ -56,9 +56,15 @@ export async function deleteWithKey(account: Account, key: BackupKey): Promise<v
   const known = first.filter((slot) => controlsAccount(slot) && !slot.isLost);
   const isOwner = known.length === 0 || known.some((slot) => namesOwner(slot, owner));
   if (!isOwner || !isCurrentOwner(currentPasscodeAmong(first), owner)) refuseKey();
-  for (const { secondsLeft, onHold } of await deleteAll(account, first, { owners: [owner] }))
+  const deletions = await deleteAll(account, first, { owners: [owner] });
+  const { secondsLeft, onHold } = deletions.find((deletion) => deletion.secondsLeft !== undefined) ?? {};
+  try {
     if (secondsLeft !== undefined)
       requireDeposited({ kind: 'waiting', secondsLeft, ...(onHold && { onHold }) });
+  } catch (error) {
+    if (deletions.every((deletion) => deletion.secondsLeft !== undefined)) throw error;
+    failInDoubt(error, 'The rest is deleted. If this key is refused then, finish with account.delete()');
+  }
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
@@ -153,7 +159,10 @@ function planSteps(
   const histories = slots.filter(
     (slot) => slot.method === KEY_HISTORY && isOccupied(slot) && approving.some(({ at }) => at === slot.at),
   );
-  const ordered = inDeletionOrder(targets, (slot) => slot === currentPasscodeAmong(slots));
+  // Nodes take a tenant's order for a passcode only after all other methods.
+  const ordered = inDeletionOrder(targets, (slot) =>
+    resetOrder ? slot.method === PASSCODE : slot === currentPasscodeAmong(slots),
+  );
   const toDelete = [...histories, ...withLast(ordered, (slot) => approving.includes(slot))];
   return [
     ...toClose.map((slot) => stepFor(slot, 'close-votes')),

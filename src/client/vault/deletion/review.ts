@@ -97,8 +97,10 @@ function announcementOf(deletion: SlotDeletion, seen: SeenEvent['seen'], answeri
   if (waitMs === 0 || isActive(deletion)) return { ...deletion, state: 'listed', dueMs: 0 };
   if (seen.length === 0) return { ...deletion, state: 'unknown', dueMs: 0 };
   // A node that tells the kind of a change also tells its date, until it votes or begins the wait anew.
+  // The votes for a lost record are not reported.
   const isCounting = ({ node, isExpired, change, readyTimeMs }: SeenEvent['seen'][number]): boolean =>
-    !isExpired && (change === undefined || readyTimeMs !== undefined || votersOf(deletion).includes(node));
+    !isExpired &&
+    (isLost || change === undefined || readyTimeMs !== undefined || votersOf(deletion).includes(node));
   const ends = seen
     .filter(isCounting)
     .map(({ readyTimeMs, timeMs }) => readyTimeMs ?? (isLost ? 0 : timeMs + waitMs))

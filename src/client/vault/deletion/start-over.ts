@@ -6,8 +6,15 @@ import { fail, type Id, isoSeconds, toHex, withoutInvisible } from '#protocol/ba
 import { failInDoubt, isAtMost } from '#protocol/client';
 import { ALL_METHODS, KEY_HISTORY, PASSCODE } from '#protocol/registration';
 import { choosePasscode } from '../../passcode/passcode.ts';
-import { type Account, type BackupKey, inAllFleets } from '../account/account.ts';
-import { controlsAccount, deleteSlot, isMadeWith, isOccupied, type Slot } from '../account/slots.ts';
+import { type Account, type BackupKey, inAllFleets, requireDeposited } from '../account/account.ts';
+import {
+  controlsAccount,
+  deleteSlot,
+  isMadeWith,
+  isOccupied,
+  readSlot,
+  type Slot,
+} from '../account/slots.ts';
 import { forgetChange } from '../interrupted.ts';
 import { requireRoom } from '../move/admission.ts';
 import type { FinishStartOverOptions, ResetHandleOptions, StartOverWithHandle } from '../results.ts';
@@ -23,11 +30,8 @@ export async function startOver(account: Account): Promise<StartOverWithHandle> 
   const saved = await loadReset(account);
   const seen = saved && (await review(account, saved.handle));
   const left = seen?.kind === 'unchanged' ? seen.left : undefined;
-  if (saved?.untilMs !== undefined && left?.every(isUnderWay)) {
-    // The saved date is too late if the device's clock was ahead then.
-    const longestMs = 1000 * Math.max(0, ...left.map(({ slot }) => waitSecondsOf(slot)));
-    return confirm(account, saved, Math.min(saved.untilMs, account.clock() + longestMs));
-  }
+  if (saved?.untilMs !== undefined && left?.every(isUnderWay))
+    return confirm(account, saved, dateOf(saved, left, account.clock()));
   // An announcement that was interrupted or has lapsed goes on. After any other end, this is a new request.
   const handle = saved && left ? saved.handle : await newHandle(account);
   await saveReset(account, { handle });
@@ -50,6 +54,14 @@ async function confirm(
   return { untilMs, handle: encodeHandle(handle) };
 }
 
+/** Returns the saved date, unless that is too late: the device's clock was ahead, or a node that was down is back. */
+function dateOf({ untilMs }: SavedReset, left: readonly Announcement[], nowMs: number): number {
+  const dueMs = Math.max(0, ...left.map((announcement) => announcement.dueMs));
+  if (untilMs === undefined) return dueMs || nowMs;
+  if (dueMs > 0 && dueMs <= nowMs && untilMs > nowMs) return dueMs;
+  return Math.min(untilMs, nowMs + 1000 * Math.max(0, ...left.map(({ slot }) => waitSecondsOf(slot))));
+}
+
 /** A node that does not answer has not lost the announcement. */
 const isUnderWay = ({ state }: Announcement): boolean => state === 'listed' || state === 'undecided';
 
@@ -67,7 +79,7 @@ export async function pendingStartOver(
   const reset = await findReset(account, options);
   const seen = reset && (await review(account, reset.handle));
   if (reset === undefined || seen?.kind !== 'unchanged' || !seen.left.every(isUnderWay)) return undefined;
-  const untilMs = reset.untilMs ?? (Math.max(0, ...seen.left.map(({ dueMs }) => dueMs)) || account.clock());
+  const untilMs = dateOf(reset, seen.left, account.clock());
   return { untilMs, handle: encodeHandle(reset.handle) };
 }
 
@@ -96,6 +108,10 @@ export async function finishStartOver(
     }
     // The old passcode, whose waiting time the tenant allowed, is gone by now.
     await store(home, passcode, key, { about, replace: false, adaptsPolicy: true });
+    // An earlier call may have stored the key from another device, which has the note of this history.
+    const history = await readSlot(home, KEY_HISTORY);
+    if (isOccupied(history) && !isMadeWith(history.registration, key))
+      requireDeposited(await deleteSlot(history, key));
     await saveReset(account, undefined);
   } catch (error) {
     failInDoubt(error);

@@ -4,13 +4,13 @@ import Foundation
 extension AccountManager {
   /// Reads the state and the events of the account. It uses no guess.
   public func overview() async throws -> Overview {
-    let call = Call(method: "account.overview", target: handle)
+    let call = Call(method: "account.overview", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Lists the recovery methods and the secrets, beginning with the passcode.
   public func methods() async throws -> [RecoveryMethod] {
-    let call = Call(method: "account.methods", target: handle)
+    let call = Call(method: "account.methods", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -19,52 +19,52 @@ extension AccountManager {
   /// - Parameters:
   ///   - allowReplacedKey: Lets a key act at once although the passcode opens a newer one, which can be lost.
   public func remove(method: RecoveryMethod, key: BackupKey, allowReplacedKey: Bool? = nil) async throws {
-    var call = Call(method: "account.remove", target: handle)
+    var call = Call(method: "account.remove", target: self.handle)
     call.arguments = ["method": method, "key": key, "allowReplacedKey": allowReplacedKey]
     try await Bridge.shared.run(call)
   }
 
   /// Asks whether the owner could get this key back. It uses no guess.
   public func health(key: BackupKey) async throws -> AccountHealth {
-    var call = Call(method: "account.health", target: handle)
+    var call = Call(method: "account.health", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Throws unless the fleet takes new passcodes. Call it before you ask the person for one.
   public func requireWritable() async throws {
-    let call = Call(method: "account.requireWritable", target: handle)
+    let call = Call(method: "account.requireWritable", target: self.handle)
     try await Bridge.shared.run(call)
   }
 
   /// Asks what retiring fleets still have of the account.
   public func planMove() async throws -> MovePlan {
-    let call = Call(method: "account.planMove", target: handle)
+    let call = Call(method: "account.planMove", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Asks whether any part of the account is under a key. Ask before you discard a saved key.
   public func usesKey(key: BackupKey) async throws -> Bool {
-    var call = Call(method: "account.usesKey", target: handle)
+    var call = Call(method: "account.usesKey", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Asks whether a rotation was interrupted. If so, repeat `rotate`.
   public func lastRotation() async throws -> RotationState {
-    let call = Call(method: "account.lastRotation", target: handle)
+    let call = Call(method: "account.lastRotation", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Lists the changes that this device knows of, and that a restored fleet lacks.
   public func conflicts() async throws -> [Conflict] {
-    let call = Call(method: "account.conflicts", target: handle)
+    let call = Call(method: "account.conflicts", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Accepts the account as the restored fleet has it.
   public func dismissConflicts() async throws {
-    let call = Call(method: "account.dismissConflicts", target: handle)
+    let call = Call(method: "account.dismissConflicts", target: self.handle)
     try await Bridge.shared.run(call)
   }
 
@@ -79,14 +79,14 @@ extension AccountManager {
     resetOrder: String? = nil,
     allowReplacedKey: Bool? = nil
   ) async throws -> [Deletion] {
-    var call = Call(method: "account.delete", target: handle)
+    var call = Call(method: "account.delete", target: self.handle)
     call.arguments = ["keys": keys, "resetOrder": resetOrder, "allowReplacedKey": allowReplacedKey]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Continues the changes that this device began, also those whose call threw.
   public func resume() async throws -> [Resumed] {
-    let call = Call(method: "account.resume", target: handle)
+    let call = Call(method: "account.resume", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 }

@@ -21,7 +21,7 @@ extension History {
     restoring: Bool? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> BackedUp {
-    var call = Call(method: "history.backup", target: handle)
+    var call = Call(method: "history.backup", target: self.handle)
     call.arguments = [
       "items": items,
       "skipUnreadable": skipUnreadable,
@@ -53,7 +53,7 @@ extension History {
     partial: Bool? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> Restored {
-    var call = Call(method: "history.restore", target: handle)
+    var call = Call(method: "history.restore", target: self.handle)
     call.arguments = ["folder": folder, "id": id, "only": only, "partial": partial]
     if let onProgress {
       call.callbacks["onProgress"] = { value in
@@ -66,7 +66,7 @@ extension History {
 
   /// Lists the snapshots, the newest first.
   public func list() async throws -> [SnapshotInfo] {
-    let call = Call(method: "history.list", target: handle)
+    let call = Call(method: "history.list", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -75,7 +75,7 @@ extension History {
   /// - Parameters:
   ///   - id: The snapshot, if not the default.
   public func items(id: String? = nil) async throws -> [ItemInfo] {
-    var call = Call(method: "history.items", target: handle)
+    var call = Call(method: "history.items", target: self.handle)
     call.arguments = ["id": id]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -91,7 +91,7 @@ extension History {
     budgetBytes: Int? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> Checked {
-    var call = Call(method: "history.check", target: handle)
+    var call = Call(method: "history.check", target: self.handle)
     call.arguments = ["id": id, "budgetBytes": budgetBytes]
     if let onProgress {
       call.callbacks["onProgress"] = { value in
@@ -116,7 +116,7 @@ extension History {
     keepDays: Int? = nil,
     onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
   ) async throws -> Pruned {
-    var call = Call(method: "history.prune", target: handle)
+    var call = Call(method: "history.prune", target: self.handle)
     call.arguments = ["keep": keep, "keepRivals": keepRivals, "dropUnfinished": dropUnfinished, "keepDays": keepDays]
     if let onProgress {
       call.callbacks["onProgress"] = { value in
@@ -129,13 +129,13 @@ extension History {
 
   /// Adds up what the storage holds.
   public func usage() async throws -> Usage {
-    let call = Call(method: "history.usage", target: handle)
+    let call = Call(method: "history.usage", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Deletes one snapshot, even the only one.
   public func delete(id: String) async throws -> Pruned {
-    var call = Call(method: "history.delete", target: handle)
+    var call = Call(method: "history.delete", target: self.handle)
     call.arguments = ["id": id]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -145,7 +145,7 @@ extension History {
   /// - Parameters:
   ///   - keyIds: As `usage` names them.
   public func deleteHistory(keyIds: [String]) async throws -> Pruned {
-    var call = Call(method: "history.deleteHistory", target: handle)
+    var call = Call(method: "history.deleteHistory", target: self.handle)
     call.arguments = ["keyIds": keyIds]
     return try await Bridge.shared.run(call).decoded()
   }

@@ -10,7 +10,7 @@ extension Vault {
 
   /// Asks whether a key is stored under a passcode. It uses no guess.
   public func status() async throws -> VaultStatus {
-    let call = Call(method: "vault.status", target: handle)
+    let call = Call(method: "vault.status", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -35,7 +35,7 @@ extension Vault {
     policy: PasscodePolicy? = nil,
     allowReplacedKey: Bool? = nil
   ) async throws {
-    var call = Call(method: "vault.store", target: handle)
+    var call = Call(method: "vault.store", target: self.handle)
     call.arguments = [
       "passcode": passcode,
       "key": key,
@@ -52,7 +52,7 @@ extension Vault {
 
   /// Announces that the account starts over with a new key. It deletes nothing yet.
   public func startOver() async throws -> StartOver {
-    let call = Call(method: "vault.startOver", target: handle)
+    let call = Call(method: "vault.startOver", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
@@ -61,7 +61,7 @@ extension Vault {
   /// - Parameters:
   ///   - handle: From `startOver`, on any device. By default the one that this device has saved.
   public func pendingStartOver(handle: String? = nil) async throws -> StartOver? {
-    var call = Call(method: "vault.pendingStartOver", target: handle)
+    var call = Call(method: "vault.pendingStartOver", target: self.handle)
     call.arguments = ["handle": handle]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -77,7 +77,7 @@ extension Vault {
     about: [String]? = nil,
     handle: String? = nil
   ) async throws {
-    var call = Call(method: "vault.finishStartOver", target: handle)
+    var call = Call(method: "vault.finishStartOver", target: self.handle)
     call.arguments = ["passcode": passcode, "key": key, "about": about, "handle": handle]
     try await Bridge.shared.run(call)
   }
@@ -87,7 +87,7 @@ extension Vault {
   /// - Parameters:
   ///   - onRestored: Called first if the passcode is from before the fleet was restored. It must not call this vault.
   public func prepare(onRestored: (@Sendable (FromSnapshot) async throws -> Void)? = nil) async throws {
-    var call = Call(method: "vault.prepare", target: handle)
+    var call = Call(method: "vault.prepare", target: self.handle)
     if let onRestored {
       call.callbacks["onRestored"] = { value in
         try await onRestored(value.decoded())
@@ -107,7 +107,7 @@ extension Vault {
     confirmLater: Bool? = nil,
     onRestored: (@Sendable (FromSnapshot) async throws -> Void)? = nil
   ) async throws -> Recovered {
-    var call = Call(method: "vault.recover", target: handle)
+    var call = Call(method: "vault.recover", target: self.handle)
     call.arguments = ["passcode": passcode, "confirmLater": confirmLater]
     if let onRestored {
       call.callbacks["onRestored"] = { value in
@@ -120,20 +120,20 @@ extension Vault {
 
   /// Waits for the confirmation of a recovery with `confirmLater`. False if too few nodes took it.
   public func flush() async throws -> Bool {
-    let call = Call(method: "vault.flush", target: handle)
+    let call = Call(method: "vault.flush", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Checks a passcode for a reminder. It uses no guess.
   public func checkPasscode(passcode: String, key: BackupKey) async throws -> Bool {
-    var call = Call(method: "vault.checkPasscode", target: handle)
+    var call = Call(method: "vault.checkPasscode", target: self.handle)
     call.arguments = ["passcode": passcode, "key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Asks whether a key is still the account's. It uses no guess.
   public func checkKey(key: BackupKey) async throws -> KeyState {
-    var call = Call(method: "vault.checkKey", target: handle)
+    var call = Call(method: "vault.checkKey", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -146,7 +146,7 @@ extension Vault {
     key: BackupKey,
     show: (@Sendable (String) async throws -> Void)? = nil
   ) async throws -> String {
-    var call = Call(method: "vault.addRecoveryCode", target: handle)
+    var call = Call(method: "vault.addRecoveryCode", target: self.handle)
     call.arguments = ["key": key]
     if let show {
       call.callbacks["show"] = { value in
@@ -159,7 +159,7 @@ extension Vault {
 
   /// Recovers the key with the recovery code, also when the passcode is locked.
   public func recoverWithCode(code: String) async throws -> Recovered {
-    var call = Call(method: "vault.recoverWithCode", target: handle)
+    var call = Call(method: "vault.recoverWithCode", target: self.handle)
     call.arguments = ["code": code]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -182,7 +182,7 @@ extension Vault {
     createPasskey: @escaping @Sendable (String) async throws -> String?,
     getPasskey: @escaping @Sendable (String) async throws -> String?
   ) async throws {
-    var call = Call(method: "vault.addPasskey", target: handle)
+    var call = Call(method: "vault.addPasskey", target: self.handle)
     call.arguments = [
       "key": key,
       "name": name,
@@ -205,7 +205,7 @@ extension Vault {
     relyingParty: String? = nil,
     getPasskey: @escaping @Sendable (String) async throws -> String?
   ) async throws -> RecoveredByPasskey {
-    var call = Call(method: "vault.recoverWithPasskey", target: handle)
+    var call = Call(method: "vault.recoverWithPasskey", target: self.handle)
     call.arguments = ["relyingParty": relyingParty]
     call.callbacks["getPasskey"] = { value in try await getPasskey(value.decoded()).json }
     return try await Bridge.shared.run(call).decoded()
@@ -213,7 +213,7 @@ extension Vault {
 
   /// Lists the recovery contacts.
   public func contacts(key: BackupKey) async throws -> Contacts {
-    var call = Call(method: "vault.contacts", target: handle)
+    var call = Call(method: "vault.contacts", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -231,7 +231,7 @@ extension Vault {
     waitSeconds: Int? = nil,
     show: @escaping @Sendable (String) async throws -> Void
   ) async throws {
-    var call = Call(method: "vault.addContact", target: handle)
+    var call = Call(method: "vault.addContact", target: self.handle)
     call.arguments = ["key": key, "name": name, "needed": needed, "waitSeconds": waitSeconds]
     call.callbacks["show"] = { value in
       try await show(value.decoded())
@@ -251,21 +251,21 @@ extension Vault {
     needed: Int? = nil,
     waitSeconds: Int? = nil
   ) async throws -> Bool {
-    var call = Call(method: "vault.removeContact", target: handle)
+    var call = Call(method: "vault.removeContact", target: self.handle)
     call.arguments = ["key": key, "name": name, "needed": needed, "waitSeconds": waitSeconds]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Asks for the key with the codes of contacts. Call it again after the waiting time.
   public func recoverWithContacts(codes: [String]) async throws -> RecoveredByContacts {
-    var call = Call(method: "vault.recoverWithContacts", target: handle)
+    var call = Call(method: "vault.recoverWithContacts", target: self.handle)
     call.arguments = ["codes": codes]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Reads the app's own secrets.
   public func secrets(key: BackupKey) async throws -> [String: Data] {
-    var call = Call(method: "vault.secrets", target: handle)
+    var call = Call(method: "vault.secrets", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -276,7 +276,7 @@ extension Vault {
   ///   - value: Without a value, the secret is removed.
   ///   - replace: Allows to overwrite another value.
   public func setSecret(key: BackupKey, name: String, value: Data?, replace: Bool? = nil) async throws {
-    var call = Call(method: "vault.setSecret", target: handle)
+    var call = Call(method: "vault.setSecret", target: self.handle)
     call.arguments = ["key": key, "name": name, "value": value, "replace": replace]
     try await Bridge.shared.run(call)
   }
@@ -301,7 +301,7 @@ extension Vault {
     deleteUnopened: Bool? = nil,
     dropOldestKeys: Bool? = nil
   ) async throws -> Rotated {
-    var call = Call(method: "vault.rotate", target: handle)
+    var call = Call(method: "vault.rotate", target: self.handle)
     call.arguments = [
       "oldKey": oldKey,
       "newPasscode": newPasscode,
@@ -317,14 +317,14 @@ extension Vault {
 
   /// Reads the keys that `rotate` has replaced, the newest first.
   public func earlierKeys(key: BackupKey) async throws -> [BackupKey] {
-    var call = Call(method: "vault.earlierKeys", target: handle)
+    var call = Call(method: "vault.earlierKeys", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Lists what belongs to another key. While there is any, that key controls the account too.
   public func residualAccess(key: BackupKey) async throws -> [AccountItem] {
-    var call = Call(method: "vault.residualAccess", target: handle)
+    var call = Call(method: "vault.residualAccess", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
@@ -334,27 +334,27 @@ extension Vault {
   /// - Parameters:
   ///   - endSuperseded: The person agrees to end what an earlier call listed in `superseded`.
   public func move(key: BackupKey, endSuperseded: Bool? = nil) async throws -> Moved {
-    var call = Call(method: "vault.move", target: handle)
+    var call = Call(method: "vault.move", target: self.handle)
     call.arguments = ["key": key, "endSuperseded": endSuperseded]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Lists what the owner can still cancel: recoveries by contacts, and changes without the key.
   public func announced() async throws -> [MethodKind] {
-    let call = Call(method: "vault.announced", target: handle)
+    let call = Call(method: "vault.announced", target: self.handle)
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Objects to all that is announced, and counts it. `announced` then lists what could not be stopped.
   public func cancel(key: BackupKey) async throws -> Int {
-    var call = Call(method: "vault.cancel", target: handle)
+    var call = Call(method: "vault.cancel", target: self.handle)
     call.arguments = ["key": key]
     return try await Bridge.shared.run(call).decoded()
   }
 
   /// Deletes the key with all its recovery methods and secrets. If it throws, call it again.
   public func delete(key: BackupKey) async throws {
-    var call = Call(method: "vault.delete", target: handle)
+    var call = Call(method: "vault.delete", target: self.handle)
     call.arguments = ["key": key]
     try await Bridge.shared.run(call)
   }
@@ -373,7 +373,7 @@ extension Vault {
     device: String? = nil,
     headers: @escaping @Sendable () async throws -> [String: String]
   ) async throws -> History {
-    var call = Call(method: "vault.openHistory", target: handle)
+    var call = Call(method: "vault.openHistory", target: self.handle)
     call.arguments = ["key": key, "url": url, "name": name, "device": device]
     call.callbacks["headers"] = { _ in try await headers().json }
     return try await History(Bridge.shared.create(call))
