@@ -1,6 +1,6 @@
 /** A change that was cut short neither blocks a deletion with the key, nor adds a method to the empty account. */
 import './fast-signatures.ts';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   choosePasscode,
   generateKey,
@@ -10,9 +10,12 @@ import {
   type Vault,
 } from '../../src/client/index.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { MemoryNode } from '../../src/client/testing/node.ts';
+import type { Id } from '../../src/protocol/base/bytes.ts';
+import { keyId, signMessage } from '../../src/protocol/exports/statements.ts';
 import { isLong } from '../sweep.ts';
 import { cutShort } from './cut-short.ts';
-import { NEW_PIN, PIN } from './device.ts';
+import { DAY_MS, NEW_PIN, PIN } from './device.ts';
 import { secret } from './rotation/account.ts';
 import { fillToken, watchNodes } from './watch-nodes.ts';
 
@@ -261,4 +264,40 @@ test('a deletion that keeps the passcode leaves it working, if open votes refuse
   const deletion = phone.account.delete({ owners: [ownerOf(secret(key))], keepPasscode: true });
   await expect(deletion).rejects.toMatchObject({ code: 'not-allowed' });
   expect((await phone.recover(PIN)).kind).toBe('opened');
+});
+
+test("a tenant's order deletes an account in two fleets, whose methods wait for different times", async () => {
+  const signers = [1, 2].map(() => ownerOf(secret(generateKey())));
+  const memberOf = Object.getOwnPropertyDescriptor(MemoryNode.prototype, 'member')!.get!;
+  const member = vi.spyOn(MemoryNode.prototype, 'member', 'get').mockImplementation(function (
+    this: MemoryNode,
+  ) {
+    return { ...memberOf.call(this), tenantKeys: signers.map(({ publicKey }) => publicKey) };
+  });
+  onTestFinished(() => member.mockRestore());
+  const fleet = await account(1);
+  await (await fleet.connect('dana')).addContact(key, 'Bob', { show: () => undefined, waitSeconds: 86_400 });
+  fleet.replace();
+  const moving = (await fleet.connect('dana')).move(key, {
+    beforeDeletion: () => Promise.reject(new Error('closed')),
+  });
+  await expect(moving).rejects.toThrow('closed');
+
+  const { account: manager } = await fleet.connect('dana');
+  const owner = ownerOf(secret(oldKey));
+  const about = {
+    slot: manager.id,
+    owner: owner.publicKey,
+    until: BigInt(Math.floor(fleet.nowMs / 1000) + 60),
+  };
+  const resetOrder = {
+    statementsFor: (id: Id) =>
+      signers.map(({ publicKey, sign }) =>
+        signMessage('tenant/free', { ...about, fleet: id, signer: keyId(publicKey) }, sign),
+      ),
+  };
+  await manager.delete({ owners: [owner], resetOrder });
+  fleet.advance(30 * DAY_MS);
+  await manager.delete({ owners: [owner], resetOrder });
+  expect(await manager.methods()).toEqual([]);
 });

@@ -12,11 +12,13 @@ import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-ste
 import { texts } from '../../src/backup/web/texts.ts';
 import {
   DEFAULT_POLICY,
+  generateRecoveryCode,
   KDF_MIN,
   normalisePasscode,
   PASSCODE,
   type Policy,
   RECOVERY_CODE,
+  readRecoveryCode,
   Secret,
 } from '../../src/client/index.ts';
 import { TwoFleets } from '../backup/device/two-fleets.ts';
@@ -263,6 +265,33 @@ it(
     await press(page, texts.done);
     await heading(page, texts.account.methods);
     expect([await page.getByText('my phone').count(), await phone.count()]).toEqual([0, 0]);
+  },
+  BUSY_MS,
+);
+
+it(
+  "the owner cancels a request with the recovery code while the passcode's record is lost",
+  async () => {
+    const { device } = await protectedKey('judy');
+    const code = generateRecoveryCode((length) => new Uint8Array(randomBytes(length))).reveal();
+    await device.deposit(RECOVERY_CODE, KEY, readRecoveryCode(code), { kdf: { kind: 'none' } });
+    await fleets.old.stop(1, 2, 3);
+    const oldDisks = [1, 2, 3].map((node) => fleets.old.snapshot(node, 'data'));
+    await fleets.old.start(1, 2, 3);
+    await protectedKey('judy');
+    await fleets.old.stop(1, 2, 3);
+    for (const putBack of oldDisks) putBack();
+    await fleets.old.start(1, 2, 3);
+    const stranger = await fleets.old.device('judy');
+    await expect.poll(async () => (await stranger.remove(RECOVERY_CODE)).kind).toBe('waiting');
+
+    const page = await devices.new();
+    await signIn(page, url, 'judy');
+    await heading(page, texts.overview.recordLost);
+    await press(page, texts.change.object.action);
+    await type(page, code, texts.change.object.action);
+    await heading(page, texts.saved);
+    expect(await stranger.remove(RECOVERY_CODE)).toMatchObject({ agreed: { code: 'cancelled' } });
   },
   BUSY_MS,
 );
