@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { RESTORE_SLOTS } from '../../../src/node/core/counters/token-limits.ts';
 import { enterEpoch } from '../../../src/node/core/fleet/incarnation.ts';
+import { RestoreState } from '../../../src/node/core/fleet-snapshots/restore-state.ts';
 import type { SnapshotNode } from '../../../src/operator/fleet-snapshots/client.ts';
 import { scanSnapshot } from '../../../src/operator/fleet-snapshots/file.ts';
 import { planRestore } from '../../../src/operator/fleet-snapshots/proposal.ts';
@@ -89,6 +90,15 @@ async function restart(): Promise<void> {
     if (next.isUp(site)) await next.stop(site);
     await next.start(site, { resync: true });
   }
+}
+
+/** A node starts the clock of its restore in a periodic task, a moment after its first vote. Time before that does not count. */
+async function untilClocksRun(): Promise<void> {
+  const tick = vi.spyOn(RestoreState.prototype, 'tick');
+  const running = () =>
+    tick.mock.contexts.filter((_, call) => tick.mock.settledResults[call]?.value === true);
+  await vi.waitUntil(() => new Set(running()).size === SPARES.length, 60_000);
+  tick.mockRestore();
 }
 
 beforeAll(async () => {
@@ -245,6 +255,7 @@ test('a restored owner key waits out its cooling-off time, across a restart with
   next.machines = 'restarted';
   await restart();
   await untilVoting(next, SPARES);
+  await untilClocksRun();
   next.setAheadMs += 2000 * POLICY.coolingOffSeconds;
   await expect
     .poll(() => deposit(next, 'bob', 'after'))
