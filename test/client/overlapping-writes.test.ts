@@ -316,6 +316,25 @@ test('a call that adds or replaces never carries out a deletion that this device
   expect(await kindsIn(phone)).toEqual(['passcode', 'passkey', 'passkey']);
 });
 
+test('a replacement that fails after it has finished its announcement says that it may be active', async () => {
+  const { fleet, phone } = await account();
+  const { fetch } = fleet.optionsFor('dana');
+  const abort = new AbortController();
+  let isActive = false;
+  const laptop = await fleet.connect('dana', {
+    fetch(url, init) {
+      if (isActive && url.endsWith('register')) abort.abort();
+      isActive ||= url.endsWith('activate');
+      return fetch(url, init);
+    },
+  });
+  const replace = () => laptop.store(NEW_PIN, key, { replace: true, signal: abort.signal });
+  await expect(replace()).rejects.toMatchObject({ code: 'cooling-off' });
+  fleet.advance(8 * DAY_MS);
+  expect(await errorOf(replace())).toEqual({ code: 'aborted', mayBeInForce: true });
+  expect(await phone.checkKey(key)).toBe('current');
+});
+
 test('a replacement that is aborted during its report says that it may be active', async () => {
   const { fleet } = await account();
   const { fetch } = fleet.optionsFor('dana');

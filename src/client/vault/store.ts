@@ -115,8 +115,8 @@ export async function store(
     );
     return done.note === note;
   };
-  // The client first finishes an announced deposit, or one that was not made by a `Vault`.
-  if (!(await isStored()) && !(await isStored()))
+  // The client first finishes an announced deposit, or one that was not made by a `Vault`. That may have this very key.
+  if (!(await isStored()) && !(await isStored().catch(failInDoubt)))
     fail('stale-generation', 'another call stores a key at the same time');
   await deleteLeftoverHistory(account, key).catch(failInDoubt);
   await (old ? handOver(account, old, key, how) : endRecovery(account, key));
