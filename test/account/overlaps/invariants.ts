@@ -65,6 +65,14 @@ function momentSeen(history: History, change: Change): number {
   return history.passcodeAt(readAt)?.key !== key && hasWaited(history, change) ? plannedAt : readAt;
 }
 
+/** Tells whether a move clears the old fleet of a passcode that its owner has replaced in the new fleet meanwhile. */
+function clearsReplacedPasscode(history: History, { at, author, removed }: Change): boolean {
+  const successor = history.passcodeAt(at - 1);
+  if (author.action !== 'move' || removed?.kind !== 'passcode' || successor === undefined) return false;
+  const isByItsKey = [successor.key, successor.author.key].includes(removed.key);
+  return removed.key === author.key && successor.activeAt > removed.activeAt && isByItsKey;
+}
+
 /** Tells whether the author's key was entitled to a change without waiting. */
 function isByOwner(history: History, calls: readonly Call[], { at, kind, author, removed }: Change): boolean {
   const keys = [author.key, author.stores?.key];
@@ -117,12 +125,13 @@ const INVARIANTS: Record<string, Invariant> = {
   },
 
   *"without the passcode's key, a call changes only what it announced a week ago"(history, calls) {
-    for (const change of history.changes)
+    for (const change of history.changes.filter((one) => !clearsReplacedPasscode(history, one)))
       if (!isByOwner(history, calls, change) && !hasWaited(history, change)) yield describeChange(change);
   },
 
-  *'a change of one method, or a move, removes no other method'({ changes }) {
-    for (const change of changes.filter(({ removed }) => removed !== undefined)) {
+  *'a change of one method, or a move, removes no other method'(history) {
+    for (const change of history.changes) {
+      if (change.removed === undefined || clearsReplacedPasscode(history, change)) continue;
       const { action } = change.author;
       const own = { ...ADDS, passcode: 'passcode', move: 'secrets' }[action as string];
       if (own !== undefined && own !== change.kind) yield describeChange(change);
