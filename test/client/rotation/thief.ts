@@ -63,7 +63,8 @@ const DESTRUCTIVE = {
     for (const method of ALL_METHODS) await attempt(client.finish(method));
   },
   resume: ({ account }) => account.resume(),
-  deleteAsOwner: ({ account }, { key }) => account.delete({ owners: [ownerOf(secret(key))] }),
+  deleteAsOwner: ({ account }, { key }) =>
+    account.delete({ owners: [ownerOf(secret(key))], allowReplacedKey: true }),
   announceDeletion: ({ client }) => client.remove(PASSCODE),
   announceReplacement: (vault, { ownKey }) => vault.store(OWN_PIN, ownKey, { replace: true }),
   changePasscode: ({ client }, { key }) => client.deposit(PASSCODE, secret(key), normalisePasscode(OWN_PIN)),
