@@ -208,7 +208,8 @@ export async function storeCode(account: Account, key: BackupKey, code: string):
 export async function addPasskey(account: Account, key: BackupKey, options: NewPasskey): Promise<void> {
   const { client } = account;
   const approver = options.owner ?? options.authority?.opened.owner ?? ownerOf(key);
-  if (!isCurrentOwner(await readSlot(account, PASSCODE), approver)) refuseKey();
+  if (!isCurrentOwner(await readSlot(account, PASSCODE), approver))
+    fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
   for (const method of PASSKEYS) {
     if ((await finishSavedDeposit(account, method))?.kind !== 'deposited') continue;
     // An earlier call for this passkey was cut short.

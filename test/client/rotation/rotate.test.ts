@@ -242,10 +242,10 @@ test('the history gives no authority, answers no guess, and a login cannot delet
   fleet.advance(30 * DAY_MS);
   expect(await client.remove(KEY_HISTORY)).toMatchObject({ kind: 'refused' });
 
-  // As a client of 0.4 deletes an account.
+  // As a client of 0.4 deletes an account, and begins the next. `vault.store` would delete the history.
   for (const method of ALL_METHODS)
     if (await client.registration(method)) await client.remove(method, { owner });
-  await vault.store(PIN, generateKey());
+  await client.deposit(PASSCODE, secret(generateKey()), normalisePasscode(PIN));
   expect(await client.remove(PASSCODE, { owner })).toMatchObject({ kind: 'waiting' });
   expect(await (await device()).client.remove(KEY_HISTORY, { owner })).toMatchObject({ kind: 'refused' });
   const registration = (await client.registration(KEY_HISTORY))!;
