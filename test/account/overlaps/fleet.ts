@@ -9,6 +9,8 @@ import type { FleetStep } from './steps.ts';
 
 const DAY_MS = 86_400_000;
 
+type SlotAtNode = Omit<ActiveSlot, 'isAtMajority'> & { generation: number };
+
 export class LaggingFleet {
   readonly memory: MemoryFleet;
   /** Whether a node is down, or may have missed a change. */
@@ -16,7 +18,7 @@ export class LaggingFleet {
   readonly #size: number;
   /** The nodes of each fleet, the oldest fleet first. */
   readonly #fleets: MemoryNode[][] = [];
-  readonly #parsed = new WeakMap<Uint8Array, ActiveSlot & { generation: number }>();
+  readonly #parsed = new WeakMap<Uint8Array, SlotAtNode>();
 
   constructor(size: 3 | 5) {
     this.#size = size;
@@ -67,15 +69,22 @@ export class LaggingFleet {
    * the others learn from it sooner or later.
    */
   activeSlots(): ActiveSlot[] {
-    const latest = new Map<string, ActiveSlot & { generation: number }>();
+    const latest = new Map<string, SlotAtNode>();
+    const all: SlotAtNode[] = [];
     for (const [fleet, nodes] of [...this.#fleets.entries()].reverse())
       for (const node of nodes)
         for (const { place, activeRegistration } of node.records.values()) {
           if (activeRegistration === undefined || place.method.kind === KEY_HISTORY.kind) continue;
           const slot = this.#parse(activeRegistration.registration, node, fleet, place.method.kind);
+          all.push(slot);
           if (slot.generation > (latest.get(slot.name)?.generation ?? 0)) latest.set(slot.name, slot);
         }
-    return [...latest.values()];
+    return [...latest.values()].map((slot) => {
+      const copies = all.filter(
+        ({ name, generation }) => name === slot.name && generation === slot.generation,
+      );
+      return { ...slot, isAtMajority: copies.length > this.#size / 2 };
+    });
   }
 
   #parse(bytes: Uint8Array, node: MemoryNode, fleet: number, kind: string) {

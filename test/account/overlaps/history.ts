@@ -10,6 +10,8 @@ export interface ActiveSlot {
   readonly registration: string;
   /** Undefined for a tombstone. A copy has the `id` of its original. */
   readonly content: { readonly id: string; readonly owner: string } | undefined;
+  /** Whether a majority of the nodes has it. Until then a reading can miss it. */
+  readonly isAtMajority: boolean;
 }
 
 /** Moments are positions in the history, unless their name ends in `Ms`. */
@@ -37,6 +39,8 @@ export interface Item {
   readonly key: number;
   readonly author: Call;
   readonly activeAt: number;
+  /** When a majority of the nodes first had it; infinite until then. */
+  majorityAt: number;
 }
 
 export interface Change {
@@ -109,12 +113,20 @@ export class History {
     }
   }
 
-  #itemIn({ kind, registration, content }: ActiveSlot, activeAt: number): Item | undefined {
+  #itemIn({ kind, registration, content, isAtMajority }: ActiveSlot, activeAt: number): Item | undefined {
     if (content === undefined) return undefined;
     const name = `${content.id} ${content.owner}`;
     const author = this.#authors.get(registration)!;
     if (!this.#items.has(name))
-      this.#items.set(name, { kind, key: this.#keyOf(content.owner), author, activeAt });
-    return this.#items.get(name);
+      this.#items.set(name, {
+        kind,
+        key: this.#keyOf(content.owner),
+        author,
+        activeAt,
+        majorityAt: Infinity,
+      });
+    const item = this.#items.get(name)!;
+    if (isAtMajority) item.majorityAt = Math.min(item.majorityAt, activeAt);
+    return item;
   }
 }

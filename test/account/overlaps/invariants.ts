@@ -73,6 +73,19 @@ function clearsReplacedPasscode(history: History, { at, author, removed }: Chang
   return removed.key === author.key && successor.activeAt > removed.activeAt && isByItsKey;
 }
 
+/**
+ * Tells whether a deletion that has waited closes the votes of an interrupted method, which no majority ever had.
+ * It could not announce that, and left open, the votes would give the deleted key a method.
+ */
+function closesVotes(history: History, { at, author, removed }: Change): boolean {
+  if (!DELETES_WITHOUT_KEY.includes(author.action) || removed === undefined) return false;
+  const isInterrupted = removed.author.error !== undefined && removed.majorityAt === Infinity;
+  const isKeyDeleted = history.changes.some(
+    (change) => change.at < at && change.removed?.key === removed.key && hasWaited(history, change),
+  );
+  return removed.kind !== 'passcode' && isInterrupted && isKeyDeleted;
+}
+
 /** Tells whether the author's key was entitled to a change without waiting. */
 function isByOwner(history: History, calls: readonly Call[], { at, kind, author, removed }: Change): boolean {
   const keys = [author.key, author.stores?.key];
@@ -81,6 +94,9 @@ function isByOwner(history: History, calls: readonly Call[], { at, kind, author,
   const passcode = history.passcodeAt(at - 1);
   if (passcode === undefined) return removed === undefined || items.some(isOwn);
   if (isOwn(passcode)) return true;
+  // A key stays the owner's until a majority has the passcode that replaces it. No call confirms that one earlier.
+  const predecessor = history.changes.find(({ added }) => added === passcode)?.removed;
+  if (passcode.majorityAt === Infinity && isOwn(predecessor)) return true;
   // A device may store over a key of its own whose call threw, as long as no call has given that key to an app.
   const isUnreported = !calls.some(
     (call) =>
@@ -90,8 +106,10 @@ function isByOwner(history: History, calls: readonly Call[], { at, kind, author,
   if (kind === 'passcode' && author.stores && passcode.author.device === author.device && isUnreported)
     return true;
   // Slots change one at a time, so the passcode can change after a call has read it. The call may then still finish
-  // a write that takes nothing from the new key.
-  const wasOwner = history.changes.some((change) => change.at > author.startedAt && isOwn(change.removed));
+  // a write that takes nothing from the new key. So may a call that begins before a majority has the new passcode.
+  const wasOwner = history.changes.some(
+    (change) => (change.added?.majorityAt ?? change.at) > author.startedAt && isOwn(change.removed),
+  );
   return kind !== 'passcode' && wasOwner && (removed === undefined || isOwn(removed));
 }
 
@@ -125,8 +143,10 @@ const INVARIANTS: Record<string, Invariant> = {
   },
 
   *"without the passcode's key, a call changes only what it announced a week ago"(history, calls) {
-    for (const change of history.changes.filter((one) => !clearsReplacedPasscode(history, one)))
+    for (const change of history.changes) {
+      if (clearsReplacedPasscode(history, change) || closesVotes(history, change)) continue;
       if (!isByOwner(history, calls, change) && !hasWaited(history, change)) yield describeChange(change);
+    }
   },
 
   *'a change of one method, or a move, removes no other method'(history) {
