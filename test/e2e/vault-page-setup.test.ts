@@ -64,12 +64,19 @@ it(
     // The nodes answer nothing more as soon as the passcode is in force.
     // One route does it: while a page has none, the browser lets the waiting requests through.
     let activated = false;
-    await page.route('**/v1/*', (route) => {
-      if (activated) return route.abort();
+    let isCut = async () => activated;
+    await page.route('**/v1/*', async (route) => {
+      if (await isCut()) return route.abort();
       activated = route.request().method() === 'POST' && route.request().url().endsWith('/v1/activate');
       return route.continue();
     });
     await choosePasscode(page, PIN);
+    await page.getByRole('alert').waitFor();
+    expect(await page.locator('.code').count()).toBe(0);
+    // The passcode was not confirmed, so its form is still there. This time the code's answers are lost.
+    isCut = () => page.getByRole('heading', { name: texts.protect.code.title, exact: true }).isVisible();
+    await press(page, texts.next);
+    await heading(page, texts.protect.code.title);
     await page.getByRole('alert').waitFor();
     expect(await page.locator('.code').count()).toBe(0);
     await page.unroute('**/v1/*');
