@@ -92,7 +92,14 @@ export class LaggingFleet {
     if (known !== undefined) return known;
     const { slot, generation, core } = parseRegistration(bytes, node.member.fleet);
     const content = core.tombstone ? undefined : { id: toHex(core.unlockKey), owner: toHex(core.ownerKey) };
-    const parsed = { name: `${fleet} ${slot}`, kind, generation, registration: toBase64url(bytes), content };
+    const parsed = {
+      name: `${fleet} ${slot}`,
+      fleet,
+      kind,
+      generation,
+      registration: toBase64url(bytes),
+      content,
+    };
     this.#parsed.set(bytes, parsed);
     return parsed;
   }

@@ -4,6 +4,7 @@ import type { Action } from './steps.ts';
 /** What is active in one slot of one fleet. */
 export interface ActiveSlot {
   readonly name: string;
+  readonly fleet: number;
   /** Of its recovery method. */
   readonly kind: string;
   /** As a request carries it. */
@@ -67,6 +68,7 @@ export class History {
   readonly #items = new Map<string, Item>();
   readonly #keyOf: (owner: string) => number;
   #slots = new Map<string, Item | undefined>();
+  #occupied: readonly { fleet: number; key: number }[] = [];
 
   constructor(keyOf: (owner: string) => number) {
     this.#keyOf = keyOf;
@@ -83,6 +85,12 @@ export class History {
   /** While an account is in two fleets, the newer one decides. */
   passcodeAt(moment = this.now): Item | undefined {
     return this.itemsAt(moment).find(({ kind }) => kind === 'passcode');
+  }
+
+  /** Tells whether each fleet that has a part of the account has an item of this key. */
+  isInEachFleet(key: number | undefined): boolean {
+    const fleets = this.#occupied.filter((slot) => slot.key === key).map(({ fleet }) => fleet);
+    return this.#occupied.every(({ fleet }) => fleets.includes(fleet));
   }
 
   /** Call it also for a request that is lost, because the device has saved its registration. */
@@ -102,6 +110,9 @@ export class History {
     this.#slots = new Map(slots.map((slot) => [slot.name, this.#itemIn(slot, at)]));
     const has = [...this.#slots.values()].flatMap((item) => item ?? []);
     this.#states.push(has);
+    this.#occupied = slots.flatMap(({ fleet, content }) =>
+      content ? { fleet, key: this.#keyOf(content.owner) } : [],
+    );
     for (const { name, kind, registration } of slots) {
       const [old, item] = [before.get(name), this.#slots.get(name)];
       const removed = old && !has.includes(old) ? old : undefined;

@@ -31,6 +31,8 @@ export function requiredResult(
       return passcode.author.stores && isFree ? `key ${passcode.key}` : undefined;
     case 'delete':
     case 'deleteAsOwner':
+      // A move leaves a replaced key's methods in the old fleet. Its nodes do not know the new key, so they must wait.
+      return isOwner && isFree && history.isInEachFleet(key) ? 'done' : undefined;
     case 'rotate':
     case 'move':
       return isOwner && isFree ? 'done' : undefined;
