@@ -48,7 +48,11 @@ export interface Account {
   readonly day: number;
   readonly announced: readonly Announcement[];
   /** What calls that were cut have left for `resume`, which makes a part only while that is as in `before`. */
-  readonly unfinished: readonly (Known & { readonly before?: Items; readonly day?: number })[];
+  readonly unfinished: readonly (Known & {
+    readonly before?: Items;
+    readonly day?: number;
+    readonly predatesRestore?: boolean;
+  })[];
   /** Until this day a restored account takes no change from its key. */
   readonly holdUntil: number;
   /** Most tokens did not take part in the restore, and so know of no hold. */

@@ -17,6 +17,7 @@ import {
   uncertain,
   WAIT_DAYS,
 } from './account.ts';
+import { readmit } from './disasters.ts';
 
 /** After so many wrong guesses in a row, the next one has to wait. */
 export const DELAY_AFTER = 2;
@@ -138,7 +139,12 @@ function outcomesOf(account: Account, device: string, call: Call): Outcome[] {
       const wanted = own.map(({ items: next, before = items }) =>
         only(next, (part) => !differences(items, before).includes(part)),
       );
-      return mixtures(items, wanted).map((next) => ['done', changed(account, next)]);
+      const resumed = mixtures(items, wanted).map((next) => changed(account, next));
+      // A passcode with votes from before a restore has three guesses, as any other of that time.
+      const late = resumed.filter((next) =>
+        own.some((change) => change.predatesRestore && change.items.passcode?.id === next.items.passcode?.id),
+      );
+      return [...resumed, ...late.map(readmit)].map((next) => ['done', next]);
     }
 
     case 'recover': {

@@ -48,7 +48,8 @@ export function takeSnapshot(account: Account): Account {
 export function restoreBesideSurvivor(account: Account): Account {
   const announced = account.announced.map(doubted);
   const hold = { holdUntil: account.day + WAIT_DAYS, holdMayEnd: false };
-  return readmit({ ...account, ...hold, announced, restored: account.snapshot });
+  const unfinished = account.unfinished.map((change) => ({ ...change, predatesRestore: true }));
+  return readmit({ ...account, ...hold, announced, unfinished, restored: account.snapshot });
 }
 
 export function restore(account: Account): Account {
