@@ -31,9 +31,9 @@ export function requiredResult(
       return passcode.author.stores && isFree ? `key ${passcode.key}` : undefined;
     case 'delete':
     case 'deleteAsOwner':
+    case 'rotate':
       // A move leaves a replaced key's methods in the old fleet. Its nodes do not know the new key, so they must wait.
       return isOwner && isFree && history.isInEachFleet(key) ? 'done' : undefined;
-    case 'rotate':
     case 'move':
       return isOwner && isFree ? 'done' : undefined;
     case 'passcode':
