@@ -39,7 +39,7 @@ import {
 import { memoryPendingStore, type PendingStore } from '../device-state/pending-store.ts';
 import { endConflict } from '../fleet-restore/records.ts';
 import { withResetOrder } from '../old-names.ts';
-import { passcodeSalt } from '../passcode/encoding.ts';
+import { passcodeSalt, standInSalt } from '../passcode/encoding.ts';
 import { fleetForClosing } from '../vault/move/tombstones.ts';
 import { DEFAULT_POLICY, type DepositOptions, type RemoveOptions, type SwapOptions } from './options.ts';
 import type { Inputs, Session } from './session.ts';
@@ -82,7 +82,7 @@ export class Depositor {
     const { fleet, tools } = this.#session;
     const deal: Deal = async (generation, spares) => {
       const salted = this.#place.method.kind === 'passcode' && {
-        salt: passcodeSalt(input, tools.random, pinDigits),
+        salt: options.isStandIn ? standInSalt(tools.random) : passcodeSalt(input, tools.random, pinDigits),
       };
       const what = { secret, input, policy, kdf, ...(credential && { credential }), ...salted };
       const dealt = await dealRegistration(fleet, this.#place, generation, what, tools, spares);

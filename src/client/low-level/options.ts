@@ -126,6 +126,8 @@ export interface DepositOptions extends SwapOptions {
   readonly withoutApproval?: boolean;
   /** @internal The limit with which `choosePasscode` accepted the input. */
   readonly pinDigits?: number;
+  /** @internal Marks the input as a passcode that nobody knows. */
+  readonly isStandIn?: boolean;
 }
 
 /** Options of `recover`. */

@@ -31,6 +31,14 @@ const PLAIN_TAG = utf8('HFp1');
 /** The plain tag, "sp", the letter of the spelling, and the fewest digits of a PIN. A dash leaves one of them open. */
 const FULL_TAG = /^HFp1sp([a-z-])([456-])/;
 
+/** Marks a stand-in: a random passcode that nobody has seen, in an account that only other methods open. */
+const STAND_IN_TAG = utf8('HFp1none');
+
+export const standInSalt = (random: Random): Uint8Array =>
+  concatBytes(STAND_IN_TAG, random(SALT_BYTES - STAND_IN_TAG.length));
+
+export const isStandIn = ({ core }: Registration): boolean => startsWith(core.kdf.salt, STAND_IN_TAG);
+
 /** Needs `TextDecoder`, which React Native lacks, only for bytes that no string gives. */
 function lossy(bytes: Uint8Array): string {
   try {

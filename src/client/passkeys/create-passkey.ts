@@ -35,14 +35,17 @@ interface Wanted extends Pick<PublicKeyCredentialCreationOptions, 'user'> {
   readonly existing: readonly Uint8Array[];
 }
 
-/**
- * @returns the encoded credential, and its value
- * @throws `passkey-unsuitable`, `passkey-refused`
- */
+export interface CreatedPasskey {
+  /** Encoded for a registration. */
+  readonly credential: Uint8Array;
+  readonly value: Secret<Uint8Array>;
+}
+
+/** @throws `passkey-unsuitable`, `passkey-refused` */
 export async function createPasskey(
   authenticators: Authenticators,
   { rp, user, name, origins, existing }: Wanted,
-): Promise<{ readonly credential: Uint8Array; readonly value: Secret<Uint8Array> }> {
+): Promise<CreatedPasskey> {
   const publicKey: PublicKeyCredentialCreationOptions = {
     rp,
     user,

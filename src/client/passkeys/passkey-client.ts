@@ -41,6 +41,7 @@ import type { AnyClientOptions } from '../low-level/old-options.ts';
 import type { DepositOptions } from '../low-level/options.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
+import type { CreatedPasskey } from './create-passkey.ts';
 import {
   type Authenticators,
   browserAuthenticators,
@@ -96,6 +97,8 @@ export interface NewPasskey extends Pick<DepositOptions, 'authority' | 'owner'> 
   readonly evenAsOnlyWayIn?: boolean;
   /** @internal The caller has finished those changes of passkeys that may go on. */
   readonly skipsUnfinished?: boolean;
+  /** @internal From `createPasskey`, so that the person is not asked again. */
+  readonly created?: CreatedPasskey;
   /** By default `navigator.credentials`. */
   readonly authenticators?: Authenticators;
 }
@@ -173,7 +176,8 @@ export class PasskeyClient extends VaultClient {
    * await client.addPasskey(new Secret(key), { name: 'blue YubiKey', relyingParty, user });
    */
   async addPasskey(key: Secret<Uint8Array>, options: NewPasskey): Promise<Deposited> {
-    const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, ...permission } = options;
+    const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, created, ...permission } =
+      options;
     this.requireRegistering();
     const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(key);
     const others = await this.#otherMethods();
@@ -196,14 +200,8 @@ export class PasskeyClient extends VaultClient {
       fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
     requireFreeName(name, existing);
     const { method, replaces } = await this.#unusedSlot();
-    const { createPasskey, withinLimits } = await loadOnDemand();
-    const { credential, value } = await createPasskey(authenticators ?? browserAuthenticators(), {
-      rp: relyingParty,
-      user: { id: Uint8Array.from(idToBytes(this.slot(PASSCODE))), ...user },
-      name,
-      origins: (own) => origins ?? [...new Set([own, ...this.#origins])],
-      existing: existing.map(({ id }) => id),
-    });
+    const { credential, value } = created ?? (await this.createPasskey(options, existing));
+    const { withinLimits } = await loadOnDemand();
     // It waits as long as the passcode does, like a recovery code.
     return withinLimits({ ...own.registration.core.policy, guesses: UNLIMITED_GUESSES }, (policy) =>
       this.deposit(method, key, value, {
@@ -214,6 +212,20 @@ export class PasskeyClient extends VaultClient {
         replaces,
       }),
     );
+  }
+
+  /** @internal Makes a passkey on an authenticator that has none of the existing ones. It stores nothing. */
+  async createPasskey(options: NewPasskey, existing: readonly Passkey[]): Promise<CreatedPasskey> {
+    const { name, relyingParty, user, origins, authenticators } = options;
+    requireFreeName(name, []);
+    const { createPasskey } = await loadOnDemand();
+    return createPasskey(authenticators ?? browserAuthenticators(), {
+      rp: relyingParty,
+      user: { id: Uint8Array.from(idToBytes(this.slot(PASSCODE))), ...user },
+      name,
+      origins: (own) => origins ?? [...new Set([own, ...this.#origins])],
+      existing: existing.map(({ id }) => id),
+    });
   }
 
   /**
@@ -301,7 +313,9 @@ export class PasskeyClient extends VaultClient {
       if (registration?.core.tombstone !== false && !(await this.hasUnfinished(method)))
         return { method, replaces: registration?.digest ?? 'unused' };
     }
-    return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`);
+    return fail('not-allowed', `an account has at most ${PASSKEYS_MAX} passkeys: remove one first`, {
+      reason: 'too-many',
+    });
   }
 }
 
@@ -319,5 +333,5 @@ function requireFreeName(name: string, existing: readonly Passkey[]): void {
   if (length === 0 || length > NAME_BYTES_MAX)
     fail('malformed', `a passkey needs a name of at most ${NAME_BYTES_MAX} bytes`, { got: length });
   if (existing.some((passkey) => passkey.name === name))
-    fail('not-allowed', `another passkey is called "${name}": choose another name`);
+    fail('not-allowed', `another passkey is called "${name}": choose another name`, { reason: 'name-taken' });
 }

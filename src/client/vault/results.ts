@@ -53,6 +53,12 @@ export interface ReplacedKeyOptions {
   readonly allowReplacedKey?: boolean;
 }
 
+/** Options of `AccountManager.remove`. */
+export interface RemoveMethodOptions extends CallOptions, ReplacedKeyOptions {
+  /** @internal Refuses unless another recovery method of this key stays. */
+  readonly keepsOne?: boolean;
+}
+
 /** Options of `Vault.store`. */
 export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   /** What an attacker knows of the person, such as the name. It makes no good passcode. */
@@ -71,6 +77,8 @@ export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   readonly resetOrder?: ResetOrder;
   /** @deprecated Use `resetOrder`. */
   readonly freed?: ResetOrder;
+  /** @internal The passcode is random, and nobody sees it. It never takes the place of this key's passcode. */
+  readonly isStandIn?: boolean;
   /** For this passcode, in place of the app's policy. */
   readonly policy?: Partial<Policy>;
   /** With `replace`: gets the result of `residualAccess` once the key is in force, or undefined if that fails. */
@@ -99,7 +107,10 @@ export interface ResetHandleOptions extends CallOptions {
 }
 
 /** Options of `Vault.finishStartOver`. */
-export interface FinishStartOverOptions extends ResetHandleOptions, Pick<StoreOptions, 'about'> {}
+export interface FinishStartOverOptions extends ResetHandleOptions, Pick<StoreOptions, 'about'> {
+  /** @internal As for `store`. */
+  readonly isStandIn?: boolean;
+}
 
 /** Options of `Vault.move`. */
 export interface MoveOptions extends CallOptions {

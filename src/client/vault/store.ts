@@ -14,6 +14,7 @@ import {
 } from '#protocol/client';
 import {
   isFromRotation,
+  KDF_MIN,
   PASSCODE,
   PASSKEYS,
   type Policy,
@@ -83,6 +84,7 @@ export async function store(
     const { registration, reports = [] } =
       (slot.isLost ? await client.status(PASSCODE).catch(tolerate) : slot) ?? {};
     const core = registration?.core.tombstone === false ? registration.core : undefined;
+    if (how.isStandIn && core !== undefined && keeps(registration, key)) return true;
     const owner =
       (resetOrder && how.owner) ?? approver(account, core, reports, old ? [key, old] : [key], unreported);
     if (core !== undefined && owner === undefined && how.replace !== true)
@@ -99,6 +101,7 @@ export async function store(
       replaces: slot.version,
       note,
       pinDigits,
+      ...(how.isStandIn && { isStandIn: true, kdf: KDF_MIN }),
       // The latest earlier keys, if this key came from a rotation.
       ...(!isNew && core && { credential: core.credential }),
     };
@@ -211,7 +214,7 @@ export async function addPasskey(account: Account, key: BackupKey, options: NewP
   if (!isCurrentOwner(await readSlot(account, PASSCODE), approver))
     fail('not-allowed', 'only the backup key of this account adds a passkey: recover it first');
   for (const method of PASSKEYS) {
-    if ((await finishSavedDeposit(account, method))?.kind !== 'deposited') continue;
+    if ((await finishSavedDeposit(account, method))?.kind !== 'deposited' || options.created) continue;
     // An earlier call for this passkey was cut short.
     if (
       (await client.passkeys()).some((passkey) => passkey.method === method && passkey.name === options.name)

@@ -118,9 +118,11 @@ function describeWaiting(changes: readonly PendingChange[]): {
 type ForOwnerKeys = 'registration' | 'usesOwner' | 'checkOwner' | 'cancel';
 /** A device deletes an account with `delete`. */
 type ForBackends = 'announceDeletion' | 'finishDeletion';
+/** A phone gets the state that is computed from it. */
+type ForAccountState = 'read';
 
 export const accountMethods: Record<
-  Exclude<MethodNames<AccountManager>, ForOwnerKeys | ForBackends> | 'usesKey',
+  Exclude<MethodNames<AccountManager>, ForOwnerKeys | ForBackends | ForAccountState> | 'usesKey',
   Method<{ readonly vault: Vault }>
 > = {
   overview: method({

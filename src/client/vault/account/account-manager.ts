@@ -9,10 +9,11 @@ import { type Connection, changes } from '../connection.ts';
 import type { AnnouncedDeletion, DeletionState } from '../deletion/by-handle.ts';
 import type { DeleteOptions, Deletion } from '../deletion/delete.ts';
 import type { MovePlan } from '../move/move-plan.ts';
-import type { CallOptions, KeyState, ReplacedKeyOptions, RotationState } from '../results.ts';
+import type { CallOptions, KeyState, RemoveMethodOptions, RotationState } from '../results.ts';
 import type { CancelResult } from './announcements.ts';
 import type { AccountHealth } from './health.ts';
 import type { Overview, RecoveryMethod } from './overview.ts';
+import type { AccountReading, ReadOptions } from './reading.ts';
 import { type Resumed, resume } from './resume.ts';
 
 /**
@@ -42,6 +43,20 @@ export class AccountManager {
    */
   overview(options: CallOptions = {}): Promise<Overview> {
     return this.#connection.inTurn(options, async (account) => (await changes()).readOverview(account));
+  }
+
+  /**
+   * Reads what `accountState` needs, for a program that keeps its keys itself. It uses no guess.
+   * @param options an earlier reading, with which an unchanged account takes two requests, and what this device knows
+   * @returns plain JSON without secrets
+   * @throws `no-quorum` unless it is certain whether the account has a passcode
+   * @example
+   * const { alerts } = accountState(await vault.account.read(), { keys: [] }, Date.now());
+   */
+  read(options: ReadOptions = {}): Promise<AccountReading> {
+    return this.#connection.inTurn(options, async (account) =>
+      (await changes()).takeReading(account, options),
+    );
   }
 
   /**
@@ -178,7 +193,7 @@ export class AccountManager {
    * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
    * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
    */
-  remove(method: ActiveMethod, owner: Owner, options: CallOptions & ReplacedKeyOptions = {}): Promise<void> {
+  remove(method: ActiveMethod, owner: Owner, options: RemoveMethodOptions = {}): Promise<void> {
     return this.#connection.inTurn(options, async (at) =>
       (await changes()).removeMethod(at, method, owner, options),
     );

@@ -1,26 +1,38 @@
 /** Removes one recovery method. `AccountManager` documents this call. */
-import type { Owner } from '#protocol/client';
+import { fail } from '#protocol/base';
+import { guessesLeft, hasOpenVote, type Owner } from '#protocol/client';
+import { isDataSlot, PASSCODE } from '#protocol/registration';
+import { isStandIn } from '../../passcode/encoding.ts';
 import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { forgetPasskey } from '../../passkeys/webauthn.ts';
 import { changeMethod } from '../interrupted.ts';
-import type { ReplacedKeyOptions } from '../results.ts';
+import type { RemoveMethodOptions } from '../results.ts';
 import { type Account, skipFleet } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
-import { isCurrentOwner, readCurrentPasscode } from './slots.ts';
+import { isCurrentOwner, namesOwner, readCurrentPasscode, readSlots, type Slot } from './slots.ts';
 
 /** Also removes the original that a move has left. */
 export async function removeMethod(
   account: Account,
   method: ActiveMethod,
   owner: Owner,
-  { allowReplacedKey }: ReplacedKeyOptions,
+  { allowReplacedKey, keepsOne }: RemoveMethodOptions,
 ): Promise<void> {
+  const leavesOne = async (): Promise<boolean> =>
+    (await readSlots(account)).some((slot) => namesOwner(slot, owner) && staysBeside(slot, method));
+  if (keepsOne && !(await leavesOne()))
+    fail('not-allowed', 'no other recovery method is certain to stay: add one first', {
+      reason: 'last-method',
+    });
+  // Two devices may each remove one of the last two methods. Each collects its votes, and then looks for votes in the
+  // other slot, so at least one gives up. Nothing is saved, because no later call would repeat that look.
+  const guard = keepsOne && { precondition: leavesOne, isTransient: true };
   const removeIn = async (at: Account): Promise<boolean> => {
     const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
     if (found === undefined) return false;
     // After the method, so that a key that is current now was current for it.
     const mayApprove = allowReplacedKey || isCurrentOwner(await readCurrentPasscode(account), owner);
-    const options = { replaces: found.registration.digest, ...(mayApprove && { owner }) };
+    const options = { replaces: found.registration.digest, ...(mayApprove && { owner }), ...guard };
     await changeMethod(at, found.method, () => at.client.remove(found.method, options));
     return true;
   };
@@ -31,4 +43,13 @@ export async function removeMethod(
     else isRemoved = await removeIn(at);
   }
   if (method.passkey !== undefined) await forgetPasskey(method.passkey.relyingParty, method.passkey.id);
+}
+
+/** Tells whether a slot has another method that a person can use, and that nobody is removing. */
+function staysBeside(slot: Slot, removed: ActiveMethod): boolean {
+  const { at, method, registration, reports } = slot;
+  if (registration === undefined || isDataSlot(method)) return false;
+  if (method === PASSCODE)
+    return !isStandIn(registration) && !slot.isLocked && guessesLeft(at.fleet, registration, reports, 0) > 0;
+  return !isSameMethod({ ...removed, registration }, removed) && !hasOpenVote(slot);
 }

@@ -2,6 +2,7 @@
 import { equalBytes, fail, type Id, RECORD_LOST, Secret, toHex, unlessLost } from '#protocol/base';
 import {
   type Deposited,
+  type FromSnapshot,
   type Owner,
   openKept,
   ownerOf,
@@ -41,6 +42,8 @@ export interface Slot {
   readonly isLost: boolean;
   /** The nodes have settled a lock. */
   readonly isLocked?: boolean;
+  /** Set for a passcode from before the fleet was restored. */
+  readonly fromSnapshot?: FromSnapshot | undefined;
   /** It has a tombstone that is neither from a move nor only closes votes. */
   readonly isRemoved: boolean;
   /** The id of the fleet that its tombstone names. */
@@ -69,7 +72,7 @@ export async function readSlot(
   if (version !== undefined) {
     const registration = status.registration?.core.tombstone ? undefined : status.registration;
     const isRemoved = isRemoval(status.registration);
-    const { reports, locked: isLocked } = status;
+    const { reports, locked: isLocked, fromSnapshot } = status;
     const tombstone = registration || isRemoved ? undefined : status.registration;
     const movedTo = tombstone && toHex(tombstone.core.credential);
     return {
@@ -80,6 +83,7 @@ export async function readSlot(
       version,
       isLost: false,
       isLocked,
+      fromSnapshot,
       isRemoved,
       movedTo,
       reports,

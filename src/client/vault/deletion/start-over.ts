@@ -72,22 +72,34 @@ async function findReset(account: Account, { handle }: ResetHandleOptions): Prom
   return saved?.untilMs === undefined ? undefined : saved;
 }
 
+/** As `pendingStartOver`, with the digests of the announcements that still wait. */
+export async function readPendingReset(
+  account: Account,
+  options: ResetHandleOptions,
+): Promise<(StartOverWithHandle & { readonly digests: readonly Id[] }) | undefined> {
+  const reset = await findReset(account, options);
+  const seen = reset && (await review(account, reset.handle));
+  if (reset === undefined || seen?.kind !== 'unchanged' || !seen.left.every(isUnderWay)) return undefined;
+  return {
+    untilMs: dateOf(reset, seen.left, account.clock()),
+    handle: encodeHandle(reset.handle),
+    digests: seen.left.map(({ digest }) => digest),
+  };
+}
+
 export async function pendingStartOver(
   account: Account,
   options: ResetHandleOptions = {},
 ): Promise<StartOverWithHandle | undefined> {
-  const reset = await findReset(account, options);
-  const seen = reset && (await review(account, reset.handle));
-  if (reset === undefined || seen?.kind !== 'unchanged' || !seen.left.every(isUnderWay)) return undefined;
-  const untilMs = dateOf(reset, seen.left, account.clock());
-  return { untilMs, handle: encodeHandle(reset.handle) };
+  const reset = await readPendingReset(account, options);
+  return reset && { untilMs: reset.untilMs, handle: reset.handle };
 }
 
 export async function finishStartOver(
   account: Account,
   passcode: string,
   key: BackupKey,
-  { about = [], ...options }: FinishStartOverOptions,
+  { about = [], isStandIn = false, ...options }: FinishStartOverOptions,
 ): Promise<{ readonly fleet: Id }> {
   // What can keep the new key out must fail before the old one is gone.
   await choosePasscode(withoutInvisible(passcode), about, account.policy.pinDigits);
@@ -107,7 +119,7 @@ export async function finishStartOver(
       if (hasVotesForMethod(slot)) await deleteSlot(slot, key);
     }
     // The old passcode, whose waiting time the tenant allowed, is gone by now.
-    await store(home, passcode, key, { about, replace: false, adaptsPolicy: true });
+    await store(home, passcode, key, { about, isStandIn, replace: false, adaptsPolicy: true });
     // An earlier call may have stored the key from another device, which has the note of this history.
     const history = await readSlot(home, KEY_HISTORY);
     if (isOccupied(history) && !isMadeWith(history.registration, key))

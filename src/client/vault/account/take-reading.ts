@@ -1,0 +1,304 @@
+/** Reads an account for `accountState`: with two requests if it is unchanged, and otherwise slot by slot. */
+import { type Id, isId, toHex, utf8 } from '#protocol/base';
+import { credibleMax, medianTimeMs, ownerOf, type SeenEvent } from '#protocol/client';
+import { isFromRotation, KEY_HISTORY, PASSCODE, RECOVERY_CODE } from '#protocol/registration';
+import { hash } from '#protocol/statements';
+import { loadReconciled } from '../../fleet-restore/conflicts.ts';
+import { countGuesses } from '../../low-level/count-guesses.ts';
+import { groupChanges } from '../../low-level/group-changes.ts';
+import { type PendingChange, pendingAnnouncements, pendingChanges } from '../../low-level/pending-changes.ts';
+import { isStandIn } from '../../passcode/encoding.ts';
+import { activeMethodOf } from '../../passkeys/passkey-client.ts';
+import { isFleetFailure } from '../../transport/fleet-failure.ts';
+import { readPendingReset } from '../deletion/start-over.ts';
+import { type Account, type BackupKey, inAllFleets, keeps, secretOf } from './account.ts';
+import {
+  type AccountMethod,
+  type AccountReading,
+  type MethodKind,
+  methodIdOf,
+  type PasscodeReading,
+  type ReadOptions,
+  type RequestReading,
+} from './reading.ts';
+import {
+  controlsAccount,
+  currentPasscodeAmong,
+  isMadeWith,
+  readSlot,
+  readSlots,
+  requireKnownFleets,
+  type Slot,
+  slotOf,
+} from './slots.ts';
+
+/** What one fleet has of the account. */
+interface Share {
+  readonly at: Account;
+  readonly slots: readonly Slot[];
+  readonly events: readonly SeenEvent[];
+  readonly waiting: readonly PendingChange[];
+}
+
+const ownerIn = (slot: Slot | undefined): string | undefined =>
+  slot?.registration && toHex(slot.registration.core.ownerKey);
+
+const isMethodKind = (kind: string): kind is MethodKind =>
+  ['passcode', 'recovery-code', 'passkey', 'contacts'].includes(kind);
+
+export async function takeReading(account: Account, options: ReadOptions): Promise<AccountReading> {
+  const { client, pendingStore } = account;
+  const { previous, isThorough } = options;
+  const keys = (options.keys ?? []).map(secretOf);
+  const readAtMs = account.clock();
+  const passcode = await readSlot(account, PASSCODE);
+  const { events } = await client.events(PASSCODE);
+  const fingerprint = fingerprintOf(passcode, events, keys, options);
+  const details =
+    previous?.fingerprint === fingerprint && !isThorough
+      ? previous
+      : await readDetails(account, { events, keys, fingerprint }, options);
+  // Last, because the reading of a slot finds them.
+  const { conflicts } = await loadReconciled(pendingStore, client.slot(PASSCODE));
+  return { ...details, readAtMs, conflicts };
+}
+
+/**
+ * Hashes all that the details of a reading depend on. Each write and each announcement leaves an event at a quorum.
+ * It takes the events as sets of digests, because nodes record one write under different kinds and times.
+ */
+function fingerprintOf(
+  passcode: Slot,
+  events: readonly SeenEvent[],
+  keys: readonly BackupKey[],
+  { ownChanges = [], resetHandle }: ReadOptions,
+): string {
+  const digestsOf = (...kinds: readonly SeenEvent['kind'][]): readonly Id[] =>
+    [...new Set(events.filter(({ kind }) => kinds.includes(kind)).map(({ digest }) => digest))].sort();
+  const relevant = keys.filter(
+    (key) => passcode.registration === undefined || keeps(passcode.registration, key),
+  );
+  const parts = [
+    passcode.at.client.slot(PASSCODE),
+    inAllFleets(passcode.at).map(({ fleet, isActive }) => [fleet.id, isActive]),
+    [passcode.version, passcode.isLocked, passcode.fromSnapshot],
+    [countIn(passcode, 'tried'), countIn(passcode, 'cleared')],
+    digestsOf('registered', 'replaced', 'deleted', 'freed'),
+    digestsOf('freeing'),
+    pendingAnnouncements(events, 0)
+      .map(({ digest }) => digest)
+      .sort(),
+    [relevant.map((key) => toHex(ownerOf(key).publicKey)), ownChanges, resetHandle],
+  ];
+  return hash(utf8(JSON.stringify(parts)));
+}
+
+function countIn({ at, reports, generation }: Slot, counter: 'tried' | 'cleared'): number {
+  const current = reports.filter((report) => report.generation === generation);
+  return credibleMax(
+    current.map((report) => report[counter]),
+    at.fleet,
+  );
+}
+
+interface FirstLook {
+  readonly events: readonly SeenEvent[];
+  readonly keys: readonly BackupKey[];
+  readonly fingerprint: string;
+}
+
+async function readDetails(
+  account: Account,
+  { events, keys, fingerprint }: FirstLook,
+  options: ReadOptions,
+): Promise<Omit<AccountReading, 'readAtMs' | 'conflicts'>> {
+  const { shares, isComplete } = await readShares(account, events);
+  const slots = shares.flatMap((share) => share.slots);
+  const held = slots.filter(controlsAccount);
+  const current = currentPasscodeAmong(slots);
+  const owner = ownerIn(current) ?? ownerWithoutPasscode(slots, options.previous);
+  // Anybody can name a public owner key. Only a device with the key can tell whether a slot opens it.
+  const key = keys.find((candidate) =>
+    held.some((slot) => ownerIn(slot) === owner && keeps(slot.registration, candidate)),
+  );
+  const isOwn = (slot: Slot): boolean =>
+    slot.registration !== undefined &&
+    ownerIn(slot) === owner &&
+    (!key || isMadeWith(slot.registration, key));
+
+  const home = shares.find(({ at }) => at === current?.at) ?? (shares[0] as Share);
+  const passcode = current && (await describePasscode(current, home.events, isOwn(current)));
+  const usable = held.filter(
+    (slot) => isOwn(slot) && (slot.method !== PASSCODE || (slot === current && passcode?.state === 'usable')),
+  );
+  const otherOwners = [
+    ...new Set(held.filter((slot) => !isOwn(slot)).flatMap((slot) => ownerIn(slot) ?? [])),
+  ];
+  const isRotated = otherOwners.length === 0 && isOwn(slotOf(home.slots, KEY_HISTORY));
+  const isUnmoved = held.some((slot) => !slot.at.isActive && isOwn(slot));
+  const waitsMs = held.flatMap(({ registration }) =>
+    registration ? 1000 * registration.core.policy.coolingOffSeconds : [],
+  );
+  const { isCertain, ...requests } = await readRequests(account, shares, options);
+  const order = home.events.find(({ kind }) => kind === 'freeing' || kind === 'freed');
+  return {
+    account: account.client.slot(PASSCODE),
+    ...(isComplete &&
+      isCertain &&
+      account.isActive &&
+      held.every(({ at }) => at === account) && { fingerprint }),
+    version: versionOf(slotOf(home.slots, PASSCODE)),
+    isComplete,
+    isEmpty: held.length === 0,
+    ...(owner && { owner }),
+    ...(passcode && { passcode }),
+    methods: describeMethods(usable),
+    hasRecoveryCode: held.some(({ method }) => method === RECOVERY_CODE),
+    otherOwners,
+    rotation: isFromRotation(current?.registration) ? (isRotated ? 'rotated' : 'interrupted') : 'none',
+    unmoved: isUnmoved ? (home.at.isActive ? 'rest' : 'passcode') : 'nothing',
+    ...(waitsMs.length > 0 && { waitingTimeMs: Math.min(...waitsMs) }),
+    ...requests,
+    ...(order?.kind === 'freeing' && { resetOrderedAtMs: timeOf(order) }),
+  };
+}
+
+/** A digest belongs to one fleet by itself. */
+const versionOf = ({ at, version }: Slot): string => (isId(version) ? version : `${version} ${at.fleet.id}`);
+
+/** Finds the current key while no passcode names it: that of the last reading, unless the other slots contradict it. */
+function ownerWithoutPasscode(
+  slots: readonly Slot[],
+  previous: AccountReading | undefined,
+): string | undefined {
+  const held = slots.filter(controlsAccount);
+  if (held.length === 0) return undefined;
+  const owners = [...slots.filter(({ method }) => method === KEY_HISTORY), ...held].flatMap(
+    (slot) => ownerIn(slot) ?? [],
+  );
+  return owners.find((owner) => owner === previous?.owner) ?? owners[0] ?? previous?.owner;
+}
+
+/**
+ * Reads this fleet, and the others that may have a part of the account.
+ * @throws the failure of another fleet unless one has shown a passcode: an outage must not look like an empty account
+ */
+async function readShares(
+  account: Account,
+  events: readonly SeenEvent[],
+): Promise<{ readonly shares: readonly Share[]; readonly isComplete: boolean }> {
+  const shares = [await readShare(account, events)];
+  const hasPasscode = (): boolean => currentPasscodeAmong(shares.flatMap(({ slots }) => slots)) !== undefined;
+  const others =
+    account.isActive && hasPasscode() ? account.elsewhere('retiring') : inAllFleets(account).slice(1);
+  const failures: Error[] = [];
+  for (const at of others) {
+    try {
+      if ((await at.client.hasOwner()) !== false)
+        shares.push(await readShare(at, (await at.client.events(PASSCODE)).events));
+    } catch (error) {
+      if (!isFleetFailure(error)) throw error;
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0 && !hasPasscode()) throw failures[0];
+  requireKnownFleets(shares.flatMap(({ slots }) => slots));
+  return { shares, isComplete: failures.length === 0 };
+}
+
+async function readShare(at: Account, events: readonly SeenEvent[]): Promise<Share> {
+  const slots = await readSlots(at);
+  // What was announced in a fleet that the account has left cannot come into force.
+  const waiting = slots.some(controlsAccount) ? await pendingChanges(at.client, events) : [];
+  return { at, slots, events, waiting };
+}
+
+async function describePasscode(
+  slot: Slot,
+  events: readonly SeenEvent[],
+  opensKey: boolean,
+): Promise<PasscodeReading> {
+  const { at, registration, reports, isLocked = false, fromSnapshot } = slot;
+  const none = { guessesLeft: 0, guessesUsed: 0, guessRun: slot.version };
+  if (registration === undefined || !opensKey) return { state: 'lost', ...none };
+  if (isStandIn(registration)) return { state: 'stand-in', ...none };
+  const { guessesLeft, guessesUsed } = countGuesses(
+    at.listed,
+    { registration, reports, locked: isLocked },
+    events,
+  );
+  const state = isLocked ? 'locked' : guessesLeft === 0 ? 'last-guess' : 'usable';
+  const mayWait = state === 'usable' && guessesLeft < registration.core.policy.guesses;
+  const waitMs = mayWait ? await at.client.wait(PASSCODE) : 0;
+  const lastGuess = events.find(({ kind, digest }) => kind === 'guess' && digest === registration.digest);
+  const lastGuessAtMs = lastGuess && timeOf(lastGuess);
+  return {
+    state,
+    guessesLeft: state === 'usable' ? guessesLeft : 0,
+    guessesUsed,
+    guessRun: `${slot.version} ${countIn(slot, 'cleared')}`,
+    isUnused: countIn(slot, 'cleared') === 0,
+    ...(lastGuessAtMs && { lastGuessAtMs }),
+    ...(waitMs > 0 && { retryAtMs: Math.ceil(at.clock() + waitMs) }),
+    ...(fromSnapshot && { fromSnapshot }),
+  };
+}
+
+const timeOf = ({ seen }: SeenEvent): number => medianTimeMs(seen.map(({ timeMs }) => timeMs));
+
+/** Lists a method once, although an unfinished move has it in two fleets. */
+function describeMethods(slots: readonly Slot[]): readonly AccountMethod[] {
+  const methods = new Map<string, AccountMethod>();
+  for (const { method, registration } of slots) {
+    if (registration === undefined || !isMethodKind(method.kind)) continue;
+    const { passkey } = activeMethodOf(method, registration);
+    const id = methodIdOf(registration);
+    methods.set(id, {
+      id,
+      kind: method.kind,
+      ...(passkey && { name: passkey.name, relyingParty: passkey.relyingParty }),
+    });
+  }
+  return [...methods.values()];
+}
+
+/** If the nodes that answer cannot tell what became of this device's reset, it counts as before while it is announced. */
+async function readRequests(
+  account: Account,
+  shares: readonly Share[],
+  { previous, ownChanges = [], resetHandle }: ReadOptions,
+): Promise<Pick<AccountReading, 'requests' | 'resetAtMs'> & { readonly isCertain: boolean }> {
+  const waiting = shares.flatMap((share) => share.waiting);
+  const ownBefore = (previous?.requests ?? []).flatMap(({ isOwn, digests }) => (isOwn ? digests : []));
+  const requestsWith = (ofReset: readonly Id[]): readonly RequestReading[] =>
+    describeRequests(waiting, [...ownChanges, ...ownBefore, ...ofReset]);
+  try {
+    const reset = await readPendingReset(account, { handle: resetHandle });
+    return {
+      requests: requestsWith(reset?.digests ?? []),
+      ...(reset && { resetAtMs: reset.untilMs }),
+      isCertain: true,
+    };
+  } catch (error) {
+    if (!isFleetFailure(error)) throw error;
+    const requests = requestsWith([]);
+    const resetAtMs = requests.some(({ isOwn }) => isOwn) ? previous?.resetAtMs : undefined;
+    return { requests, ...(resetAtMs !== undefined && { resetAtMs }), isCertain: false };
+  }
+}
+
+/** Groups this device's announcements apart from the others, so that its reset never covers up a stranger's. */
+function describeRequests(waiting: readonly PendingChange[], own: readonly Id[]): readonly RequestReading[] {
+  return [false, true].flatMap((isOwn) =>
+    groupChanges(waiting.filter(({ digest }) => own.includes(digest) === isOwn)).map(
+      ({ kind, changes, announcedMs, earliestMs }) => ({
+        digests: changes.map(({ digest }) => digest),
+        change: kind,
+        methods: [...new Set(changes.map(({ method }) => method.kind))].filter(isMethodKind),
+        requestedAtMs: announcedMs,
+        effectiveAtMs: earliestMs,
+        isOwn,
+      }),
+    ),
+  );
+}
