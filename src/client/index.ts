@@ -60,6 +60,26 @@ export {
   type Trusted,
   type Verdict,
 } from '#protocol/trust';
+export { BackupAccount, openBackupAccount, type PreparedBackup } from './backup-account/backup-account.ts';
+export type {
+  BackupAccountOptions,
+  ConfirmOptions,
+  ExtraMethod,
+  FirstMethod,
+  UnlockMethod,
+} from './backup-account/options.ts';
+export type { ActionResult, Loss } from './backup-account/results.ts';
+export { accountState } from './backup-account/state/account-state.ts';
+export type {
+  AccountAction,
+  AccountAlert,
+  AccountProblem,
+  AccountScreen,
+  AccountState,
+  AlertDetails,
+  DeviceFacts,
+  DeviceKey,
+} from './backup-account/state/types.ts';
 export type { Stores } from './device-state/old-stores.ts';
 export {
   memoryPendingStore,
@@ -145,6 +165,14 @@ export type { CancelOptions, CancelResult, SkippedChange } from './vault/account
 export type { AccountHealth, KeyAccess } from './vault/account/health.ts';
 export type { AccountItem } from './vault/account/items.ts';
 export type { Overview, RecoveryMethod } from './vault/account/overview.ts';
+export type {
+  AccountMethod,
+  AccountReading,
+  MethodKind,
+  PasscodeReading,
+  ReadOptions,
+  RequestReading,
+} from './vault/account/reading.ts';
 export type { Resumed } from './vault/account/resume.ts';
 export { checkPlatform } from './vault/check-platform.ts';
 export { type ConnectOptions, connect } from './vault/connect.ts';
@@ -163,6 +191,7 @@ export type {
   KeyState,
   MoveOptions,
   RemoveContactOptions,
+  RemoveMethodOptions,
   ReplacedKeyOptions,
   ResetHandleOptions,
   RotateOptions,

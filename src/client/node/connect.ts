@@ -23,7 +23,23 @@ import { fileStorage, stateFolder } from './files.ts';
  * const vault = await connect({ profile: 'profile.json', login: () => login() });
  */
 export async function connect(options: ConnectOptions): Promise<Vault> {
-  const given = options.profile;
+  const { profile, own } = await readProfile(options.profile);
+  const stores = storesIn(fileStorage(defaultFolder()), options.resetStorage);
+  // The exchange may have a certificate of a public authority although the nodes do not.
+  const plain = own.some(Boolean) ? fetchWith([...own, ...rootCertificates].join('\n')).fetch : fetch;
+  const web =
+    'ca' in profile
+      ? { fetch: fetchUnder(profile, plain, (ca) => fetchWith(ca).fetch) }
+      : own.some(Boolean) && { fetch: plain };
+  return connectOn({ stores, argon2id: nativeArgon2id }, { ...web, ...options, profile });
+}
+
+export const defaultFolder = (): string => join(stateFolder(), 'holdfast-client');
+
+/** @returns the profile with the files that it names, and the certificates of its own authorities */
+export async function readProfile(
+  given: ConnectOptions['profile'],
+): Promise<{ readonly profile: object; readonly own: readonly (string | undefined)[] }> {
   const path = typeof given === 'string' && !given.includes('{') ? given : undefined;
   const members = membersOf(path === undefined ? given : await readText(path));
   const { entryFile, rootFile, caFile, accounts } = members;
@@ -32,15 +48,7 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
       typeof name === 'string' ? readText(resolve(dirname(path ?? '.'), name)) : undefined,
     ),
   );
-  const stores = storesIn(fileStorage(join(stateFolder(), 'holdfast-client')), options.resetStorage);
-  // The exchange may have a certificate of a public authority although the nodes do not.
-  const plain = own.some(Boolean) ? fetchWith([...own, ...rootCertificates].join('\n')).fetch : fetch;
-  const profile = { entry, root, ...members };
-  const web =
-    'ca' in members
-      ? { fetch: fetchUnder(profile, plain, (ca) => fetchWith(ca).fetch) }
-      : own.some(Boolean) && { fetch: plain };
-  return connectOn({ stores, argon2id: nativeArgon2id }, { ...web, ...options, profile });
+  return { profile: { entry, root, ...members }, own };
 }
 
 async function readText(file: string): Promise<string> {

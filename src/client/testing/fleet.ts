@@ -24,6 +24,8 @@ import { type Fleet, makeEntry, makeFleet } from '#protocol/fleet';
 import type { Caller } from '#protocol/member';
 import { accountId, clientKeyId, DEFAULT_COOLING_OFF } from '#protocol/registration';
 import { hash, type Verify, verifyP256 } from '#protocol/statements';
+import { type BackupAccount, openBackupAccount } from '../backup-account/backup-account.ts';
+import type { BackupAccountOptions } from '../backup-account/options.ts';
 import { memoryTexts } from '../device-state/versioned-json.ts';
 import { payloadOf } from '../login/access-token.ts';
 import { nonceFor } from '../login/id-token.ts';
@@ -101,6 +103,18 @@ export class MemoryFleet {
    */
   connect(user: string, changed: Partial<ConnectOptions> = {}): Promise<Vault> {
     return connect({ ...this.optionsFor(user), ...changed });
+  }
+
+  /**
+   * Opens the account of a person on a new device.
+   * @param userId any name: everybody can log in
+   * @param changed options of your own, such as the `storage` and `keyStore` of an earlier device
+   * @returns the account. Call its `refresh` after `advance`, which sets off no timer.
+   * @example
+   * const laptop = fleet.openBackupAccount('alice');
+   */
+  openBackupAccount(userId: string, changed: Partial<BackupAccountOptions> = {}): BackupAccount {
+    return openBackupAccount({ ...this.optionsFor(userId), userId, keyStore: memoryTexts(), ...changed });
   }
 
   /**

@@ -1,0 +1,59 @@
+/** What the actions check and prepare before they change an account. */
+import { HoldfastError } from '#protocol/base';
+import type { MethodKind } from '../../vault/account/reading.ts';
+import { generateKey } from '../../vault/vault.ts';
+import { isUnused } from '../key-list.ts';
+import type { Look } from '../refresh.ts';
+import { Outcome, STATE_CHANGED } from '../results.ts';
+
+/** @returns the account's key @throws the result `state-changed` unless this device has it */
+export function requireCurrentKey({ device }: Look): string {
+  device.requireKeys();
+  const current = device.currentKey;
+  if (current === undefined) throw new Outcome(STATE_CHANGED);
+  return current.key;
+}
+
+/** As `requireCurrentKey`, for a change that a retiring fleet would refuse. It throws what keeps the account there. */
+export async function requireMoved(look: Look): Promise<string> {
+  const key = requireCurrentKey(look);
+  if (look.reading.unmoved === 'passcode') await look.vault.move(key, { signal: look.signal });
+  return key;
+}
+
+/**
+ * Returns a key for the account's next passcode: that of an interrupted try, because the nodes may hold votes for it.
+ * A key that may have been in use is never taken again, because it may have been stolen since.
+ */
+export function nextKey({ device, reading }: Look): string {
+  return device.requireKeys().find((stored) => isUnused(stored, reading))?.key ?? generateKey();
+}
+
+/** Tells whether the lower layer has refused an input before it wrote anything. */
+export function isRefusedInput(error: unknown): boolean {
+  if (!(error instanceof HoldfastError) || error.evidence['mayBeInForce']) return false;
+  return ['reason', 'unopened', 'earlierKeys'].some((name) => name in error.evidence);
+}
+
+/** Runs a change of one method. Unless it is certain what became of it, the alert `interrupted-change` stays. */
+export async function changing(
+  look: Look,
+  method: MethodKind,
+  change: () => Promise<unknown>,
+): Promise<void> {
+  const { device } = look;
+  const before = device.notes.interrupted ?? [];
+  const others = before.filter((kind) => kind !== method);
+  await device.noteBeforeChange({ interrupted: [...others, method] });
+  try {
+    await change();
+  } catch (error) {
+    const hasNoEffect =
+      error instanceof HoldfastError &&
+      ['cooling-off', 'passkey-refused', 'passkey-unsuitable'].includes(error.code) &&
+      !error.evidence['mayBeInForce'];
+    if (hasNoEffect || isRefusedInput(error)) await device.note({ interrupted: before });
+    throw error;
+  }
+  await device.note({ interrupted: others });
+}

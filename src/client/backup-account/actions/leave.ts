@@ -1,0 +1,54 @@
+/** Turns backups off for all devices, or signs this one out. `BackupAccount` documents these actions. */
+import type { Device } from '../device.ts';
+import { activate, isUnused } from '../key-list.ts';
+import type { ConfirmOptions } from '../options.ts';
+import { type Look, refresh } from '../refresh.ts';
+import { type ActionResult, isForDeveloper, requireAccepted } from '../results.ts';
+import { requireCurrentKey } from './guards.ts';
+
+export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<ActionResult> {
+  const { device, vault, reading, signal } = look;
+  if (!reading.isEmpty) {
+    const key = requireCurrentKey(look);
+    requireAccepted('backups', accept);
+    await device.noteBeforeChange({ isInDoubt: true });
+    await vault.delete(key, { signal });
+    // The key may never have been active, and must not be taken for a later `turnOn`.
+    await device.updateKeys((keys) => activate(keys, key));
+  }
+  await device.updateKeys((keys) => activate(keys, undefined));
+  await device.note({ interrupted: [] });
+  return { kind: 'done', message: 'Backups are off.' };
+}
+
+export async function signOut(device: Device, { accept, signal }: ConfirmOptions): Promise<ActionResult> {
+  if (!accept?.includes('keys-on-device') && !(await hasOnlyCopies(device, signal)))
+    requireAccepted('keys-on-device', accept);
+  // The notes first: they make a device that has lost its keys ask the fleet.
+  const error = await device.context.notes.save({});
+  if (error && device.keys === undefined) throw error;
+  await device.context.keys.save([]);
+  return { kind: 'done', message: 'You are signed out.' };
+}
+
+/** Tells whether the fleet shows now that the person can get each of this device's keys back. */
+async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): Promise<boolean> {
+  if (device.keys?.length === 0) return true;
+  try {
+    const { vault, reading } = await refresh(device, { signal, isThorough: true });
+    const { methods, requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
+    const isAtRisk =
+      requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined || !isComplete;
+    const current =
+      methods.length > 0 && !isAtRisk && rotation !== 'interrupted' ? device.currentKey?.key : undefined;
+    const earlier =
+      current !== undefined && rotation === 'rotated' ? await vault.earlierKeys(current, { signal }) : [];
+    return device
+      .requireKeys()
+      .every((stored) => stored.key === current || earlier.includes(stored.key) || isUnused(stored, reading));
+  } catch (error) {
+    if (signal?.aborted && isForDeveloper(error)) throw error;
+    // The app may have ended the login already.
+    return false;
+  }
+}

@@ -1,0 +1,95 @@
+/** Adds, changes and removes recovery methods. `BackupAccount` documents these actions. */
+import { fail, propertiesOf } from '#protocol/base';
+import { ownerOf, readRecoveryCode } from '#protocol/client';
+import type { NewPasskey } from '../../passkeys/passkey-client.ts';
+import { secretOf, textOf } from '../../vault/account/account.ts';
+import { type MethodKind, methodIdOf } from '../../vault/account/reading.ts';
+import type { ConfirmOptions, ExtraMethod, FirstMethod } from '../options.ts';
+import type { Look } from '../refresh.ts';
+import { type ActionResult, requireAccepted } from '../results.ts';
+import { changing, requireMoved } from './guards.ts';
+
+const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
+  passcode: 'Your passcode is saved.',
+  'recovery-code': 'Your recovery code is saved.',
+  passkey: 'Your passkey is saved.',
+};
+
+/** @throws `configuration` for what is no method; `malformed` for a mistyped recovery code */
+export function kindOf(method: FirstMethod): MethodKind {
+  const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
+  const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
+  if (given.length !== 1 || typeof given[0] !== 'string')
+    fail(
+      'configuration',
+      'expected one of { passcode }, { recoveryCode } and { passkeyName }, with a string',
+    );
+  if (typeof recoveryCode === 'string') readRecoveryCode(recoveryCode);
+  return passcode !== undefined ? 'passcode' : recoveryCode !== undefined ? 'recovery-code' : 'passkey';
+}
+
+/** The device has the key, so a passkey is never worse than no method. */
+export function passkeyOptions({ device }: Look, name: string): NewPasskey {
+  const given =
+    device.context.options.passkeys ??
+    fail('configuration', 'to add a passkey, pass "passkeys" with your domain to openBackupAccount');
+  return { ...given, name, evenAsOnlyMethod: true };
+}
+
+/** Stores the key under one more method, or under a new one of its kind. */
+export async function storeMethod(
+  look: Look,
+  key: string,
+  method: FirstMethod,
+  created?: NewPasskey['created'],
+): Promise<void> {
+  const { device, vault, reading, signal } = look;
+  if ('recoveryCode' in method) await vault.addRecoveryCode(key, { code: method.recoveryCode, signal });
+  else if ('passkeyName' in method)
+    await vault.addPasskey(key, {
+      ...passkeyOptions(look, method.passkeyName),
+      ...(created && { created }),
+      signal,
+    });
+  else {
+    // Only a replacement may overwrite a lost record. The nodes know its owner key, and make any other wait.
+    const overLost = reading.passcode?.state === 'lost' && { replace: key };
+    await vault.store(textOf(method.passcode), key, {
+      about: device.context.options.about ?? [],
+      ...overLost,
+      signal,
+    });
+  }
+}
+
+export async function setMethod(look: Look, method: FirstMethod): Promise<ActionResult> {
+  const kind = kindOf(method);
+  const key = await requireMoved(look);
+  await changing(look, kind, () => storeMethod(look, key, method));
+  return { kind: 'done', message: SAVED[kind] ?? '' };
+}
+
+export async function addMethod(
+  look: Look,
+  method: ExtraMethod,
+  { accept }: ConfirmOptions,
+): Promise<ActionResult> {
+  const replacesCode = kindOf(method) === 'recovery-code' && look.reading.hasRecoveryCode;
+  if (replacesCode && look.device.currentKey) requireAccepted('recovery-code', accept);
+  return setMethod(look, method);
+}
+
+export async function removeMethod(look: Look, id: string): Promise<ActionResult> {
+  const { device, vault, reading, signal } = look;
+  const key = await requireMoved(look);
+  const { kind } = reading.methods.find((method) => method.id === id) ?? {};
+  if (kind === 'passcode')
+    fail('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });
+  const methods = kind === undefined ? [] : await vault.account.methods({ signal });
+  const found = methods.find(({ registration }) => methodIdOf(registration) === id);
+  if (found !== undefined) {
+    await device.noteBeforeChange({});
+    await vault.account.remove(found, ownerOf(secretOf(key)), { keepsOne: true, signal });
+  }
+  return { kind: 'done', message: 'The recovery method is removed.' };
+}

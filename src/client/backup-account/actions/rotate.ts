@@ -1,0 +1,83 @@
+/** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
+import { fail, HoldfastError } from '#protocol/base';
+import { type KeyList, ownerKeyOf, withKey } from '../key-list.ts';
+import type { ConfirmOptions } from '../options.ts';
+import type { Look } from '../refresh.ts';
+import { type ActionResult, askFor, Outcome, STATE_CHANGED } from '../results.ts';
+import { isRefusedInput, nextKey, requireCurrentKey } from './guards.ts';
+
+/** The same call again finishes its own interrupted rotation, unless another device may have got that key since. */
+export function reportLostDevice(
+  look: Look,
+  newPasscode: string,
+  options: ConfirmOptions,
+): Promise<ActionResult> {
+  const isRepeated = look.device.currentKey?.isUnfinished && look.reading.passcode?.isUnused;
+  return rotate(look, newPasscode, options, Boolean(isRepeated));
+}
+
+export async function finishRotation(
+  look: Look,
+  passcode: string,
+  options: ConfirmOptions,
+): Promise<ActionResult> {
+  requireCurrentKey(look);
+  if (!look.device.state.actions.includes('finishRotation')) return STATE_CHANGED;
+  return rotate(look, passcode, options, look.reading.rotation !== 'none');
+}
+
+/** @param mayResume whether the current passcode continues the rotation that made the current key */
+async function rotate(
+  look: Look,
+  passcode: string,
+  { accept = [] }: ConfirmOptions,
+  mayResume: boolean,
+): Promise<ActionResult> {
+  const { device, vault, reading, signal } = look;
+  const current = requireCurrentKey(look);
+  const resumes =
+    mayResume && !device.currentKey?.isExposed && (await vault.checkPasscode(passcode, current, { signal }));
+  const [old = current] = resumes ? await vault.earlierKeys(current, { signal }) : [];
+  const newKey = old === current ? nextKey(look) : current;
+
+  const before = device.requireKeys();
+  await device.noteBeforeChange({ isInDoubt: true });
+  await device.updateKeys((keys) => {
+    const status = newKey !== current && ({ status: 'pending', unusedAt: [reading.version] } as const);
+    return withKey(withKey(keys, old, { isExposed: true }), newKey, { ...status, isUnfinished: true });
+  });
+  const { ended, unfinished } = await vault
+    .rotate(old, passcode, {
+      newKey,
+      earlierKeys: before
+        .map(({ key }) => key)
+        .filter((key) => key !== current && reading.otherOwners.includes(ownerKeyOf(key))),
+      about: device.context.options.about ?? [],
+      deleteUnopened: accept.includes('other-key'),
+      dropOldestKeys: accept.includes('oldest-keys'),
+      signal,
+    })
+    .catch(async (error: unknown) => {
+      if (isRefusedInput(error)) await device.updateKeys((keys) => undo(keys, before, [old, newKey]));
+      const evidence = error instanceof HoldfastError ? error.evidence : {};
+      if ('unopened' in evidence) throw new Outcome(askFor('other-key', accept));
+      throw 'earlierKeys' in evidence ? new Outcome(askFor('oldest-keys', accept)) : error;
+    });
+  const [failure] = unfinished;
+  if (failure !== undefined)
+    fail('unreachable', `the old key may still have power in another fleet: ${failure.message}`);
+  await device.updateKeys((keys) => withKey(keys, newKey, { isUnfinished: undefined }));
+  await device.note({ interrupted: [] });
+  return {
+    kind: 'done',
+    ended,
+    message:
+      'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.',
+  };
+}
+
+/** Puts these keys back as they were. One that was not there has never been sent. */
+const undo = (keys: KeyList, before: KeyList, changed: readonly string[]): KeyList =>
+  keys.flatMap((stored) =>
+    changed.includes(stored.key) ? before.filter(({ key }) => key === stored.key) : stored,
+  );

@@ -1,0 +1,176 @@
+/** Gets the key onto this device. `BackupAccount` documents this action. */
+import { fail, type Id, isId, propertiesOf, withLatinDigits, withoutInvisible } from '#protocol/base';
+import { failWithCause } from '#protocol/client';
+import type { Device } from '../device.ts';
+import { activate, ownerKeyOf, withKey } from '../key-list.ts';
+import type { UnlockMethod } from '../options.ts';
+import { type Look, refresh } from '../refresh.ts';
+import { type ActionResult, isForDeveloper, Outcome, STATE_CHANGED, waitUntil } from '../results.ts';
+import { counted } from '../state/messages.ts';
+import { cancelWith, describeCancelled } from './cancel.ts';
+
+const LOCKED: ActionResult = {
+  kind: 'locked',
+  message: 'No guess is left at your passcode. Use another recovery method, or request a reset.',
+};
+const EARLIER_KEY: ActionResult = {
+  kind: 'earlier-key',
+  message: 'This is not the current key of your account. It can open only backups that were made with it.',
+};
+
+const wrong = (what: string): ActionResult => ({ kind: 'wrong', message: `${what} not open your backups.` });
+
+/** Saves a typed or scanned key before the fleet is asked, because it opens backups without the fleet. */
+export async function keepTypedKey(device: Device, method: UnlockMethod): Promise<void> {
+  if (!('key' in method) || device.keys === undefined) return;
+  const key = parseKey(method.key);
+  await device.updateKeys((keys) => withKey(keys, key));
+}
+
+function parseKey(typed: string): string {
+  const digits = withLatinDigits(withoutInvisible(typed.normalize('NFKC')))
+    .replace(/[\s\u2010-\u2015-]/g, '')
+    .toLowerCase();
+  return isId(digits)
+    ? digits
+    : fail('malformed', 'a key has 64 characters: the digits, and the letters a to f');
+}
+
+export function requireUnlockMethod(method: UnlockMethod): void {
+  const { passcode, recoveryCode, key, passkey, contactCodes } = propertiesOf(method);
+  const isGiven = [
+    ...[passcode, recoveryCode, key].map((text) => typeof text === 'string'),
+    passkey === true,
+    Array.isArray(contactCodes),
+  ];
+  if (isGiven.filter(Boolean).length !== 1 || Object.keys(method).length !== 1)
+    fail(
+      'configuration',
+      'expected one of { passcode }, { recoveryCode }, { key }, { passkey: true } and { contactCodes }',
+    );
+}
+
+export async function unlock(first: Look, method: UnlockMethod): Promise<ActionResult> {
+  const { device, signal } = first;
+  const key = await recover(first, method);
+  const wasCurrent = device.currentKey?.key === key;
+  // Before any further request, because the key is back. A failing key store must not keep the owner from cancelling.
+  const saving = device.updateKeys((keys) => withKey(keys, key));
+  await saving.catch(() => undefined);
+  // Another device may have replaced the key since the reading.
+  const look = ownerKeyOf(key) === first.reading.owner ? first : await refresh(device, { signal });
+  if (ownerKeyOf(key) !== look.reading.owner) return saving.then(() => EARLIER_KEY);
+
+  const adopting = saving.then(() =>
+    wasCurrent && !('key' in method) ? undefined : adopt(look, key, 'key' in method),
+  );
+  await adopting.catch(() => undefined);
+  // The key is here in any case, and the alert stays if the request does.
+  const cancelled = await cancelWith(look, key).catch((error: unknown) => {
+    if (!(error instanceof Outcome) && isForDeveloper(error)) throw error;
+    return 0;
+  });
+  await adopting;
+  return { kind: 'done', cancelled, message: `Unlocked. ${describeCancelled(cancelled)}`.trim() };
+}
+
+/** A key from a fleet whose own keys may be outdated waits for a refresh. One from paper does not depend on them. */
+async function adopt({ device, vault }: Look, key: string, isTyped: boolean): Promise<void> {
+  const isVerified = isTyped || !vault.learned?.stale.length;
+  if (device.currentKey?.key !== key) await device.note({ interrupted: [], resetHandle: undefined });
+  await device.updateKeys((keys) =>
+    isVerified ? activate(keys, key) : withKey(keys, key, { status: 'pending' }),
+  );
+}
+
+/** @returns the key @throws the result if there is none */
+async function recover(look: Look, method: UnlockMethod): Promise<string> {
+  const { device, vault, signal } = look;
+  if ('key' in method) return parseKey(method.key);
+  if ('passcode' in method) return guess(look, method.passcode);
+  if ('contactCodes' in method) return askContacts(look, method.contactCodes);
+  const { authenticators, relyingParty } = device.context.options.passkeys ?? {};
+  const got = await ('recoveryCode' in method
+    ? vault.recoverWithCode(method.recoveryCode, { signal })
+    : vault.recoverWithPasskey({
+        ...(authenticators && { authenticators }),
+        ...(relyingParty && { relyingParty: relyingParty.id }),
+        signal,
+      }));
+  if (got.kind === 'opened') return got.key;
+  if (got.kind === 'unfinished') return failWithCause(got, 'too few nodes answered');
+  if (got.kind === 'wrong' && !got.sure) fail('no-quorum', 'too few nodes answered correctly');
+  throw new Outcome(wrong('recoveryCode' in method ? 'This recovery code does' : 'This passkey does'));
+}
+
+async function guess({ device, vault, reading, signal }: Look, passcode: string): Promise<string> {
+  const { state, guessRun: run } = reading.passcode ?? {};
+  if (state === undefined || state === 'stand-in' || run === undefined)
+    throw new Outcome(
+      reading.isEmpty
+        ? STATE_CHANGED
+        : {
+            kind: 'refused',
+            reason: 'no-passcode',
+            message: 'Your account has no passcode. Use another recovery method.',
+          },
+    );
+  const got = await vault.recover(passcode, { signal });
+  switch (got.kind) {
+    case 'opened':
+      return got.key;
+    case 'wrong': {
+      const { guessesLeft } = got;
+      const before = device.notes.ownGuesses?.run === run ? device.notes.ownGuesses.left : [];
+      await device.note({ ownGuesses: { run, left: [...new Set([...before, guessesLeft])] } });
+      if (!got.sure)
+        fail('no-quorum', 'too few nodes answered correctly. The same passcode is not counted twice');
+      const message = `Wrong passcode. ${counted(guessesLeft, 'guess is', 'guesses are')} left.`;
+      throw new Outcome(guessesLeft === 0 ? LOCKED : { kind: 'wrong', guessesLeft, message });
+    }
+    case 'waiting':
+      throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
+    case 'unfinished':
+      return failWithCause(got, 'too few nodes answered. The same passcode is not counted twice');
+    case 'nothing':
+      throw new Outcome(STATE_CHANGED);
+    default:
+      throw new Outcome(LOCKED);
+  }
+}
+
+async function askContacts(
+  { device, vault, reading, signal }: Look,
+  codes: readonly string[],
+): Promise<string> {
+  const got = await vault.recoverWithContacts(codes, { signal });
+  switch (got.kind) {
+    case 'opened':
+      return got.key;
+    case 'waiting': {
+      const known = reading.requests.flatMap(({ digests }) => digests);
+      const added: Id[] = (await vault.announced({ signal }))
+        .filter(({ method, digest }) => method.kind === 'contacts' && !known.includes(digest))
+        .map(({ digest }) => digest);
+      // If somebody else asked at the same time, both count as a stranger's.
+      if (added.length === 1) await device.note({ ownChanges: added });
+      throw new Outcome(waitUntil(device.context.clock() + got.waitMs));
+    }
+    case 'too-few':
+      throw new Outcome({
+        kind: 'refused',
+        reason: 'too-few-contacts',
+        message: `You need the codes of ${counted(got.needed, 'contact', 'contacts')}, and have ${got.accepted}.`,
+      });
+    case 'cancelled':
+      throw new Outcome({
+        kind: 'refused',
+        reason: 'cancelled',
+        message: 'Your request was cancelled on a device that has your key.',
+      });
+    case 'unfinished':
+      return failWithCause(got, 'too few nodes answered');
+    case 'nothing':
+      throw new Outcome(wrong('These codes do'));
+  }
+}

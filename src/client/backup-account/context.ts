@@ -1,0 +1,73 @@
+/** What a `BackupAccount` keeps between its calls: the device's records, the connection, and the last failure. */
+import { fail, type Id, systemClock, utf8 } from '#protocol/base';
+import { hash } from '#protocol/statements';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import { parseProfile } from '../fleet-keys/profile.ts';
+import type { ConnectOptions } from '../vault/connect.ts';
+import type { Vault } from '../vault/vault.ts';
+import type { BackupAccountOptions } from './options.ts';
+import { KeyRecord, NotesRecord } from './records.ts';
+import type { AccountProblem } from './state/types.ts';
+
+/** What a platform adds to the app's options. */
+export interface AccountPlatform {
+  /** With the contents of any files that it names. */
+  readonly profile: string | object;
+  readonly storage: TextStorage | undefined;
+  readonly keyStore: TextStorage | undefined;
+  connect(options: ConnectOptions): Promise<Vault>;
+}
+
+/** A connection has judged the fleet's keys once, when it began. */
+const CONNECTION_LIFETIME_MS = 600_000;
+
+export class AccountContext {
+  readonly options: BackupAccountOptions;
+  /** Names the person on this device. */
+  readonly id: Id;
+  /** Changes when the app ships other fleet keys. */
+  readonly profile: Id;
+  readonly keys: KeyRecord;
+  readonly notes: NotesRecord;
+  readonly clock: () => number;
+  /** Why the last try to read the account failed. */
+  problem: AccountProblem | undefined;
+  readonly #platform: AccountPlatform;
+  #connection: { readonly vault: Vault; readonly sinceMs: number } | undefined;
+  #account: Id | undefined;
+
+  /** @throws `configuration` */
+  constructor(options: BackupAccountOptions, platform: AccountPlatform) {
+    const { tenant, entry, root } = parseProfile(platform.profile);
+    const lacks = (name: string): never =>
+      fail('configuration', `this platform has no "${name}" of its own: pass one to openBackupAccount`);
+    this.options = options;
+    this.id = hash(utf8(JSON.stringify([tenant, options.userId])));
+    this.profile = hash(utf8(JSON.stringify([entry, root])));
+    this.keys = new KeyRecord(options.keyStore ?? platform.keyStore ?? lacks('keyStore'), this.id);
+    this.notes = new NotesRecord(options.storage ?? platform.storage ?? lacks('storage'), this.id);
+    this.clock = options.clock ?? systemClock;
+    this.#platform = platform;
+  }
+
+  /** Connects, unless the last connection still serves. */
+  async vault(signal: AbortSignal | undefined): Promise<Vault> {
+    const ageMs = this.clock() - (this.#connection?.sinceMs ?? 0);
+    if (this.#connection && ageMs >= 0 && ageMs < CONNECTION_LIFETIME_MS) return this.#connection.vault;
+    const { userId: _, keyStore: __, about: ___, passkeys: ____, ...options } = this.options;
+    const vault = await this.#platform.connect({ ...options, keptKeys: true, ...(signal && { signal }) });
+    this.#account ??= vault.account.id;
+    if (vault.account.id !== this.#account)
+      fail(
+        'configuration',
+        '"login" gave the token of another person: open a new account object for each person',
+      );
+    this.#connection = { vault, sinceMs: this.clock() };
+    return vault;
+  }
+
+  /** Makes the next call verify the fleet's keys again, and look for the account's fleet. */
+  disconnect(): void {
+    this.#connection = undefined;
+  }
+}

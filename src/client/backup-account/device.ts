@@ -1,0 +1,101 @@
+/** The keys and notes of this device during one call. It is loaded anew each time, because other tabs share them. */
+import type { AccountReading } from '../vault/account/reading.ts';
+import type { AccountContext } from './context.ts';
+import { currentIn, type KeyList, publicPartsOf, type StoredKey } from './key-list.ts';
+import type { Notes } from './records.ts';
+import { isForDeveloper, problemOf } from './results.ts';
+import { accountState } from './state/account-state.ts';
+import { isReadingOld } from './state/refresh-due.ts';
+import type { AccountState, DeviceFacts } from './state/types.ts';
+
+export class Device {
+  readonly context: AccountContext;
+  #notes: Notes = {};
+  #keys: KeyList | undefined;
+  #keyStoreError: unknown;
+
+  private constructor(context: AccountContext) {
+    this.context = context;
+  }
+
+  static async load(context: AccountContext): Promise<Device> {
+    const device = new Device(context);
+    device.#notes = await context.notes.load();
+    try {
+      device.#keys = await context.keys.load();
+    } catch (error) {
+      if (isForDeveloper(error)) throw error;
+      device.#keyStoreError = error;
+    }
+    return device;
+  }
+
+  get notes(): Notes {
+    return this.#notes;
+  }
+
+  /** Undefined if the key store cannot be read. */
+  get keys(): KeyList | undefined {
+    return this.#keys;
+  }
+
+  /** @throws the error of the key store */
+  requireKeys(): KeyList {
+    if (this.#keys === undefined) throw this.#keyStoreError;
+    return this.#keys;
+  }
+
+  /** The account's key by the last reading, if this device may use it. */
+  get currentKey(): StoredKey | undefined {
+    const { reading } = this.#notes;
+    return this.#keys && reading && currentIn(this.#keys, reading);
+  }
+
+  get facts(): DeviceFacts {
+    const { reading, isDue, isInDoubt, ownGuesses, givenOut, interrupted, dismissed } = this.#notes;
+    return {
+      keys: this.#keys && publicPartsOf(this.#keys),
+      ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
+      // Another tab may have read the account since the failure.
+      problem: this.#keys ? (isDue ? this.context.problem : undefined) : problemOf(this.#keyStoreError),
+      ...{ isInDoubt, givenOut, interrupted, dismissed },
+    };
+  }
+
+  get state(): AccountState {
+    return this.stateBy(this.#notes.reading);
+  }
+
+  stateBy(reading: AccountReading | undefined): AccountState {
+    return accountState(reading, this.facts, this.context.clock());
+  }
+
+  get isRefreshDue(): boolean {
+    const { reading, profile, isDue, seenMs = 0 } = this.#notes;
+    if (reading === undefined || isDue || profile !== this.context.profile) return true;
+    return isReadingOld(reading, seenMs, this.context.clock());
+  }
+
+  /** Applies a change to what the key store has now, and writes only if that differs. @throws the store's error */
+  async updateKeys(change: (keys: KeyList) => KeyList): Promise<void> {
+    const known = this.requireKeys();
+    if (JSON.stringify(change(known)) === JSON.stringify(known)) return;
+    const keys = change(await this.context.keys.load());
+    await this.context.keys.save(keys);
+    this.#keys = keys;
+  }
+
+  /** Saves notes, or keeps them in memory while the storage fails. */
+  async note(change: Notes): Promise<void> {
+    this.#notes = { ...this.#notes, ...change };
+    await this.context.notes.save(this.#notes);
+  }
+
+  /** Saves notes that must survive a crash of the change that follows. @throws `device-storage` */
+  async noteBeforeChange(change: Notes): Promise<void> {
+    const before = this.#notes;
+    const error = await this.context.notes.save({ ...before, ...change, isDue: true });
+    await this.note(error ? before : { ...change, isDue: true });
+    if (error) throw error;
+  }
+}

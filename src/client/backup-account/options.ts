@@ -1,0 +1,48 @@
+/** What an app passes to a `BackupAccount`. */
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import type { NewPasskey } from '../passkeys/passkey-client.ts';
+import type { ConnectOptions } from '../vault/connect.ts';
+import type { CallOptions } from '../vault/results.ts';
+import type { Loss } from './results.ts';
+
+/** Options of `openBackupAccount`. */
+export interface BackupAccountOptions
+  extends Omit<ConnectOptions, 'stores' | 'fleet' | 'keptKeys' | 'signal'> {
+  /** Your app's id of the person who is signed in. The device keeps keys under it, and finds them without a network. */
+  readonly userId: string;
+  /**
+   * Where the device keeps backup keys. Node and browsers have a default. A store that cannot be read must throw, and
+   * never report that it is empty. With `memoryTexts()`, the keys are gone when the program ends.
+   */
+  readonly keyStore?: TextStorage;
+  /** What an attacker knows of the person, such as the name. It makes no good passcode. */
+  readonly about?: readonly string[];
+  /** Your domain, and the person's name. Adding a passkey needs them. */
+  readonly passkeys?: Pick<NewPasskey, 'relyingParty' | 'user' | 'origins' | 'authenticators'>;
+}
+
+/** A method besides the passcode. */
+export type ExtraMethod =
+  /** From `newRecoveryCode`. Pass it only after the person has confirmed that they saved it. */
+  | { readonly recoveryCode: string }
+  /** The person's name for a new passkey, such as "Work laptop". */
+  | { readonly passkeyName: string };
+
+/** The first way to get a new key back. */
+export type FirstMethod = { readonly passcode: string } | ExtraMethod;
+
+/** What a person unlocks with. */
+export type UnlockMethod =
+  | { readonly passcode: string }
+  | { readonly recoveryCode: string }
+  | { readonly passkey: true }
+  /** From `exportKey`, typed or scanned. Spaces and dashes do not matter. */
+  | { readonly key: string }
+  /** The codes of recovery contacts. The first call begins a waiting time. */
+  | { readonly contactCodes: readonly string[] };
+
+/** Options of the actions that can lose something. */
+export interface ConfirmOptions extends CallOptions {
+  /** The `losses` of a result `confirm`, once the person has agreed to its message. */
+  readonly accept?: readonly Loss[] | undefined;
+}

@@ -1,0 +1,114 @@
+/** The two records that a device keeps for one account: its keys in the key store, and its notes in the storage. */
+import { fail, HoldfastError, type Id, propertiesOf } from '#protocol/base';
+import * as v from '#protocol/schema';
+import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
+import type { AccountReading, MethodKind } from '../vault/account/reading.ts';
+import type { KeyList } from './key-list.ts';
+
+const flag = v.optional(v.boolean());
+const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
+  keys: v.array(
+    v.object({
+      key: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+      status: v.picklist(['pending', 'active', 'replaced', 'earlier']),
+      unusedAt: v.optional(v.array(v.string())),
+      isExposed: flag,
+      isUnfinished: flag,
+      hasEarlierKeys: flag,
+    }),
+  ),
+});
+
+/** Errors have fixed messages, because those of a store or a parser may quote a key. */
+export class KeyRecord {
+  readonly #store: TextStorage;
+  readonly #name: string;
+
+  constructor(store: TextStorage, id: Id) {
+    this.#store = store;
+    this.#name = `holdfast.keys.${id}`;
+  }
+
+  /** @throws `device-storage`, `device-storage-damaged`, `unrecognised` */
+  async load(): Promise<KeyList> {
+    const text = await this.#use('read', () => this.#store.getItem(this.#name));
+    if (text === undefined || text === null) return [];
+    try {
+      return parseRecord(keysSchema, text, 'the key store').keys;
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'unrecognised') throw error;
+      return fail('device-storage-damaged', 'the record in the key store is damaged');
+    }
+  }
+
+  async save(keys: KeyList): Promise<void> {
+    await this.#use('written', () => this.#store.setItem(this.#name, serialiseRecord(keysSchema, { keys })));
+  }
+
+  async #use<T>(verb: string, use: () => T): Promise<Awaited<T>> {
+    try {
+      return await use();
+    } catch (error) {
+      if (error instanceof HoldfastError) throw error;
+      return fail('device-storage', `the key store cannot be ${verb}`, {}, error);
+    }
+  }
+}
+
+/** What a device remembers besides its keys. Without them it asks the fleet, and may show an alert again. */
+export interface Notes {
+  readonly reading?: AccountReading | undefined;
+  /** The hash of the profile under which it was read. */
+  readonly profile?: Id | undefined;
+  /** A refresh or an action has begun since, and has not ended with a new reading. */
+  readonly isDue?: boolean | undefined;
+  /** That action changes which key is current. */
+  readonly isInDoubt?: boolean | undefined;
+  /** The latest time that the clock has shown. */
+  readonly seenMs?: number | undefined;
+  /** How many guesses were left after each wrong one on this device. */
+  readonly ownGuesses?: { readonly run: string; readonly left: readonly number[] } | undefined;
+  readonly ownChanges?: readonly Id[] | undefined;
+  readonly resetHandle?: string | undefined;
+  readonly interrupted?: readonly MethodKind[] | undefined;
+  readonly givenOut?: string | undefined;
+  readonly dismissed?: readonly string[] | undefined;
+}
+
+const NOTES_VERSION = 1;
+
+export class NotesRecord {
+  readonly #storage: TextStorage;
+  readonly #name: string;
+  /** Set while the storage fails, so that a full disk hides no alert. */
+  #unsaved: Notes | undefined;
+
+  constructor(storage: TextStorage, id: Id) {
+    this.#storage = storage;
+    this.#name = `holdfast.notes.${id}`;
+  }
+
+  /** Takes notes that cannot be read for none. */
+  async load(): Promise<Notes> {
+    try {
+      const { version, ...notes } = propertiesOf(
+        JSON.parse((await this.#storage.getItem(this.#name)) ?? '{}'),
+      );
+      return this.#unsaved ?? (version === NOTES_VERSION ? notes : {});
+    } catch {
+      return this.#unsaved ?? {};
+    }
+  }
+
+  /** @returns the error of the storage, if it fails */
+  async save(notes: Notes): Promise<HoldfastError | undefined> {
+    try {
+      await this.#storage.setItem(this.#name, JSON.stringify({ version: NOTES_VERSION, ...notes }));
+      this.#unsaved = undefined;
+      return undefined;
+    } catch (error) {
+      this.#unsaved = notes;
+      return new HoldfastError('device-storage', 'the storage of this device fails', {}, error);
+    }
+  }
+}

@@ -1,0 +1,113 @@
+/** Reads the account afresh, and does what needs no decision of the person's. */
+import { unlessLost } from '#protocol/base';
+import { ignoreFleetFailure } from '../transport/fleet-failure.ts';
+import type { AccountReading } from '../vault/account/reading.ts';
+import type { Vault } from '../vault/vault.ts';
+import type { Device } from './device.ts';
+import { isCandidate, reconcile, withEarlierKeys } from './key-list.ts';
+import { isForDeveloper, problemOf } from './results.ts';
+
+/** A fresh reading, and the connection that took it. */
+export interface Look {
+  readonly device: Device;
+  readonly vault: Vault;
+  readonly reading: AccountReading;
+  readonly signal: AbortSignal | undefined;
+}
+
+interface RefreshOptions {
+  readonly signal: AbortSignal | undefined;
+  readonly isThorough?: boolean;
+}
+
+/** @throws what keeps it from reading. That is then the state's problem, unless the app has aborted the call. */
+export async function refresh(device: Device, options: RefreshOptions): Promise<Look> {
+  // First, so that a crash does not use up a push message.
+  if (!device.notes.isDue) await device.note({ isDue: true });
+  try {
+    const look = await read(device, options);
+    return (await moveIfSafe(look)) ? await read(device, options) : look;
+  } catch (error) {
+    if (!options.signal?.aborted) noteFailure(device, error);
+    throw error;
+  }
+}
+
+export function noteFailure({ context }: Device, error: unknown): void {
+  context.problem = problemOf(error);
+  context.disconnect();
+}
+
+async function read(device: Device, options: RefreshOptions): Promise<Look> {
+  const { context } = device;
+  const look = await readWithCurrentFleets(device, options);
+  const { vault, reading } = look;
+  const isVerified = !vault.learned?.stale.length;
+  if (!isVerified || vault.fleet.state !== 'active') context.disconnect();
+  await device.note({ reading, profile: context.profile, seenMs: reading.readAtMs, isInDoubt: false });
+  context.problem = undefined;
+  if (device.keys === undefined) return look;
+
+  await device.updateKeys((keys) => reconcile(keys, reading, isVerified));
+  const hasAllKeys = await copyEarlierKeys(look);
+  const isPaused = !isVerified && device.currentKey?.status === 'pending';
+  await device.note({ isDue: isPaused || !hasAllKeys });
+  return look;
+}
+
+/** An answer may bring newer fleet keys, and the account may be in a fleet that only those list. */
+async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<Look> {
+  const vault = await device.context.vault(options.signal);
+  try {
+    const look = await readThrough(vault, device, options);
+    if (!vault.learned?.isOutdated) return look;
+  } catch (error) {
+    if (!vault.learned?.isOutdated) throw error;
+  }
+  device.context.disconnect();
+  return readThrough(await device.context.vault(options.signal), device, options);
+}
+
+async function readThrough(
+  vault: Vault,
+  device: Device,
+  { signal, isThorough }: RefreshOptions,
+): Promise<Look> {
+  const { reading: last, ownChanges, resetHandle, interrupted = [] } = device.notes;
+  // Spreads a change that only some nodes have activated, so that the reading shows what will stay.
+  if (interrupted.length > 0) await vault.status({ signal }).catch(unlessLost);
+  const isSameAccount = last?.account === vault.account.id;
+  const reading = await vault.account.read({
+    ...(isSameAccount && { previous: last, ownChanges, resetHandle }),
+    keys: device.keys?.filter(isCandidate).map(({ key }) => key),
+    isThorough,
+    signal,
+  });
+  return { device, vault, reading, signal };
+}
+
+/** Copies them once, so that they outlive a reset, and open backups without the fleet. @returns false if it must be tried again */
+async function copyEarlierKeys({ device, vault, reading, signal }: Look): Promise<boolean> {
+  const current = device.currentKey;
+  if (current === undefined || current.hasEarlierKeys || reading.rotation === 'none') return true;
+  const earlier = await vault.earlierKeys(current.key, { signal }).catch(ignoreFleetFailure);
+  if (earlier !== undefined) await device.updateKeys((keys) => withEarlierKeys(keys, current.key, earlier));
+  return earlier !== undefined;
+}
+
+/**
+ * Moves the account out of retiring fleets. It waits while a change is pending, because the move would end that
+ * change before the owner has seen it. If it fails, the next refresh tries again.
+ * @returns whether it has tried
+ */
+async function moveIfSafe({ device, vault, reading, signal }: Look): Promise<boolean> {
+  const current = device.currentKey;
+  if (current?.status !== 'active' || reading.unmoved === 'nothing' || reading.requests.length > 0)
+    return false;
+  await device.note({ isDue: true });
+  await vault.move(current.key, { signal }).catch((error: unknown) => {
+    if (isForDeveloper(error)) throw error;
+  });
+  device.context.disconnect();
+  return true;
+}

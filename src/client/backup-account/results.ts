@@ -1,0 +1,141 @@
+/** The results of a `BackupAccount`'s actions, and which error of the lower layer becomes which. Pure. */
+import { type Code, HoldfastError, sentence } from '#protocol/base';
+import type { AccountItem } from '../vault/account/items.ts';
+import { formatTime } from './state/messages.ts';
+import type { AccountProblem } from './state/types.ts';
+
+/** What an action would lose. */
+export type Loss =
+  /** The account's key, and so the backups on every device that lacks it. */
+  | 'backups'
+  /** The recovery code that the person has now. */
+  | 'recovery-code'
+  /** Keys that may be on this device alone. */
+  | 'keys-on-device'
+  /** Recovery methods or secrets of a key that this device lacks. */
+  | 'other-key'
+  /** The earlier keys beyond the latest 150. */
+  | 'oldest-keys';
+
+/** The result of an action. `message` is for the person, in English. Times are milliseconds since 1970. */
+export type ActionResult = { readonly message: string } & (
+  | {
+      readonly kind: 'done';
+      /** Of `unlock` and `cancelPendingChanges`: how many requests it cancelled. */
+      readonly cancelled?: number;
+      /** Of `requestReset`: a secret that lets another device finish the reset. */
+      readonly handle?: string;
+      /** Of a rotation: the recovery methods that no longer work. */
+      readonly ended?: readonly AccountItem[];
+    }
+  /** The passcode, code or passkey does not open the key. */
+  | { readonly kind: 'wrong'; readonly guessesLeft?: number }
+  /** No guess is left at the passcode. */
+  | { readonly kind: 'locked' }
+  /** It is too early. Nothing goes on by itself: call again then. */
+  | { readonly kind: 'wait'; readonly untilMs: number }
+  /** The input cannot be used, so the person must choose or enter another. */
+  | { readonly kind: 'refused'; readonly reason: string }
+  /** Nothing was done. Ask the person, and call again with `accept: losses`. */
+  | { readonly kind: 'confirm'; readonly losses: readonly Loss[] }
+  /** It is not the current key. The device keeps it to open earlier backups. */
+  | { readonly kind: 'earlier-key' }
+  /** The account is not as the screen showed it. Show the new state. */
+  | { readonly kind: 'state-changed' }
+  /** The fleet or the device's storage fails. The action may have taken effect, and it is safe to repeat. */
+  | ({ readonly kind: 'unavailable' } & AccountProblem)
+);
+
+/** Ends an action early with this result. */
+export class Outcome extends Error {
+  readonly result: ActionResult;
+
+  constructor(result: ActionResult) {
+    super(result.message);
+    this.result = result;
+  }
+}
+
+export const STATE_CHANGED: ActionResult = {
+  kind: 'state-changed',
+  message: 'Your backup settings have changed meanwhile. Check them, and try again.',
+};
+
+export const waitUntil = (untilMs: number): ActionResult => ({
+  kind: 'wait',
+  untilMs: Math.ceil(untilMs),
+  message: `Try again on ${formatTime(Math.ceil(untilMs / 60_000) * 60_000)}.`,
+});
+
+const LOSS_MESSAGES: Readonly<Record<Loss, string>> = {
+  backups: 'Your key will be deleted. Without a copy of it, nobody can open the backups made so far.',
+  'recovery-code': 'Your current recovery code will stop working.',
+  'keys-on-device':
+    'This device may have the only copy of a key. Backups that were made with it could be lost for good.',
+  'other-key':
+    'A recovery method or secrets of an earlier key will be deleted. The backups of that key could be lost for good.',
+  'oldest-keys': 'Your account has no room for more keys. Your oldest backups will no longer open.',
+};
+
+export const askFor = (loss: Loss, accepted: readonly Loss[] = []): ActionResult => ({
+  kind: 'confirm',
+  losses: [...accepted, loss],
+  message: LOSS_MESSAGES[loss],
+});
+
+/** @throws the result `confirm` unless the person has accepted this loss */
+export function requireAccepted(loss: Loss, accepted: readonly Loss[] | undefined): void {
+  if (!accepted?.includes(loss)) throw new Outcome(askFor(loss, accepted));
+}
+
+const PROBLEM_MESSAGES: Readonly<Partial<Record<Code, string>>> = {
+  'device-storage':
+    'This device’s storage cannot be used. Unlock the device or free some space, and try again.',
+  'device-storage-damaged': 'What this device has stored is damaged. Sign out, and sign in again.',
+  unrecognised: 'Update this app to continue.',
+  'pass-refused': 'Sign in again to continue.',
+  'request-expired': 'Set the date and time of this device, and try again.',
+  'untrusted-bundle': 'The backup service cannot be verified. Try again later.',
+};
+
+export function problemOf(error: unknown): AccountProblem {
+  const code = error instanceof HoldfastError ? error.code : 'system';
+  return {
+    code,
+    message: PROBLEM_MESSAGES[code] ?? 'The backup service is unavailable. Try again later.',
+    detail: error instanceof Error ? error.message : String(error),
+  };
+}
+
+/** Tells whether an error is for the app's developer, and no person can act on it. */
+export const isForDeveloper = (error: unknown): boolean =>
+  !(error instanceof HoldfastError) || ['configuration', 'aborted', 'alarm'].includes(error.code);
+
+const INPUT_CODES: readonly Code[] = [
+  'malformed',
+  'too-large',
+  'weak-passcode',
+  'passkey-refused',
+  'passkey-unsuitable',
+];
+const CONFLICT_CODES: readonly Code[] = [
+  'cancelled',
+  'held-elsewhere',
+  'not-allowed',
+  'not-found',
+  'stale-generation',
+  'superseded',
+  'wrong-passcode',
+];
+
+/** @throws the error if it is for the developer */
+export function resultOf(error: unknown, nowMs: number): ActionResult {
+  if (error instanceof Outcome) return error.result;
+  if (isForDeveloper(error)) throw error;
+  const { code, message, evidence } = error as HoldfastError;
+  const { reason, secondsLeft } = evidence;
+  if (reason !== undefined || INPUT_CODES.includes(code))
+    return { kind: 'refused', reason: String(reason ?? code), message: sentence(message) };
+  if (typeof secondsLeft === 'number') return waitUntil(nowMs + 1000 * secondsLeft);
+  return CONFLICT_CODES.includes(code) ? STATE_CHANGED : { kind: 'unavailable', ...problemOf(error) };
+}

@@ -1,0 +1,140 @@
+/** Runs the calls of a `BackupAccount` one at a time, and publishes the state after each. */
+import { fail } from '#protocol/base';
+import { isRemoteFault } from '../transport/retryable.ts';
+import { inTurn, once } from '../vault/call-queue.ts';
+import type { AccountContext } from './context.ts';
+import { Device } from './device.ts';
+import { type Look, noteFailure, refresh } from './refresh.ts';
+import { type ActionResult, isForDeveloper, Outcome, problemOf, resultOf } from './results.ts';
+import { accountState } from './state/account-state.ts';
+import type { AccountState } from './state/types.ts';
+import { StatePublisher } from './state-publisher.ts';
+
+/** The clock's time is saved this often, so that a step back is noticed. */
+const CLOCK_NOTE_MS = 600_000;
+
+const SIGNED_OUT: AccountState = {
+  screen: 'signed-out',
+  alerts: [],
+  actions: [],
+  canBackUp: false,
+  methods: [],
+  isBusy: false,
+};
+
+let lastId = 0;
+
+/** For `catch`: a failed refresh is in the state, and is no error unless the developer must see it. */
+function unlessForDeveloper(error: unknown): void {
+  if (isForDeveloper(error)) throw error;
+}
+
+export class Runner {
+  readonly publisher: StatePublisher;
+  readonly #open: () => Promise<AccountContext>;
+  readonly #id = ++lastId;
+  #context: Promise<AccountContext> | undefined;
+
+  constructor(open: () => Promise<AccountContext>, clock: () => number) {
+    this.#open = open;
+    const first = accountState(undefined, { keys: [] }, 0);
+    this.publisher = new StatePublisher(first, clock, (mayRetry) =>
+      this.refresh(undefined, mayRetry ? 'if due' : 'unless failed'),
+    );
+  }
+
+  /** Loads the device without waiting for a running call. Use it only to read. */
+  async peek(): Promise<Device> {
+    if (this.publisher.state.screen === 'signed-out')
+      fail('configuration', 'this account object is signed out: open a new one for the next person');
+    this.#context ??= this.#open();
+    try {
+      return await Device.load(await this.#context);
+    } catch (error) {
+      this.#context = undefined;
+      this.publisher.publish(accountState(undefined, { keys: [], problem: problemOf(error) }, 0));
+      throw error;
+    }
+  }
+
+  /** @returns the device afterwards */
+  refresh(signal: AbortSignal | undefined, when: 'always' | 'if due' | 'unless failed'): Promise<Device> {
+    const work = async (device: Device): Promise<Device> => {
+      const { clock, problem } = device.context;
+      const isDue = device.isRefreshDue && (when === 'if due' || problem === undefined);
+      if (when === 'always' || isDue) await refresh(device, { signal }).catch(unlessForDeveloper);
+      else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
+      return device;
+    };
+    return when === 'always'
+      ? this.publisher.whileBusy(() => this.#inTurn(work, signal))
+      : this.#inTurn(work, signal);
+  }
+
+  /**
+   * Runs an action between two readings.
+   * @param prepare needs no fleet, and runs first
+   */
+  act(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    action: (look: Look) => Promise<ActionResult>,
+    prepare?: (device: Device) => Promise<void>,
+  ): Promise<ActionResult> {
+    return this.run(call, signal, async (device) => {
+      await prepare?.(device);
+      const look = await refresh(device, { signal });
+      // Whatever becomes of the action, the next start asks the fleet.
+      await device.note({ isDue: true });
+      const readAgain = (isThorough: boolean): Promise<unknown> =>
+        refresh(device, { signal, isThorough }).catch(() => undefined);
+      try {
+        const result = await action(look);
+        await readAgain(false);
+        return result;
+      } catch (error) {
+        // A second wait for a fleet that is down would tell nothing new.
+        if (isRemoteFault(error)) noteFailure(device, error);
+        else await readAgain(!(error instanceof Outcome));
+        throw error;
+      }
+    });
+  }
+
+  /** Turns expected errors into results. Identical concurrent calls run once, so a double click costs one guess. */
+  run(
+    call: readonly unknown[],
+    signal: AbortSignal | undefined,
+    work: (device: Device) => Promise<ActionResult>,
+  ): Promise<ActionResult> {
+    const toResult = (device: Device): Promise<ActionResult> =>
+      work(device).catch((error: unknown) => resultOf(error, device.context.clock()));
+    const name = `backup account ${this.#id} ${JSON.stringify(call)}`;
+    return once(name, () => this.publisher.whileBusy(() => this.#inTurn(toResult, signal)), signal);
+  }
+
+  /** Call it in the turn that has signed out. */
+  end(): void {
+    this.publisher.end(SIGNED_OUT);
+  }
+
+  async #inTurn<T>(work: (device: Device) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    const first = await this.peek();
+    if (this.publisher.state.screen === 'loading') this.publisher.publish(firstStateOf(first));
+    const turn = async (): Promise<T> => {
+      const device = await this.peek();
+      try {
+        return await work(device);
+      } finally {
+        this.publisher.publish(device.state);
+      }
+    };
+    return inTurn(`backup account ${first.context.id}`, turn, signal);
+  }
+}
+
+/** Shows the saved state at once, except an old "off": the person would begin a setup that the fleet then refuses. */
+function firstStateOf(device: Device): AccountState {
+  const { state } = device;
+  return state.screen === 'off' && device.isRefreshDue ? device.stateBy(undefined) : state;
+}

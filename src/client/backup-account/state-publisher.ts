@@ -1,0 +1,92 @@
+/** Tells subscribers of each new state, and keeps it up to date for as long as there are any. */
+import type { AccountState } from './state/types.ts';
+
+/** Timers stand still while a device sleeps, so none is set for long. */
+const CHECK_INTERVAL_MS = 60_000;
+/** All open apps retry after an outage, so they must not do it often. */
+const RETRY_INTERVAL_MS = 300_000;
+
+type Listener = (state: AccountState) => void;
+
+export class StatePublisher {
+  readonly #clock: () => number;
+  readonly #update: (mayRetry: boolean) => Promise<unknown>;
+  readonly #subscriptions = new Set<{ readonly listener: Listener }>();
+  #state: AccountState;
+  #busyCount = 0;
+  #isEnded = false;
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #retriedAtMs = 0;
+
+  /** @param update computes the state anew, and asks the fleet if that is due */
+  constructor(first: AccountState, clock: () => number, update: (mayRetry: boolean) => Promise<unknown>) {
+    this.#state = first;
+    this.#clock = clock;
+    this.#update = update;
+  }
+
+  /** The same object until something changes, as React demands. */
+  get state(): AccountState {
+    return this.#state;
+  }
+
+  subscribe(listener: Listener): () => void {
+    const subscription = { listener };
+    listener(this.#state);
+    this.#subscriptions.add(subscription);
+    if (this.#subscriptions.size === 1) this.#check(true);
+    return () => {
+      this.#subscriptions.delete(subscription);
+      this.#setTimer();
+    };
+  }
+
+  publish(given: AccountState): void {
+    const state = { ...(this.#isEnded ? this.#state : given), isBusy: this.#busyCount > 0 };
+    if (JSON.stringify(state) === JSON.stringify(this.#state)) return;
+    this.#state = state;
+    this.#setTimer();
+    // Later, so that a listener that throws cannot interrupt an action.
+    for (const subscription of this.#subscriptions)
+      void Promise.resolve().then(
+        () => this.#subscriptions.has(subscription) && subscription.listener(state),
+      );
+  }
+
+  /** Publishes the last state. */
+  end(state: AccountState): void {
+    this.publish(state);
+    this.#isEnded = true;
+    this.#setTimer();
+  }
+
+  async whileBusy<T>(work: () => Promise<T>): Promise<T> {
+    this.#busyCount += 1;
+    this.publish(this.#state);
+    try {
+      return await work();
+    } finally {
+      this.#busyCount -= 1;
+      this.publish(this.#state);
+    }
+  }
+
+  /** A failure is in the state, so nobody needs its error. */
+  #check(mayRetry: boolean): void {
+    if (mayRetry) this.#retriedAtMs = this.#clock();
+    const next = (): void => this.#setTimer();
+    void this.#update(mayRetry).then(next, next);
+  }
+
+  #setTimer(): void {
+    clearTimeout(this.#timer);
+    if (this.#subscriptions.size === 0 || this.#isEnded) return;
+    const nowMs = this.#clock();
+    const { retryAtMs = 0, resetAtMs = 0 } = this.#state;
+    const waitsMs = [retryAtMs, resetAtMs].filter((atMs) => atMs > nowMs).map((atMs) => atMs - nowMs);
+    const check = (): void => this.#check(Math.abs(this.#clock() - this.#retriedAtMs) >= RETRY_INTERVAL_MS);
+    this.#timer = setTimeout(check, Math.min(CHECK_INTERVAL_MS, ...waitsMs));
+    // A subscription must not keep a Node program from ending.
+    (this.#timer as { unref?: () => void }).unref?.();
+  }
+}

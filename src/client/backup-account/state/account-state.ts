@@ -1,0 +1,91 @@
+/** Computes the screen and its actions from a reading of the account, and from what the device knows. Pure. */
+import type { AccountReading } from '../../vault/account/reading.ts';
+import { alertsOf } from './alerts.ts';
+import { currentKeyOf, isPasscodeLocked } from './facts.ts';
+import type { AccountAction, AccountAlert, AccountScreen, AccountState, DeviceFacts } from './types.ts';
+
+const ACTIONS: Readonly<Record<AccountScreen, readonly AccountAction[]>> = {
+  loading: [],
+  unavailable: [],
+  off: ['turnOn'],
+  on: ['changePasscode', 'addMethod', 'reportLostDevice', 'turnOff'],
+  'needs-unlock': ['unlock', 'requestReset'],
+  locked: ['unlock', 'requestReset'],
+  'reset-pending': ['unlock'],
+  'reset-ready': ['finishReset', 'unlock'],
+  'signed-out': [],
+};
+
+/**
+ * Computes the state of a `BackupAccount`. Call it yourself only in a program that keeps its keys in its own way.
+ * @param reading from `AccountManager.read`; undefined if there is none yet
+ * @param device the public part of this device's keys, and its notes
+ * @param nowMs the time in milliseconds since 1970
+ * @returns the screen, the alerts and the actions
+ * @throws nothing
+ * @example
+ * const { screen, alerts } = accountState(await vault.account.read(), { keys: [] }, Date.now());
+ */
+export function accountState(
+  reading: AccountReading | undefined,
+  device: DeviceFacts,
+  nowMs: number,
+): AccountState {
+  const { problem } = device;
+  const screen = screenOf(reading, device, nowMs);
+  const alerts = reading ? alertsOf(reading, device, screen, nowMs) : [];
+  const { methods = [], passcode, resetAtMs } = reading ?? {};
+  const isWaiting = passcode?.retryAtMs !== undefined && passcode.retryAtMs > nowMs;
+  return {
+    screen,
+    alerts,
+    actions: actionsOn(screen, alerts, methods.length),
+    canBackUp: screen === 'on' && reading !== undefined && canBackUp(reading, device),
+    methods,
+    ...(passcode?.state === 'usable' && { guessesLeft: passcode.guessesLeft }),
+    ...(isWaiting && { retryAtMs: passcode.retryAtMs }),
+    ...(screen.startsWith('reset') && resetAtMs !== undefined && { resetAtMs }),
+    ...(reading && { checkedAtMs: reading.readAtMs }),
+    ...(problem && { problem }),
+    isBusy: false,
+  };
+}
+
+function screenOf(reading: AccountReading | undefined, device: DeviceFacts, nowMs: number): AccountScreen {
+  const { keys, problem } = device;
+  if (keys === undefined) return 'unavailable';
+  if (reading === undefined || device.isInDoubt) return problem ? 'unavailable' : 'loading';
+  const { methods, resetAtMs } = reading;
+  const key = currentKeyOf(reading, device);
+  if (key !== undefined && (key.status === 'active' || methods.length > 0)) return 'on';
+  // A key without a method is from an interrupted `turnOn`. During an outage, another device may have turned backups on.
+  if (key !== undefined || reading.isEmpty) return problem ? 'unavailable' : 'off';
+  if (resetAtMs !== undefined) return resetAtMs > nowMs ? 'reset-pending' : 'reset-ready';
+  return isPasscodeLocked(reading) || methods.length === 0 ? 'locked' : 'needs-unlock';
+}
+
+/**
+ * A locked passcode does not stop backups: anybody with the login can lock it, and a new one opens all of them.
+ * Without any method, the person may have begun to turn backups off.
+ */
+function canBackUp(reading: AccountReading, device: DeviceFacts): boolean {
+  const key = currentKeyOf(reading, device);
+  return (
+    key?.status === 'active' && !key.isExposed && (reading.methods.length > 0 || isPasscodeLocked(reading))
+  );
+}
+
+function actionsOn(
+  screen: AccountScreen,
+  alerts: readonly AccountAlert[],
+  methodCount: number,
+): readonly AccountAction[] {
+  const all: readonly AccountAction[] = [
+    ...ACTIONS[screen],
+    ...(screen === 'on' && methodCount > 1 ? (['removeMethod'] as const) : []),
+    ...alerts.flatMap(({ actions }) => actions),
+    'refresh',
+    'signOut',
+  ];
+  return [...new Set(all)];
+}

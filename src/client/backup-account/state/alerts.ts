@@ -1,0 +1,199 @@
+/** Lists what needs the person's attention, the most urgent first. Pure. */
+import type { AccountReading, RequestReading } from '../../vault/account/reading.ts';
+import { currentKeyOf, isPasscodeLocked } from './facts.ts';
+import { describeAlert } from './messages.ts';
+import type { AccountAction, AccountAlert, AccountScreen, AlertDetails, DeviceFacts } from './types.ts';
+
+interface Situation {
+  readonly reading: AccountReading;
+  readonly device: DeviceFacts;
+  readonly screen: AccountScreen;
+}
+
+/** An alert without its text. `cause` tells one occurrence from the next. */
+interface Finding {
+  readonly details: AlertDetails;
+  readonly cause?: string | undefined;
+  readonly isUrgent: boolean;
+  readonly actions: readonly AccountAction[];
+}
+
+/** Among the urgent alerts, and among the others, this is the order. */
+const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
+  pendingChanges,
+  resetOrder,
+  restoredFleet,
+  otherKey,
+  unfinishedRotation,
+  keyGivenOut,
+  lockedOut,
+  wrongGuesses,
+  interruptedChanges,
+  fleetKeys,
+  noSecondMethod,
+];
+
+export function alertsOf(
+  reading: AccountReading,
+  device: DeviceFacts,
+  screen: AccountScreen,
+  nowMs: number,
+): readonly AccountAlert[] {
+  const alerts = RULES.flatMap((rule) => rule({ reading, device, screen }))
+    .map(({ details, cause, ...rest }) => ({
+      ...details,
+      id: cause === undefined ? details.kind : `${details.kind} ${cause}`,
+      message: describeAlert(details, screen, nowMs),
+      ...rest,
+    }))
+    .filter(({ id }) => !device.dismissed?.includes(id));
+  return [...alerts.filter(({ isUrgent }) => isUrgent), ...alerts.filter(({ isUrgent }) => !isUrgent)];
+}
+
+/** Returns these actions if the device has the key, and otherwise the one that leads there. */
+function withKey(
+  { screen, device }: Situation,
+  ...actions: readonly AccountAction[]
+): readonly AccountAction[] {
+  if (screen === 'on') return actions;
+  if (screen === 'off') return ['turnOn'];
+  return device.isInDoubt ? ['refresh'] : ['unlock'];
+}
+
+function pendingChanges(situation: Situation): readonly Finding[] {
+  const isReady = (request: RequestReading): boolean =>
+    situation.screen === 'reset-ready' && request.isOwn && request.change !== 'recovery';
+  return situation.reading.requests.map((request) => {
+    const { digests, ...details } = request;
+    return {
+      details: { kind: 'pending-change', ...details },
+      cause: [...digests].sort()[0],
+      isUrgent: !request.isOwn,
+      actions: [
+        ...(isReady(request) ? (['finishReset'] as const) : []),
+        ...withKey(situation, 'cancelPendingChanges'),
+      ],
+    };
+  });
+}
+
+function resetOrder({
+  reading: { resetOrderedAtMs: requestedAtMs, version },
+}: Situation): readonly Finding[] {
+  if (requestedAtMs === undefined) return [];
+  return [
+    { details: { kind: 'reset-order', requestedAtMs }, cause: version, isUrgent: true, actions: ['dismiss'] },
+  ];
+}
+
+function restoredFleet({ reading: { conflicts, passcode, version } }: Situation): readonly Finding[] {
+  const snapshot = passcode?.fromSnapshot;
+  if (conflicts.length === 0 && snapshot === undefined) return [];
+  return [
+    {
+      details: { kind: 'fleet-restored', conflicts, ...(snapshot && { snapshot }) },
+      cause: [version, ...conflicts.map(({ slot }) => slot)].join(' '),
+      isUrgent: conflicts.length > 0,
+      actions: ['dismiss'],
+    },
+  ];
+}
+
+/** After a restore the fleet's key may be the older one, so the usual advice waits until the conflicts are dismissed. */
+function otherKey({ reading, device, screen }: Situation): readonly Finding[] {
+  const used = device.keys?.find(({ status }) => status !== 'pending');
+  if (used === undefined || ['on', 'unavailable', 'loading'].includes(screen) || reading.conflicts.length > 0)
+    return [];
+  if (screen === 'off')
+    return [
+      { details: { kind: 'key-deleted' }, cause: used.owner, isUrgent: true, actions: ['turnOn', 'dismiss'] },
+    ];
+  return [{ details: { kind: 'key-replaced' }, cause: used.owner, isUrgent: true, actions: ['unlock'] }];
+}
+
+function unfinishedRotation(situation: Situation): readonly Finding[] {
+  const { owner, rotation, otherOwners } = situation.reading;
+  const key = currentKeyOf(situation.reading, situation.device);
+  if (!key?.isExposed && !key?.isUnfinished && rotation !== 'interrupted' && otherOwners.length === 0)
+    return [];
+  const actions = withKey(situation, 'finishRotation');
+  return [{ details: { kind: 'unfinished-rotation' }, cause: owner, isUrgent: true, actions }];
+}
+
+function keyGivenOut(situation: Situation): readonly Finding[] {
+  const { givenOut } = situation.device;
+  if (givenOut === undefined || givenOut !== situation.reading.owner) return [];
+  const actions = [...withKey(situation, 'reportLostDevice'), 'dismiss'] as const;
+  return [{ details: { kind: 'key-given-out' }, cause: givenOut, isUrgent: true, actions }];
+}
+
+/** A device without the key has the screen `locked` for this. */
+function lockedOut({ reading, screen }: Situation): readonly Finding[] {
+  if (screen !== 'on') return [];
+  if (isPasscodeLocked(reading))
+    return [
+      {
+        details: { kind: 'passcode-locked' },
+        cause: reading.version,
+        isUrgent: true,
+        actions: ['changePasscode'],
+      },
+    ];
+  if (reading.methods.length > 0) return [];
+  return [
+    {
+      details: { kind: 'no-recovery-method' },
+      isUrgent: true,
+      actions: ['addMethod', 'changePasscode', 'turnOff'],
+    },
+  ];
+}
+
+/** People mistype on their other devices too. So it is urgent only once half of the guesses are used. */
+function wrongGuesses({ reading: { passcode }, device, screen }: Situation): readonly Finding[] {
+  if (passcode?.state !== 'usable' || device.isInDoubt) return [];
+  const { guessesUsed, guessesLeft, guessRun, lastGuessAtMs } = passcode;
+  const ownGuesses = device.ownGuesses ?? 0;
+  const count = guessesUsed - ownGuesses;
+  if (count <= 0) return [];
+  return [
+    {
+      // The nodes date only the latest guess, which may be this device's.
+      details: { kind: 'wrong-guesses', count, ...(ownGuesses === 0 && lastGuessAtMs && { lastGuessAtMs }) },
+      cause: `${guessRun} ${count}`,
+      isUrgent: guessesUsed >= guessesLeft,
+      actions: screen === 'on' ? ['unlock', 'changePasscode', 'dismiss'] : ['unlock', 'dismiss'],
+    },
+  ];
+}
+
+function interruptedChanges({ device: { interrupted = [] }, screen }: Situation): readonly Finding[] {
+  if (screen !== 'on') return [];
+  return interrupted.map((method) => ({
+    details: { kind: 'interrupted-change', method },
+    cause: method,
+    isUrgent: false,
+    actions: [method === 'passcode' ? 'changePasscode' : 'addMethod', 'dismiss'],
+  }));
+}
+
+function fleetKeys(situation: Situation): readonly Finding[] {
+  const { reading, device, screen } = situation;
+  if (screen === 'on' && currentKeyOf(reading, device)?.status === 'pending')
+    return [{ details: { kind: 'outdated-fleet-keys' }, isUrgent: false, actions: ['refresh'] }];
+  if (reading.unmoved === 'passcode' || (reading.unmoved === 'rest' && screen !== 'on'))
+    return [{ details: { kind: 'fleet-retiring' }, isUrgent: false, actions: withKey(situation, 'refresh') }];
+  return [];
+}
+
+function noSecondMethod({ reading, screen }: Situation): readonly Finding[] {
+  if (screen !== 'on' || reading.methods.length !== 1 || isPasscodeLocked(reading)) return [];
+  return [
+    {
+      details: { kind: 'no-second-method' },
+      cause: reading.owner,
+      isUrgent: false,
+      actions: ['addMethod', 'dismiss'],
+    },
+  ];
+}

@@ -1,0 +1,166 @@
+/** The state that tells an app which screen to show. A later release may add kinds of alerts, and members. */
+import type { Code } from '#protocol/base';
+import type { Conflict, FromSnapshot } from '#protocol/client';
+import type { PendingKind } from '../../low-level/pending-changes.ts';
+import type { AccountMethod, MethodKind } from '../../vault/account/reading.ts';
+
+/** What to show. */
+export type AccountScreen =
+  /** Nothing is known yet. */
+  | 'loading'
+  /** The fleet or the key store fails, and no earlier answer can stand in. `problem` says why. */
+  | 'unavailable'
+  /** Backups are not set up. */
+  | 'off'
+  /** This device has the current key. */
+  | 'on'
+  /** Backups are set up, and this device needs the key. `methods` lists what opens it. */
+  | 'needs-unlock'
+  /** The same, but the passcode opens nothing. `methods` may be empty. */
+  | 'locked'
+  /** This device has requested a reset, which waits until `resetAtMs`. Unlocking still works. */
+  | 'reset-pending'
+  /** That wait is over. */
+  | 'reset-ready'
+  /** `signOut` has ended this object. */
+  | 'signed-out';
+
+/** The name of a method of `BackupAccount`. */
+export type AccountAction =
+  | 'turnOn'
+  | 'unlock'
+  | 'changePasscode'
+  | 'addMethod'
+  | 'removeMethod'
+  | 'cancelPendingChanges'
+  | 'requestReset'
+  | 'finishReset'
+  | 'reportLostDevice'
+  | 'finishRotation'
+  | 'turnOff'
+  | 'dismiss'
+  | 'refresh'
+  | 'signOut';
+
+/** What an alert is about. Times are milliseconds since 1970. */
+export type AlertDetails =
+  /** Somebody has requested a change without the key. Unless it is cancelled, it can take effect at `effectiveAtMs`. */
+  | {
+      readonly kind: 'pending-change';
+      readonly change: PendingKind;
+      readonly methods: readonly MethodKind[];
+      readonly requestedAtMs: number;
+      readonly effectiveAtMs: number;
+      readonly isOwn: boolean;
+    }
+  /** Your organisation has ordered a reset of the account. The key cannot cancel that. */
+  | { readonly kind: 'reset-order'; readonly requestedAtMs: number }
+  /** The fleet was restored from a snapshot. It lacks these changes, or has the passcode of that time. */
+  | {
+      readonly kind: 'fleet-restored';
+      readonly conflicts: readonly Conflict[];
+      readonly snapshot?: FromSnapshot;
+    }
+  /** The account has another key than this device, which therefore makes no backups. */
+  | { readonly kind: 'key-replaced' }
+  /** Another device has turned backups off. */
+  | { readonly kind: 'key-deleted' }
+  /** A key that was to be replaced may still control the account. */
+  | { readonly kind: 'unfinished-rotation' }
+  /** A recovery by contacts was cancelled too late, so whoever asked may have the key. */
+  | { readonly kind: 'key-given-out' }
+  /** The passcode opens nothing any more. */
+  | { readonly kind: 'passcode-locked' }
+  /** The account has no passcode of the person's and no other method, so backups are paused. */
+  | { readonly kind: 'no-recovery-method' }
+  /** Wrong passcodes were entered on other devices since the last right one. */
+  | { readonly kind: 'wrong-guesses'; readonly count: number; readonly lastGuessAtMs?: number }
+  /** A change of this method was interrupted on this device, so it may or may not have been saved. */
+  | { readonly kind: 'interrupted-change'; readonly method: MethodKind }
+  /** The fleet's keys may be outdated. The key opens backups, and makes none until a refresh confirms it. */
+  | { readonly kind: 'outdated-fleet-keys' }
+  /** The account is in a fleet that will be shut down. A device with the key moves it. */
+  | { readonly kind: 'fleet-retiring' }
+  /** One forgotten passcode or lost passkey would lose the backups. */
+  | { readonly kind: 'no-second-method' };
+
+/** Something that needs the person's attention. */
+export type AccountAlert = AlertDetails & {
+  /** The same for as long as the cause is. Use it to notify only once, and for `dismiss`. */
+  readonly id: string;
+  /** Backups have stopped, or the key is at risk. Show it as a system notification too. */
+  readonly isUrgent: boolean;
+  /** In English, with dates in the device's time zone. */
+  readonly message: string;
+  /** Each of these resolves it. The best one comes first. */
+  readonly actions: readonly AccountAction[];
+};
+
+/** Why something cannot be done now. */
+export interface AccountProblem {
+  /** The code of the error. */
+  readonly code: Code;
+  /** For the person, in English. */
+  readonly message: string;
+  /** For your logs. */
+  readonly detail: string;
+}
+
+/** The state of a `BackupAccount`. Times are milliseconds since 1970. */
+export interface AccountState {
+  /** What to show. */
+  readonly screen: AccountScreen;
+  /** The most urgent first. Show them on every screen. */
+  readonly alerts: readonly AccountAlert[];
+  /** What the person can do on this screen. */
+  readonly actions: readonly AccountAction[];
+  /** Whether `prepareBackup` gives a key. If the screen is `on` and this is false, an alert says why. */
+  readonly canBackUp: boolean;
+  /** What opens the current key now. A locked passcode is not among them. */
+  readonly methods: readonly AccountMethod[];
+  /** Set exactly if `methods` has a passcode. It is at least 1. */
+  readonly guessesLeft?: number;
+  /** Set while the next guess at the passcode must wait. */
+  readonly retryAtMs?: number;
+  /** Set on the two screens of a reset: from when it can be finished. */
+  readonly resetAtMs?: number;
+  /** When the fleet last answered. */
+  readonly checkedAtMs?: number;
+  /** Set if the last try to ask the fleet or the key store failed. The rest is then as of `checkedAtMs`. */
+  readonly problem?: AccountProblem;
+  /** True while an action or `refresh` runs. */
+  readonly isBusy: boolean;
+}
+
+/** What a device knows of one of its keys, without the secret. */
+export interface DeviceKey {
+  /** Its public owner key, in hex. */
+  readonly owner: string;
+  /**
+   * `pending`: the device has made or recovered it, and has not yet seen that the person can get it back. `active`: it
+   * backs up with it. `replaced`: it did, until it saw that the account has another key or none.
+   */
+  readonly status: 'pending' | 'active' | 'replaced';
+  /** The person has reported a lost device that has this key. */
+  readonly isExposed?: boolean | undefined;
+  /** This device has made the key in a rotation that it has not finished. */
+  readonly isUnfinished?: boolean | undefined;
+}
+
+/** What a device knows besides the fleet's answer. */
+export interface DeviceFacts {
+  /** Undefined if the key store cannot be read. */
+  readonly keys: readonly DeviceKey[] | undefined;
+  /** A change of the key began after the reading, so the reading no longer says which key is current. */
+  readonly isInDoubt?: boolean | undefined;
+  /** The owner key of a key that the nodes gave out before the cancellation arrived. */
+  readonly givenOut?: string | undefined;
+  /** How many of the wrong guesses were made on this device. */
+  readonly ownGuesses?: number | undefined;
+  /** The methods whose last change on this device was interrupted. */
+  readonly interrupted?: readonly MethodKind[] | undefined;
+  /** The ids of dismissed alerts. */
+  readonly dismissed?: readonly string[] | undefined;
+  /** Why the last try to read failed. */
+  readonly problem?: AccountProblem | undefined;
+}

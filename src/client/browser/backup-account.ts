@@ -1,0 +1,36 @@
+/** `openBackupAccount` with the defaults of a browser. */
+import { BackupAccount } from '../backup-account/backup-account.ts';
+import type { BackupAccountOptions } from '../backup-account/options.ts';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import { connect } from './connect.ts';
+import { Database } from './stores.ts';
+
+/**
+ * Opens an account as `openBackupAccount` of `@holdfast/client` does, which is this function in a browser. It connects
+ * as `connect` does here. By default the keys are in IndexedDB, where any script of your origin can read them.
+ * @param options the profile, the person's id, and the login
+ * @returns the account; keep it while this person is signed in
+ * @throws `configuration` without a `userId`
+ * @example
+ * const account = openBackupAccount({ profile, userId: name, login: () => login() });
+ */
+export function openBackupAccount(options: BackupAccountOptions): BackupAccount {
+  return new BackupAccount(options, async () => ({
+    profile: options.profile,
+    storage: new Database('holdfast'),
+    keyStore: persistentKeyStore(),
+    connect,
+  }));
+}
+
+/** Asks the browser not to clear the site's storage. It may ask the person, or refuse, so nothing waits for the answer. */
+function persistentKeyStore(): TextStorage {
+  const database = new Database('holdfast-keys');
+  return {
+    getItem: (name) => database.getItem(name),
+    setItem: async (name, text) => {
+      await database.setItem(name, text);
+      void globalThis.navigator?.storage?.persist?.().catch(() => undefined);
+    },
+  };
+}

@@ -1,0 +1,25 @@
+/** `openBackupAccount` with the defaults of Node. */
+import { join } from 'node:path';
+import { BackupAccount } from '../backup-account/backup-account.ts';
+import type { BackupAccountOptions } from '../backup-account/options.ts';
+import { connect, defaultFolder, readProfile } from './connect.ts';
+import { fileStorage } from './files.ts';
+
+/**
+ * Opens an account as `openBackupAccount` of `@holdfast/client` does, which is this function on Node. It connects as
+ * `connect` does here. By default the keys are in `holdfast-client/keys` in the user's folder for the state of
+ * applications, unencrypted, in files that only that user can read.
+ * @param options the profile or the path of its file, the person's id, and the login
+ * @returns the account; keep it while this person is signed in
+ * @throws `configuration` without a `userId`
+ * @example
+ * const account = openBackupAccount({ profile: 'profile.json', userId: name, login: () => login() });
+ */
+export function openBackupAccount(options: BackupAccountOptions): BackupAccount {
+  return new BackupAccount(options, async () => ({
+    profile: (await readProfile(options.profile)).profile,
+    storage: fileStorage(defaultFolder()),
+    keyStore: fileStorage(join(defaultFolder(), 'keys')),
+    connect,
+  }));
+}
