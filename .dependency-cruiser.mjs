@@ -17,7 +17,7 @@ const PACKAGES = {
 /** The entry points of the client are those that apps get. */
 const entryPoints = (name) =>
   name === 'client'
-    ? '^src/client/(node/|browser/|history/|history/node/|history/server/|)index[.]ts$'
+    ? '^src/client/(node/|browser/|history/|history/node/|history/server/|notices/|)index[.]ts$'
     : `^src/${name}/exports/`;
 
 /** Within a package: which of its other folders a folder may import. */

@@ -52,6 +52,7 @@ export const packages: readonly PackagePlan[] = [
       './history': 'src/client/history/index.ts',
       './history/node': 'src/client/history/node/index.ts',
       './history/server': 'src/client/history/server/index.ts',
+      './notices': 'src/client/notices/index.ts',
       './react-native': 'src/client/react-native/index.ts',
       './testing': 'src/client/testing/index.ts',
     },
@@ -67,6 +68,7 @@ export const packages: readonly PackagePlan[] = [
     import { openBrowserStores } from '@holdfast/client/browser';   what browsers add: stores in IndexedDB
     import { openHistory } from '@holdfast/client/history';         incremental backups of your app's data
     import { connect } from '@holdfast/client/react-native';        both, with native cryptography and files
+    import { verifyNotices } from '@holdfast/client/notices';       for your backend: the nodes' webhook
     import { MemoryFleet } from '@holdfast/client/testing';         a fleet in memory, for your tests
 
 docs/integrate/sdk.md in the repository tells how to use it, task by task.`,

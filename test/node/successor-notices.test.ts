@@ -34,7 +34,8 @@ writeFileSync(
   makeEntry({ namespace: fleet.namespace, sequence: 1, previous: NO_ID, ...validity, fleets }).line,
 );
 
-const body = '{"notices":[{"id":"1","account":"a","event":"guess","time":1}]}';
+const notice = { id: '1', account: 'a', event: 'guess', time: 1 };
+const body = JSON.stringify({ fleet: fleet.id, tenant: 'development', notices: [notice] });
 const { tokens } = await successorsOf(fleet, nodes[0]!, 2);
 const headersOf = (incarnation: number, node = 0) => {
   const { identityKey, sign, chain } = tokens[incarnation]!;
@@ -55,9 +56,9 @@ for headers in json.load(sys.stdin):
   expect(printed.trim().split('\n')).toEqual([...Array(3).fill(nodes[0]!.id), 'InvalidSignature']);
 });
 
-test('so does the account service of a development fleet', async () => {
+test('so does the account service of a development fleet, by `verifyNotices`', () => {
   const notices = new Notices(entryFile, 'issuer');
-  await notices.receive({ headers: sent[2]!, body });
-  await expect(notices.receive({ headers: sent[3]!, body })).rejects.toEqual(refused('not-signed'));
+  notices.receive({ headers: sent[2]!, body });
+  expect(() => notices.receive({ headers: sent[3]!, body })).toThrow(refused('not-signed'));
   expect(notices.events).toMatchObject([{ nodes: ['node-1'] }]);
 });

@@ -77,7 +77,7 @@ export interface FleetKeys {
   readonly learned?: LearnedFleet | undefined;
 }
 
-const lineOf = (json: string | object, name: string): string =>
+export const lineOf = (json: string | object, name: string): string =>
   typeof json === 'string' ? jsonLineOf(json, `profile: ${name}`) : JSON.stringify(json);
 
 /** Options of `loadFleetKeys`. */

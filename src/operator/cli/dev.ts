@@ -41,6 +41,8 @@ interface UpOptions extends Common {
   readonly ports?: number;
   readonly host?: string;
   readonly login?: string;
+  readonly webhook?: string | false;
+  readonly guessDelays?: boolean;
   readonly pinned?: true;
   readonly module?: string[];
   readonly appliance?: string;
@@ -65,6 +67,13 @@ export function devCommands(): Command {
         "also trust your own login from now on: JSON, as one of the nodes' tenants[].accountServices",
       ).conflicts('custody'),
     )
+    .option('--webhook <url>', 'post notices to your backend from now on: https, or http to this machine')
+    .option('--no-webhook', 'post them to the fleet\'s own service again, for "dev events"')
+    .option(
+      '--guess-delays',
+      'from now on, make guesses wait as in production: a minute after four wrong ones',
+    )
+    .option('--no-guess-delays', 'let no guess wait, as in a new fleet')
     .addOption(moduleOption())
     .option('--pinned', 'make a new fleet without a log: people get the fleet entry in a file')
     .addOption(
@@ -165,6 +174,7 @@ Examples:
   holdfast dev up --nodes 3 --pinned --dir /tmp/fleet
   holdfast dev up --nodes 3 --module softhsm,opencryptoki,nss --dir /tmp/mixed
   holdfast dev up --nodes 3 --host 192.168.1.20 --login login.json
+  holdfast dev up --webhook http://127.0.0.1:8080/holdfast-events --guess-delays
   holdfast dev up --nodes 3 --appliance
   holdfast dev up --custody tpm --dir /tmp/rehearsal
   holdfast dev status --json
@@ -182,6 +192,8 @@ async function up({
   ports,
   host,
   login,
+  webhook,
+  guessDelays,
   dir,
   pinned,
   module,
@@ -199,13 +211,18 @@ async function up({
       ...choices,
       address: host,
       loginFile: login && resolve(login),
+      webhook,
+      guessDelays,
       mode,
       appliances,
       report: showStepProgress,
     });
   }
-  if (host !== undefined || login !== undefined)
-    fail('configuration', 'a fleet in TPM custody takes neither --host nor --login');
+  if ([host, login, webhook, guessDelays].some((option) => option !== undefined))
+    fail(
+      'configuration',
+      'a fleet in TPM custody takes neither --host nor --login, --webhook or --guess-delays',
+    );
   requireSoftwareTpm();
   // Other fleets start sooner without these.
   const { startRehearsal } = await import('../dev/rehearsal/up.ts');

@@ -19,7 +19,6 @@ export { readBytes, readJson, readJsonLine, readSecret, readText } from '../file
 export { isObject, renamedKey, type Translation, translating, withOldKeys } from '../files/old-keys.ts';
 export { requireSafeNode } from '../files/runtime.ts';
 export {
-  CHAIN_HEADER,
   type SignedHttpMessage,
   type Signer,
   signedHeaders,

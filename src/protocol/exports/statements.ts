@@ -12,6 +12,14 @@ export {
   WITHDRAWALS_MAX,
   withChain,
 } from '../statements/chain.ts';
+export {
+  CHAIN_HEADER,
+  contentDigest,
+  type HeaderOf,
+  HTTP_ALGORITHM,
+  readHttpSignature,
+  signatureBase,
+} from '../statements/http-signature.ts';
 export { decodeMessage, encodeMessage, type Message } from '../statements/message.ts';
 export {
   hash,

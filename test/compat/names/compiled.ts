@@ -17,6 +17,7 @@ const ENTRIES = {
   'client/history': 'src/client/history/index.ts',
   'client/history/node': 'src/client/history/node/index.ts',
   'client/history/server': 'src/client/history/server/index.ts',
+  'client/notices': 'src/client/notices/index.ts',
   'client/react-native': 'src/client/react-native/index.ts',
   'client/testing': 'src/client/testing/index.ts',
   verify: 'src/{transparency,verify}/index.ts',

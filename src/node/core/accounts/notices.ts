@@ -7,20 +7,25 @@
  * all its subjects.
  */
 import { type Signer, signedHeaders } from '#platform/system';
-import { fail, type Id, utf8 } from '#protocol/base';
+import { fail, type Id, toHex, utf8 } from '#protocol/base';
 import type { NewEvent, SlotRecord } from '#protocol/member';
+import type { Registration } from '#protocol/registration';
 import { decodeMessage, hash } from '#protocol/statements';
 import type { NoticesPort } from '../ports.ts';
 import type { Outbox } from '../store/outbox.ts';
 
-/** @param time milliseconds since 1970 */
+/**
+ * @param time milliseconds since 1970
+ * @param active the registration in force
+ */
 export function noticeOf(
   slot: Id,
   { place, passkey, attemptVote, raised }: SlotRecord,
   event: NewEvent,
   time: number,
+  active?: Registration['core'],
 ): string {
-  const { kind, generation, digest, count = 1 } = event;
+  const { kind, generation, digest, count = 1, change, requester } = event;
   // Guesses at a recovery code may share a number, so the element tells them apart. (Attack: a thief who has
   // the code uses it under the number of an earlier guess, and the service drops the notice as one that it
   // knows.)
@@ -44,6 +49,12 @@ export function noticeOf(
     account: place.account,
     event: kind,
     way: place.method.kind,
+    slot,
+    change,
+    // Mixed with the account, so that it does not link the accounts of one device.
+    requester: requester && hash(utf8(`${place.account} ${requester}`)),
+    // A tombstone's credential names the fleet to which the slot has moved.
+    ...(kind === 'deleted' && active?.credential.length && { movedTo: toHex(active.credential) }),
     generation,
     attempt,
     ...(followsRaise && raised.skipped > 0 && { skipped: raised.skipped }),

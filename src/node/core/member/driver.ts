@@ -334,13 +334,13 @@ export class Driver {
             record.announcements ?? [],
             record.place.method.kind,
           );
-    const isDeleted =
-      record.activeRegistration && this.#registration(slot, record.activeRegistration)?.core.tombstone;
+    const core = record.activeRegistration && this.#registration(slot, record.activeRegistration)?.core;
+    const isDeleted = core?.tombstone;
     const forgetting = event !== undefined && isDeleted && { grace: startWaiting(this.#now()) };
     const { tenant } = record.place;
     const needsNotice = event !== undefined && this.#dependencies.getsNotices?.(tenant) === true;
     const notice = needsNotice
-      ? { tenant, text: noticeOf(slot, record, event, this.#dependencies.clock()) }
+      ? { tenant, text: noticeOf(slot, record, event, this.#dependencies.clock(), core) }
       : undefined;
     await this.#store(
       slot,

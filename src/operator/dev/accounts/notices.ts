@@ -6,28 +6,12 @@
  *   GET  /events    the events received so far
  */
 import { readFileSync } from 'node:fs';
-import { CHAIN_HEADER, type SignedHttpMessage, signerOf } from '#platform/system';
-import { fromBase64url } from '#protocol/base';
-import { type EntryFleet, type FleetNode, nodeOf, parseEntry } from '#protocol/fleet';
-import { accountId } from '#protocol/registration';
-import * as v from '#protocol/schema';
-import { followChain, keyId, verifyP256 } from '#protocol/statements';
+import { accountIdOf, verifyNotices } from '#client/notices';
+import type { SignedHttpMessage } from '#platform/system';
+import { parseEntry } from '#protocol/fleet';
+import { DEVELOPMENT_TENANT } from '../../ceremony/plans/development-parameters.ts';
 
 const EVENTS_MAX = 1_000;
-
-const message = v.object({
-  notices: v.array(
-    v.object({
-      id: v.string(),
-      account: v.string(),
-      event: v.string(),
-      way: v.optional(v.string(), '-'),
-      attempt: v.optional(v.int(), 0),
-      skipped: v.exactOptional(v.int()),
-      time: v.int(),
-    }),
-  ),
-});
 
 /** An event with the names of the nodes that reported it. */
 export interface ReportedEvent {
@@ -69,21 +53,21 @@ export class Notices {
   }
 
   /** @throws `not-signed` unless a node of the fleet signed it */
-  async receive(received: SignedHttpMessage): Promise<void> {
-    const { namespace, fleets } = parseEntry(readFileSync(this.#entryFile, 'utf8'));
-    const keys = fleets.flatMap(({ fleet }) => fleet.nodes.map(({ identityKey }) => identityKey));
-    const links = received.headers[CHAIN_HEADER];
-    const chain = links === undefined ? undefined : fromBase64url(String(links));
-    const signer = await signerOf(received, keys, (key) => {
-      const { fleet } = fleets.find(({ fleet }) => nodeOf(fleet, keyId(key))) as EntryFleet;
-      return followChain(fleet, nodeOf(fleet, keyId(key)) as FleetNode, chain, verifyP256);
-    });
-    const node = fleets.flatMap(({ nodes }) => nodes).find(({ id }) => id === signer)?.name ?? signer;
+  receive({ headers, body }: SignedHttpMessage): void {
+    const entry = parseEntry(readFileSync(this.#entryFile, 'utf8'));
+    const notices = verifyNotices({ tenant: DEVELOPMENT_TENANT, entry }, headers, body);
+    const nodes = entry.fleets.flatMap(({ nodes }) => nodes);
     const people = new Map<string, string>(
-      [...this.#users].map((subject) => [accountId(namespace, this.#issuer, subject), subject]),
+      [...this.#users].map((subject) => [accountIdOf({ entry }, this.#issuer, subject), subject]),
     );
-    for (const { id, account, ...rest } of v.parse(message, JSON.parse(received.body)).notices) {
-      const claims = this.#events.get(id) ?? { person: people.get(account) ?? account, ...rest, nodes: [] };
+    for (const { id, account, event, way = '-', attempt = 0, skipped, time, node: signer } of notices) {
+      const node = nodes.find((listed) => listed.id === signer)?.name ?? signer;
+      const details = { event, way, attempt, ...(skipped !== undefined && { skipped }), time };
+      const claims = this.#events.get(id) ?? {
+        person: people.get(account) ?? account,
+        ...details,
+        nodes: [],
+      };
       if (!claims.nodes.includes(node)) claims.nodes.push(node);
       this.#events.set(id, claims);
       if (this.#events.size > EVENTS_MAX) this.#events.delete(this.#events.keys().next().value ?? id);

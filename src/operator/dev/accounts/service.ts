@@ -64,7 +64,7 @@ export interface RunningAccounts {
 
 const ACCESS_TOKEN_LIFETIME = '15 minutes';
 const BODY_BYTES_MAX = 4096;
-const NOTICES_BYTES_MAX = 65_536;
+const NOTICES_BYTES_MAX = 131_072;
 /** Enough for a phone to upload a pack. */
 const REQUEST_TIMEOUT_MS = 120_000;
 const KEY_FILE = 'signing-key.json';
@@ -167,7 +167,7 @@ async function handle(
     case 'GET /events':
       return { json: notices.events };
     case 'POST /events': {
-      await notices.receive({ headers: request.headers, body: await readBody(request, NOTICES_BYTES_MAX) });
+      notices.receive({ headers: request.headers, body: await readBody(request, NOTICES_BYTES_MAX) });
       return { json: {} };
     }
     case 'GET /login':

@@ -1,4 +1,4 @@
-/** What an app needs of a development fleet: a profile that names no file, and trust in the app's own login. */
+/** What an app needs of a development fleet: a profile that names no file, and the tenant's settings for a trial. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readConfig } from '#node/config';
@@ -42,26 +42,42 @@ export function adviceForPhones(layout: FleetLayout): string {
   ].join('\n');
 }
 
+/** Settings of the fleet's tenant. They last until they are changed again. */
+export interface TrialSettings {
+  /** The file of a further account service, or of a new one with the same issuer: one of `tenants[].accountServices`. */
+  readonly loginFile?: string | undefined;
+  /** Where the nodes post their notices. False is the fleet's own account service. */
+  readonly webhook?: string | false | undefined;
+  /** Whether guesses wait as in production. */
+  readonly guessDelays?: boolean | undefined;
+}
+
 /**
- * Gives every node one more account service, or replaces that of the same issuer. It stops the nodes whose
- * configuration changes.
- * @param file JSON: one of `tenants[].accountServices`
+ * Writes the settings into the configuration of every node. It stops the nodes whose configuration changes.
  * @throws `configuration`, before it has changed anything
  */
-export async function trustLogin({ nodes, accounts }: FleetLayout, file: string): Promise<void> {
+export async function applySettings(
+  { nodes, accounts }: FleetLayout,
+  { loginFile, webhook, guessDelays }: TrialSettings,
+): Promise<void> {
+  if ([loginFile, webhook, guessDelays].every((setting) => setting === undefined)) return;
   if (nodes.some(({ isAppliance }) => isAppliance))
-    fail('configuration', '--login needs a fleet without appliances');
-  const service = readService(file);
-  if (service['issuer'] === accounts.url)
-    fail('configuration', `${file}: that is the issuer of the fleet's own login: choose another`);
+    fail('configuration', '--login, --webhook and --guess-delays need a fleet without appliances');
+  const service = loginFile === undefined ? undefined : readService(loginFile);
+  if (service?.['issuer'] === accounts.url)
+    fail('configuration', `${loginFile}: that is the issuer of the fleet's own login: choose another`);
   for (const node of nodes) {
     const config = readJson(node.config);
     const [tenant, ...others] = config['tenants'] as { accountServices: { issuer: string }[] }[];
-    const kept = tenant?.accountServices.filter(({ issuer }) => issuer !== service['issuer']) ?? [];
-    const text = jsonText({
-      ...config,
-      tenants: [{ ...tenant, accountServices: [...kept, service] }, ...others],
-    });
+    const kept = tenant?.accountServices.filter(({ issuer }) => issuer !== service?.['issuer']) ?? [];
+    const changed = {
+      ...tenant,
+      ...(service && { accountServices: [...kept, service] }),
+      ...(webhook !== undefined && { eventsUrl: webhook === false ? `${accounts.url}/events` : webhook }),
+      // Without this key, a node has the delays of production.
+      ...(guessDelays !== undefined && { guessDelaysMs: guessDelays ? undefined : [] }),
+    };
+    const text = jsonText({ ...config, tenants: [changed, ...others] });
     if (text === readFileSync(node.config, 'utf8')) continue;
     requireValid(node, text);
     // First, so that a call that is cut short leaves no node running with the old configuration.

@@ -8,7 +8,7 @@ import type { Progress } from '../../ceremony/run/execute.ts';
 import { type FleetLayout, type Member, membersOf, requireLayout } from '../../local/layout.ts';
 import type { DevelopmentCeremonyOptions, Mode } from '../../local/run.ts';
 import { type ApplianceOptions, attendHosts, BOOT_MS, makeHosts, whileBooted } from './appliance.ts';
-import { trustLogin } from './apps.ts';
+import { applySettings, type TrialSettings } from './apps.ts';
 import { createFleet } from './create.ts';
 import { logFile, logTail, pidOf, type Stopped, start, stop } from './processes.ts';
 import { publishOrRefresh } from './publish.ts';
@@ -25,7 +25,7 @@ const READY_MS = 180_000;
 /** Maximum time to wait for a node that cannot vote yet, because too many others are down. */
 const NO_QUORUM_MS = 15_000;
 
-export interface FleetUpOptions {
+export interface FleetUpOptions extends TrialSettings {
   /** Number of nodes, if the fleet is new. */
   readonly size?: number | undefined;
   /** How clients learn the keys, if the fleet is new. */
@@ -34,8 +34,6 @@ export interface FleetUpOptions {
   readonly firstPort?: number | undefined;
   /** The address at which clients reach it, if the fleet is new. By default 127.0.0.1. */
   readonly address?: string | undefined;
-  /** The file of a further account service for the nodes. */
-  readonly loginFile?: string | undefined;
   /** The nodes' PKCS#11 modules, if the fleet is new. By default all have SoftHSM. */
   readonly modules?: readonly string[] | undefined;
   /** Which nodes run in virtual machines, if the fleet is new. */
@@ -56,7 +54,7 @@ export interface FleetUpOptions {
  */
 export async function startFleet(
   folder: string,
-  { size, mode, firstPort, address, loginFile, modules, appliances, report, say }: FleetUpOptions,
+  { size, mode, firstPort, address, modules, appliances, report, say, ...settings }: FleetUpOptions,
 ): Promise<FleetStatus> {
   requireSafeNode();
   const hosts: DevelopmentCeremonyOptions['hosts'] = appliances && {
@@ -65,7 +63,7 @@ export async function startFleet(
   };
   await createFleet(folder, size, report, mode, firstPort, modules, { hosts, address });
   const layout = requireLayout(folder);
-  if (loginFile !== undefined) await trustLogin(layout, loginFile);
+  await applySettings(layout, settings);
   const members = membersOf(layout);
   const started: Member[] = [];
   try {

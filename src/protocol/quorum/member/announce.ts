@@ -26,6 +26,8 @@ const OVERDUE_MS = 86_400_000;
 interface RequestedChange extends Pick<Announcement, 'generation' | 'digest'> {
   readonly slot: Id;
   readonly change: ChangeKind;
+  /** The id of the client key that asks. */
+  readonly requester?: Id;
 }
 
 /**
@@ -37,7 +39,7 @@ export function* checkCoolingOff(
   state: SlotState,
   record: SlotRecord,
   account: Account,
-  { slot, generation, digest, change }: RequestedChange,
+  { slot, generation, digest, change, requester }: RequestedChange,
 ): Machine<Refusal | undefined> {
   if (isCancelled(record, digest)) return refuse('cancelled', 'the owner cancelled this registration');
   const announcements = record.announcements ?? [];
@@ -80,7 +82,8 @@ export function* checkCoolingOff(
   // The count gives the notice a new id. Otherwise the tenant's service would drop it as one that it knows.
   const before = expires ? lineOf(record, digest) : undefined;
   const repeated = before && { count: before.count + 1 };
-  const event = { kind: 'announced', generation, digest, attempt: 0, change, ...repeated } as const;
+  const asked = { change, ...(requester && { requester }) };
+  const event = { kind: 'announced', generation, digest, attempt: 0, ...asked, ...repeated } as const;
   yield* perform('save', { slot, record: { ...record, announcements: [...waiting, added] }, event });
   // A recovery is refused once even without a wait. Its caller would go on to save the record that it loaded
   // earlier, and so overwrite the announcement.

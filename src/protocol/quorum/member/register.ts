@@ -158,7 +158,8 @@ function* checkAuthority(
   if (approved) return yield* checkApprover(member, request, account);
   const { slot, generation, digest, core } = registration;
   const change = core.tombstone ? 'deletion' : 'replacement';
-  return yield* checkCoolingOff(member, state, record, account, { slot, generation, digest, change });
+  const requested = { slot, generation, digest, change, requester: request.caller.clientKeyId } as const;
+  return yield* checkCoolingOff(member, state, record, account, requested);
 }
 
 /** @returns a refusal while the key that approves the registration must wait */

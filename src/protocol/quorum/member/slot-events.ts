@@ -6,6 +6,7 @@
  * (Attack: somebody with the login guesses at the recovery code until the owner no longer sees what happened
  * to the passcode, and so has no digest to object to.)
  */
+import type { Id } from '../../base/bytes.ts';
 import type { MethodKind } from '../../registration/slot.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Counters } from '../counters.ts';
@@ -25,6 +26,8 @@ export type NewEvent = Pick<SlotEvent, 'kind' | 'generation' | 'digest' | 'attem
   Partial<Pick<SlotEvent, 'count' | 'change'>> & {
     /** True if it happened earlier, and this member does not know when. */
     readonly isLate?: boolean;
+    /** For an announcement's notice: the id of the client key that asked. The history does not keep it. */
+    readonly requester?: Id;
   };
 
 /**
@@ -55,7 +58,7 @@ export function guessEvent(
  */
 export function appendEvent(
   history: readonly SlotEvent[],
-  { count = 1, isLate = false, ...event }: NewEvent,
+  { count = 1, isLate = false, requester: _, ...event }: NewEvent,
   time: number,
   waiting: readonly Announcement[],
   method: MethodKind,

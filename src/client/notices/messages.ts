@@ -1,0 +1,129 @@
+/**
+ * Groups notices into one message for each request by a person. It is pure, so a backend keeps only the notices,
+ * and the ids of the messages that it has sent.
+ *
+ * Two rules hold whatever fewer nodes than a quorum send. An event that needs a message gets one that is due after
+ * it happened. And an announcement shares a message only with deletions of other slots that the same device asked for.
+ */
+import { fail, systemClock, utf8 } from '#protocol/base';
+import { hash } from '#protocol/statements';
+import { hasQuorum, kindOf, type MessageKind } from './kinds.ts';
+import type { Notice } from './verify.ts';
+
+/** How long a message waits for the other notices of its request, in milliseconds: one minute. */
+export const GATHER_MS = 60_000;
+
+/** What to tell the owner of an account about one request. */
+export interface NoticeMessage {
+  /** The same in every call. Send a message only once. */
+  readonly id: string;
+  /** Whose account it is: see `accountIdOf`. */
+  readonly account: string;
+  /** What happened. */
+  readonly kind: MessageKind;
+  /** True if the owner may have to act, such as cancel a reset in time. */
+  readonly isUrgent: boolean;
+  /** The recovery methods that it is about, each once: `passcode`, `recovery-code`, `passkey` or `contacts`. */
+  readonly methods: readonly string[];
+  /** When it happened, in milliseconds since 1970. */
+  readonly timeMs: number;
+}
+
+interface Group {
+  readonly kind: MessageKind;
+  readonly first: Notice;
+  readonly notices: Notice[];
+}
+
+/** The kinds whose requests touch several slots. */
+const SPANS_SLOTS: readonly MessageKind[] = [
+  'deletion-requested',
+  'cancelled',
+  'account-deleted',
+  'account-moved',
+];
+const METHODS = ['passcode', 'recovery-code', 'passkey', 'contacts'];
+
+const dueMsOf = ({ receivedMs }: Notice): number => receivedMs + GATHER_MS;
+/** A node's clock may be ahead. */
+const timeMsOf = ({ time, receivedMs }: Notice): number => Math.min(time, receivedMs);
+
+/**
+ * Finds the messages that are due. It also lists those of earlier calls, so send only the ids that you have not sent.
+ * @param notices all that you have stored of one or more accounts, in the order of their arrival
+ * @param nowMs the time, in milliseconds since 1970
+ * @returns the messages of each account, the oldest first
+ * @throws `malformed` for a notice that is not as `verifyNotices` returned it
+ * @example
+ * const urgent = dueMessages(JSON.parse(text)).filter(({ isUrgent }) => isUrgent);
+ */
+export function dueMessages(notices: readonly Notice[], nowMs = systemClock()): readonly NoticeMessage[] {
+  if (!notices.every(({ receivedMs }) => Number.isFinite(receivedMs)))
+    fail('malformed', 'expected the notices as verifyNotices returned them, with receivedMs');
+  const byAccount = new Map<string, Map<string, Notice>>();
+  for (const notice of [...notices].sort((a, b) => a.receivedMs - b.receivedMs)) {
+    const distinct = byAccount.get(notice.account) ?? new Map<string, Notice>();
+    // A node repeats a notice if it has missed the answer.
+    const name = `${notice.node} ${notice.time} ${notice.id}`;
+    if (!distinct.has(name)) distinct.set(name, notice);
+    byAccount.set(notice.account, distinct);
+  }
+  return [...byAccount.values()]
+    .flatMap((distinct) => groupsOf([...distinct.values()]))
+    .filter(({ first }) => dueMsOf(first) <= nowMs)
+    .map(messageOf);
+}
+
+/** @param notices of one account, in the order of their arrival */
+function groupsOf(notices: readonly Notice[]): readonly Group[] {
+  const groups: Group[] = [];
+  for (const [at, notice] of notices.entries()) {
+    if (isOldNews(notice, notices.slice(0, at))) continue;
+    // What arrives after a message is due must not change it.
+    const nearby = notices.filter(
+      (other) => other.receivedMs < dueMsOf(notice) && Math.abs(other.time - notice.time) <= GATHER_MS,
+    );
+    const kind = kindOf(notice, nearby);
+    if (kind === undefined) continue;
+    // (Attack: a lying node reports an event weeks before it happens, so that the true notice passes for a repetition.)
+    const open = groups.filter(
+      ({ first, ...group }) =>
+        group.kind === kind && first.requester === notice.requester && timeMsOf(notice) <= dueMsOf(first),
+    );
+    const group =
+      open.find(({ notices }) => notices.some(({ id }) => id === notice.id)) ??
+      open.find((candidate) => isFurtherSlot(notice, candidate));
+    if (group === undefined) groups.push({ kind, first: notice, notices: [notice] });
+    else group.notices.push(notice);
+  }
+  return groups;
+}
+
+/** A node that was down reports later what a quorum has reported. One node of that quorum was honest. */
+function isOldNews(notice: Notice, earlier: readonly Notice[]): boolean {
+  const happensAgain = earlier.some(({ id, node }) => id === notice.id && node === notice.node);
+  return !happensAgain && hasQuorum(notice, earlier);
+}
+
+/** One request changes a slot once, so a second event in the same slot is another request. */
+function isFurtherSlot(notice: Notice, { kind, first, notices }: Group): boolean {
+  const slotOf = ({ fleet, slot, way }: Notice): string => `${fleet} ${slot ?? way}`;
+  return (
+    SPANS_SLOTS.includes(kind) &&
+    timeMsOf(notice) >= timeMsOf(first) - GATHER_MS &&
+    notices.every((other) => slotOf(other) !== slotOf(notice))
+  );
+}
+
+function messageOf({ kind, first, notices }: Group): NoticeMessage {
+  const { account, node, id, receivedMs } = first;
+  return {
+    id: hash(utf8(JSON.stringify([account, kind, node, id, receivedMs]))),
+    account,
+    kind,
+    isUrgent: kind.endsWith('-requested') || kind === 'locked' || kind === 'passkey-copied',
+    // Only known names, because a backend puts them into its texts.
+    methods: METHODS.filter((method) => notices.some(({ way }) => way === method)),
+    timeMs: timeMsOf(first),
+  };
+}
