@@ -41,6 +41,7 @@ export {
   KDF_MIN,
   type KdfParameters,
   KEY_HISTORY,
+  type KeyOrSecret,
   PASSCODE,
   type Policy,
   parseResetOrder,
@@ -120,6 +121,7 @@ export {
   type SwapOptions,
   type VaultClientOptions,
 } from './low-level/options.ts';
+export type { OwnerOrKey, WithOwnerOrKey } from './low-level/owner-or-key.ts';
 export {
   type Cancellation,
   cancelChanges,

@@ -2,10 +2,11 @@
 import { type AboutMethod, HoldfastError } from '#protocol/base';
 import type { Authority, Objector, SlotStatus, Status } from '#protocol/client';
 import type { RecoveryMethodId } from '#protocol/registration';
+import { type WithOwnerOrKey, withOwner } from './low-level/owner-or-key.ts';
 
 /** `VaultClient.cancel` took the result of `recover` itself. */
-export function objectorOf(by: Objector | Authority): Objector {
-  return 'owner' in by ? by : { registration: by.registration, owner: by.opened.owner };
+export function objectorOf(by: WithOwnerOrKey<Objector> | Authority): Objector {
+  return 'owner' in by ? withOwner(by) : { registration: by.registration, owner: by.opened.owner };
 }
 
 /** The status, whose reports also have the old name of `voting`. */

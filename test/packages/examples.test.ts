@@ -18,7 +18,7 @@ import type * as C from '${PROJECT}/src/client/index.ts';
 import type * as V from '${PROJECT}/src/transparency/index.ts';
 import type { Id, TrustState, PendingOperations } from '${PROJECT}/src/client/index.ts';
 declare const line: string, text: string, old: string, mine: string, theirs: string, url: string, urls: string[];
-declare const key: Uint8Array, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
+declare const key: string, bytes: Uint8Array, signature: Uint8Array, backup: Uint8Array;
 `;
 
 const GIVEN_TO_CLIENT = `

@@ -3,6 +3,7 @@
  * key. The browser never shows the private key to the page.
  */
 
+import { requireGlobals } from '#protocol/base';
 import { type PendingStore, pendingStoreIn } from '../device-state/pending-store.ts';
 import { type TrustStore, trustStoreIn } from '../device-state/trust-store.ts';
 import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../login/client-key.ts';
@@ -42,7 +43,7 @@ const TABLE = 'holdfast';
  * Opens the stores of one account, and creates them the first time.
  * @param name name of the database: use another one for each account of this origin
  * @returns the pending operations, the trust store, and the client key, all in IndexedDB
- * @throws DOMException if the browser has no IndexedDB or no space
+ * @throws `configuration` without IndexedDB; DOMException if it cannot be opened, or has no space
  * @example
  * const { pendingStore, trustStore, clientKey } = await openBrowserStores('holdfast-alice');
  */
@@ -89,6 +90,7 @@ export class Database {
 }
 
 async function openDatabase(name: string): Promise<IDBDatabase> {
+  requireGlobals('indexedDB');
   const opening = indexedDB.open(name, 1);
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);
   const database = await resultOf(opening);

@@ -26,6 +26,7 @@ import {
 } from '#protocol/trust';
 import type { TrustState, TrustStore } from '../device-state/trust-store.ts';
 import type { Fetch } from '../transport/fleet-http.ts';
+import { fetchOf } from '../transport/platform-fetch.ts';
 import {
   type Candidate,
   type CheckedBundle,
@@ -129,13 +130,8 @@ const RECEIVED_MAX = 8;
  */
 export async function learnFleet(options: LearnFleetOptions | LearnOptions): Promise<LearnedFleet> {
   const trustStore = trustStoreOf(options);
-  const {
-    urls,
-    purpose,
-    report,
-    fetch: fetchUrl = (url, init) => fetch(url, init),
-    callLimitMs = CALL_LIMIT_MS,
-  } = options;
+  const { urls, purpose, report, callLimitMs = CALL_LIMIT_MS } = options;
+  const fetchUrl = fetchOf(options.fetch);
   const before = await trustStore.load();
   const kept = options.keptKeys && before && (await unlessStale(options, before));
   if (kept) return new LearnedFleet(options, kept, undefined);

@@ -1,6 +1,6 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
 
-import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf } from '#protocol/base';
+import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf, requireGlobals } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Stores } from '../device-state/old-stores.ts';
@@ -65,6 +65,8 @@ export function membersOf(profile: string | object): Readonly<Record<string, unk
 export function parseProfile(profile: string | object): Profile {
   const members = membersOf(profile);
   const { exchange, subjectClaim } = propertiesOf(members['accounts']);
+  // Otherwise each address would count as invalid.
+  requireGlobals('URL');
   const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
 }

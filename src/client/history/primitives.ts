@@ -115,6 +115,14 @@ function shortTests({ hmac, encrypt, decrypt, deflate, inflate }: Primitives): T
   };
 }
 
+const NEEDS: Record<keyof Primitives, string> = {
+  hmac: 'crypto.subtle',
+  encrypt: 'crypto.subtle',
+  decrypt: 'crypto.subtle',
+  deflate: 'CompressionStream',
+  inflate: 'DecompressionStream',
+};
+
 const checked = new WeakSet<Primitives>();
 
 /** A wrong primitive would write backups that no other device opens. @throws `configuration` */
@@ -124,7 +132,7 @@ export async function checkPrimitives(primitives: Primitives): Promise<void> {
     const refuse = (cause?: unknown): never =>
       fail(
         'configuration',
-        `"${name}" is missing or gives wrong results: pass one in "primitives"`,
+        `"${name}" is missing or gives wrong results: pass one in "primitives". The default needs ${NEEDS[name as keyof Primitives]}`,
         {},
         cause,
       );

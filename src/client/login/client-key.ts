@@ -1,6 +1,6 @@
 /** The client key. It signs every request. In WebCrypto the private key can stay unreadable. */
 
-import { type Secret, systemRandom } from '#protocol/base';
+import { requireGlobals, type Secret, systemRandom } from '#protocol/base';
 import { decodeUncompressed, encodePoint, randomSecretScalar } from '#protocol/curve';
 import { publicKeyOf, signWithUnlock } from '#protocol/statements';
 
@@ -32,6 +32,7 @@ export interface ClientKey {
  */
 export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
   const { publicKey, privateKey } = pair;
+  requireGlobals('crypto.subtle');
   const uncompressed = new Uint8Array(await crypto.subtle.exportKey('raw', publicKey));
   return {
     publicKey: encodePoint(decodeUncompressed(uncompressed)),
@@ -44,19 +45,20 @@ export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
 
 /** Makes a key pair whose private key no program can read. Browsers can store it. */
 export function generateClientKeyPair(): Promise<CryptoKeyPair> {
+  requireGlobals('crypto.subtle');
   return crypto.subtle.generateKey(ECDSA, false, ['sign', 'verify']);
 }
 
 /**
  * Makes a client key for one session.
  * @returns a P-256 key; where there is WebCrypto, its private key cannot be read
- * @throws nothing where `crypto.getRandomValues` is available
+ * @throws `configuration` without `crypto.getRandomValues`
  * @example
  * const clientKey = await generateClientKey();
  * const accessToken = new Secret(await login(clientKeyJwk(clientKey.publicKey)));
  */
 export async function generateClientKey(): Promise<ClientKey> {
-  if (crypto.subtle === undefined) return clientKeyFrom(generateClientScalar());
+  if (globalThis.crypto?.subtle === undefined) return clientKeyFrom(generateClientScalar());
   return clientKeyOf(await generateClientKeyPair());
 }
 

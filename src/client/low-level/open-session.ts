@@ -16,6 +16,7 @@ import { accountId, type SlotAddress } from '#protocol/registration';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { claimsOf, RenewingAccessToken } from '../login/access-token.ts';
 import { type BundleExchange, FleetHttp } from '../transport/fleet-http.ts';
+import { fetchOf } from '../transport/platform-fetch.ts';
 import { type AnyClientOptions, renamedOptions } from './old-options.ts';
 import type { Session } from './session.ts';
 
@@ -63,7 +64,7 @@ export function openSession(options: AnyClientOptions): OpenedSession {
   const [randomIndex = 0] = systemRandom(1);
   const transportTo = (reached: EntryFleet) => ({
     urls: urlsFrom(reached, options.first ?? randomIndex),
-    fetch: options.fetch ?? ((url: string, init: RequestInit) => fetch(url, init)),
+    fetch: fetchOf(options.fetch),
   });
   const bundle = learned && { bundle: bundleExchangeOf(learned) };
   const { pendingStore, ...login } = renamedOptions(options);

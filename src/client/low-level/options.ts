@@ -109,7 +109,7 @@ export interface DepositOptions extends SwapOptions {
    * secret approves it.
    */
   readonly authority?: Authority;
-  /** An owner key that this device keeps (`ownerFrom`), instead of `authority`. */
+  /** An owner key that this device keeps (`ownerFrom`), instead of `authority`. Calls also take its backup key here. */
   readonly owner?: Owner;
   /**
    * tenant/free statements of two people of the tenant. The account's registrations then count for nothing

@@ -13,6 +13,7 @@ import {
 } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
+import type { WithOwnerOrKey } from './owner-or-key.ts';
 import type { VaultClient } from './vault-client.ts';
 
 /**
@@ -126,7 +127,7 @@ export interface Cancellation extends Omit<PendingChange, 'fleet'> {
 export async function cancelChanges(
   client: VaultClient,
   waiting: readonly WithEitherMethodName<PendingChange>[],
-  by: Objector | Authority,
+  by: WithOwnerOrKey<Objector> | Authority,
 ): Promise<readonly Cancellation[]> {
   const done: Cancellation[] = [];
   let unfinished: Refusals | undefined;

@@ -3,7 +3,7 @@
  * with a login. It believes only what the keys in the fleet entry have signed.
  */
 
-import type { Id, Secret } from '#protocol/base';
+import type { Id } from '#protocol/base';
 import {
   type AccountEvents,
   type Announced,
@@ -22,6 +22,8 @@ import {
   type SlotStatus,
 } from '#protocol/client';
 import {
+  asSecret,
+  type KeyOrSecret,
   PASSCODE,
   type RecoveryMethodId,
   type Registration,
@@ -36,6 +38,7 @@ import { loadOnDemand } from './load-on-demand.ts';
 import type { AnyClientOptions } from './old-options.ts';
 import { openSession } from './open-session.ts';
 import type { DepositOptions, RecoverOptions, RemoveOptions, SwapOptions } from './options.ts';
+import { type WithOwnerOrKey, withOwner } from './owner-or-key.ts';
 import { Recoveries, readContents, readSlotStatus, type SlotClient } from './recoveries.ts';
 import { runMachine, version1Of } from './run-machine.ts';
 import type { Inputs, Session } from './session.ts';
@@ -49,7 +52,7 @@ import type { Inputs, Session } from './session.ts';
  * pass through.
  * @example
  * const client = new VaultClient({ entry: parseEntry(line), tenant, accessToken, clientKey, pendingStore });
- * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828'));
+ * await client.deposit(PASSCODE, key, await choosePasscode('271828'));
  * const recovered = await client.recover(PASSCODE, normalisePasscode('271828'));
  */
 export class VaultClient {
@@ -138,7 +141,7 @@ export class VaultClient {
    * Deposits a key under a recovery method. If this device has an unfinished deposit of the same recovery
    * method, the client finishes that one instead, and returns its `note`, unless the nodes refuse it.
    * @param method `PASSCODE` or `RECOVERY_CODE`
-   * @param secret the backup key, 32 random bytes
+   * @param secret the backup key
    * @param input the result of `choosePasscode` or `readRecoveryCode`
    * @param options the policy, the hardening of the passcode, and who approves the deposit
    * @returns `deposited` when the key is in the fleet; `waiting` if the account has another owner, who may
@@ -146,17 +149,17 @@ export class VaultClient {
    * @throws `not-allowed` if the fleet takes no registrations any more; `untrusted-bundle` if a check of the
    *   fleet's bundle failed; `no-quorum`
    * @example
-   * const done = await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828', ['alice']));
+   * const done = await client.deposit(PASSCODE, key, await choosePasscode('271828', ['alice']));
    * if (done.kind === 'waiting') showWait(done.secondsLeft);
    */
   async deposit(
     method: RecoveryMethodId,
-    secret: Secret<Uint8Array>,
+    secret: KeyOrSecret,
     input: Input,
-    options: DepositOptions = {},
+    options: WithOwnerOrKey<DepositOptions> = {},
   ): Promise<Deposited> {
     this.requireRegistering();
-    return (await this.#depositor(method)).deposit(secret, input, options);
+    return (await this.#depositor(method)).deposit(asSecret(secret), input, withOwner(options));
   }
 
   /**
@@ -165,24 +168,26 @@ export class VaultClient {
    * one instead.
    * @param method the recovery method of the registration
    * @param old the registration, from `status` at the fleet that holds it
-   * @param backupKey 32 bytes
+   * @param backupKey 64 hex digits, or 32 bytes
    * @param note a public text that the deposit returns
    * @param options what the copy replaces, as for `deposit`
    * @returns as `deposit`
    * @throws as `deposit`; `not-allowed` if the registration was not made with this backup key
    * @example
    * const { registration } = await oldClient.status(PASSCODE);
-   * if (registration !== undefined) await client.depositAgain(PASSCODE, registration, new Secret(key));
+   * if (registration !== undefined) await client.depositAgain(PASSCODE, registration, key);
    */
   depositAgain(
     method: RecoveryMethodId,
     old: Registration,
-    backupKey: Secret<Uint8Array>,
+    backupKey: KeyOrSecret,
     note?: string,
     options: SwapOptions = {},
   ): Promise<Deposited> {
     this.requireRegistering();
-    return this.#depositor(method).then((depositor) => depositor.depositAgain(old, backupKey, note, options));
+    return this.#depositor(method).then((depositor) =>
+      depositor.depositAgain(old, asSecret(backupKey), note, options),
+    );
   }
 
   /**
@@ -246,10 +251,10 @@ export class VaultClient {
    * @example
    * const removed = await client.remove(PASSCODE, { authority: recovered });
    */
-  async remove(method: RecoveryMethodId, options: RemoveOptions = {}): Promise<Deposited> {
+  async remove(method: RecoveryMethodId, options: WithOwnerOrKey<RemoveOptions> = {}): Promise<Deposited> {
     const version1Fleet = version1Of(this.#session);
     if (version1Fleet !== undefined) return this.run(method, (client) => version1Fleet.remove(client));
-    return (await this.#depositor(method)).remove(options);
+    return (await this.#depositor(method)).remove(withOwner(options));
   }
 
   /**
@@ -269,7 +274,7 @@ export class VaultClient {
    * Objects to a registration that somebody announced.
    * @param method the recovery method for which it was announced
    * @param announced its generation and digest, from `events`
-   * @param by what `recover` returned for any recovery method of the account; or the owner key, and a
+   * @param by what `recover` returned for any recovery method of the account; or the backup key or owner key, and a
    *   registration in force that names it
    * @returns `cancelled` when a quorum of nodes has the objection; `late` if the change is in force already
    * @throws `no-quorum`
@@ -277,7 +282,11 @@ export class VaultClient {
    * const got = await client.recover(PASSCODE, normalisePasscode(typed));
    * if (got.kind === 'opened') await client.cancel(PASSCODE, { generation, digest }, got);
    */
-  async cancel(method: RecoveryMethodId, announced: Announced, by: Objector | Authority): Promise<Objected> {
+  async cancel(
+    method: RecoveryMethodId,
+    announced: Announced,
+    by: WithOwnerOrKey<Objector> | Authority,
+  ): Promise<Objected> {
     const { cancel } = await loadOnDemand();
     return this.run(method, (client) => cancel(client, announced, objectorOf(by)));
   }

@@ -107,7 +107,7 @@ function isOldNews(notice: Notice, earlier: readonly Notice[]): boolean {
 
 /** One request changes a slot once, so a second event in the same slot is another request. */
 function isFurtherSlot(notice: Notice, { kind, first, notices }: Group): boolean {
-  const slotOf = ({ fleet, slot, way }: Notice): string => `${fleet} ${slot ?? way}`;
+  const slotOf = ({ fleet, slot, id }: Notice): string => `${fleet} ${slot ?? id}`;
   return (
     SPANS_SLOTS.includes(kind) &&
     timeMsOf(notice) >= timeMsOf(first) - GATHER_MS &&

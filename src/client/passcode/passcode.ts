@@ -44,7 +44,7 @@ export function normalisePasscode(typed: string): Secret<Uint8Array> {
  * @throws `malformed` if it is too short or `normalisePasscode` refuses it; `weak-passcode` if it is easy to
  *   guess; `too-large`. Invisible marks and U+FFFD are `malformed` too. Each has the evidence `reason`.
  * @example
- * await client.deposit(PASSCODE, new Secret(key), await choosePasscode('271828', [name]));
+ * await client.deposit(PASSCODE, key, await choosePasscode('271828', [name]));
  */
 export async function choosePasscode(
   typed: string,

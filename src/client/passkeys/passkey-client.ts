@@ -3,15 +3,7 @@
  * without passkeys do not load this code.
  */
 
-import {
-  type AboutMethod,
-  equalBytes,
-  fail,
-  idToBytes,
-  type Secret,
-  utf8,
-  withOldMethodName,
-} from '#protocol/base';
+import { type AboutMethod, equalBytes, fail, idToBytes, utf8, withOldMethodName } from '#protocol/base';
 import {
   type Deposited,
   fetchNonces,
@@ -22,8 +14,10 @@ import {
 } from '#protocol/client';
 import {
   ALL_METHODS,
+  asSecret,
   clientKeyId,
   decodeCredential,
+  type KeyOrSecret,
   NAME_BYTES_MAX,
   PASSCODE,
   PASSKEYS,
@@ -39,6 +33,7 @@ import type { ClientKey } from '../login/client-key.ts';
 import { loadOnDemand } from '../low-level/load-on-demand.ts';
 import type { AnyClientOptions } from '../low-level/old-options.ts';
 import type { DepositOptions } from '../low-level/options.ts';
+import { type WithOwnerOrKey, withOwner } from '../low-level/owner-or-key.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import type { CreatedPasskey } from './create-passkey.ts';
@@ -163,7 +158,7 @@ export class PasskeyClient extends VaultClient {
    * Makes a passkey on an authenticator and deposits the backup key under it. The authenticator asks the
    * person twice, or three times if it gives no value when it makes the passkey. This method refuses a
    * passkey that would open nothing later: one whose values differ, or whose signature nodes would refuse.
-   * @param key the backup key, 32 bytes
+   * @param key the backup key
    * @param options the name of the passkey, your domain, the person, and who approves the deposit
    * @returns as `deposit`
    * @throws `passkey-unsuitable` if the passkey or the browser cannot protect a key; `passkey-refused` if the
@@ -173,13 +168,15 @@ export class PasskeyClient extends VaultClient {
    * @example
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * const user = { name: 'alice', displayName: 'Alice' };
-   * await client.addPasskey(new Secret(key), { name: 'blue YubiKey', relyingParty, user });
+   * await client.addPasskey(key, { name: 'blue YubiKey', relyingParty, user });
    */
-  async addPasskey(key: Secret<Uint8Array>, options: NewPasskey): Promise<Deposited> {
+  async addPasskey(key: KeyOrSecret, options: WithOwnerOrKey<NewPasskey>): Promise<Deposited> {
     const { name, relyingParty, user, origins, evenAsOnlyMethod, authenticators, created, ...permission } =
-      options;
+      withOwner(options);
     this.requireRegistering();
-    const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(key);
+    // Before the person is asked.
+    const secret = asSecret(key);
+    const approver = permission.owner ?? permission.authority?.opened.owner ?? ownerOf(secret);
     const others = await this.#otherMethods();
     if (!options.skipsUnfinished) for (const method of PASSKEYS) await this.finish(method);
     const existing = await this.passkeys();
@@ -204,7 +201,7 @@ export class PasskeyClient extends VaultClient {
     const { withinLimits } = await loadOnDemand();
     // It waits as long as the passcode does, like a recovery code.
     return withinLimits({ ...own.registration.core.policy, guesses: UNLIMITED_GUESSES }, (policy) =>
-      this.deposit(method, key, value, {
+      this.deposit(method, secret, value, {
         ...permission,
         policy,
         kdf: { kind: 'none' },
@@ -278,12 +275,12 @@ export class PasskeyClient extends VaultClient {
    * @param passkey one of those that `passkeys` lists
    * @param key the backup key. Without it, use `remove`, which takes the waiting time
    * @returns as `deposit`
-   * @throws `no-quorum`; a plain `Error` unless the key has 32 bytes
+   * @throws `no-quorum`; as `ownerOf`
    * @example
    * const lost = (await client.passkeys()).find(({ name }) => name === 'blue YubiKey');
-   * if (lost !== undefined) await client.removePasskey(lost, new Secret(key));
+   * if (lost !== undefined) await client.removePasskey(lost, key);
    */
-  async removePasskey(passkey: WithEitherMethodName<Passkey>, key: Secret<Uint8Array>): Promise<Deposited> {
+  async removePasskey(passkey: WithEitherMethodName<Passkey>, key: KeyOrSecret): Promise<Deposited> {
     const { relyingParty, id } = passkey;
     const done = await this.remove(methodOf(passkey), { owner: ownerOf(key) });
     if (done.kind === 'deposited') await forgetPasskey(relyingParty, id);

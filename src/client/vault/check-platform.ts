@@ -1,6 +1,7 @@
 /** Finds out before a guess whether this platform could open the key. Otherwise a right one would look wrong. */
-import { fail, toHex } from '#protocol/base';
+import { fail, requireGlobals, toHex } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
+import { requireRequestGlobals } from '../transport/platform-fetch.ts';
 
 /** Several lanes and passes, and bytes that are not text: native libraries fail at each of these. */
 const TRIAL = { kind: 'argon2id', memoryKiB: 64, passes: 3, parallelism: 4 } as const;
@@ -16,8 +17,8 @@ const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 139
  * await checkPlatform(nativeArgon2id);
  */
 export async function checkPlatform(argon2id?: Argon2id): Promise<void> {
-  if (typeof globalThis.crypto?.getRandomValues !== 'function')
-    fail('configuration', 'crypto.getRandomValues is missing: install a native one before you connect');
+  requireGlobals('crypto.getRandomValues');
+  requireRequestGlobals();
   if ('\uff11e\u0301'.normalize?.('NFKC') !== '1\u00e9')
     fail('configuration', 'this platform does not normalise Unicode, so passcodes would differ from others');
   if (argon2id === undefined) return;

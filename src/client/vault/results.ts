@@ -71,7 +71,7 @@ export interface StoreOptions extends CallOptions, ReplacedKeyOptions {
   readonly replace?: Key | boolean;
   /** With the other key as `replace`: false leaves the contacts with that key. */
   readonly keepContacts?: boolean;
-  /** With `replace: true`: the owner key of the other key, if this device keeps it. Then nothing waits. */
+  /** With `replace: true`: the other key, or its owner key if this device keeps only that. Then nothing waits. */
   readonly owner?: Owner;
   /** With `replace: true`: the tenant's order to reset the account, which names `owner`. */
   readonly resetOrder?: ResetOrder;

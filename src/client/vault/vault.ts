@@ -7,6 +7,7 @@ import { type EntryFleet, type FleetEntry, fleetsBeside } from '#protocol/fleet'
 import { PASSCODE } from '#protocol/registration';
 import type { LearnedFleet } from '../fleet-keys/learn.ts';
 import { newestFirst } from '../low-level/find-fleet.ts';
+import { type WithOwnerOrKey, withOwner } from '../low-level/owner-or-key.ts';
 import type { PendingChange } from '../low-level/pending-changes.ts';
 import type { NewPasskey, PasskeyClient } from '../passkeys/passkey-client.ts';
 import { type Account, type Key, requireKey, secretOf, textOf } from './account/account.ts';
@@ -92,14 +93,15 @@ export class Vault extends RecoveryCalls {
    * @example
    * await vault.store(typed, key, { about: [name] });
    */
-  async store(passcode: string, key: Key, options: StoreOptions = {}): Promise<void> {
+  async store(passcode: string, key: Key, options: WithOwnerOrKey<StoreOptions> = {}): Promise<void> {
     const { replace: given = false } = options;
     const secret = secretOf(key);
     const replace = typeof given === 'boolean' ? given : secretOf(given);
     await this.#connection.call(
       ['store', textOf(passcode), key, given, options.allowReplacedKey],
       options,
-      async (account) => (await changes()).store(account, passcode, secret, { ...options, replace }),
+      async (account) =>
+        (await changes()).store(account, passcode, secret, { ...withOwner(options), replace }),
     );
   }
 
@@ -254,9 +256,9 @@ export class Vault extends RecoveryCalls {
    * const relyingParty = { id: 'example.org', name: 'Example' };
    * await vault.addPasskey(key, { name: 'phone', relyingParty, user: { name, displayName: name } });
    */
-  addPasskey(key: Key, options: NewPasskey & CallOptions): Promise<void> {
+  addPasskey(key: Key, options: WithOwnerOrKey<NewPasskey> & CallOptions): Promise<void> {
     return this.#connection.call(['add passkey', key, options.name], options, async (account) =>
-      (await changes()).addPasskey(account, secretOf(key), options),
+      (await changes()).addPasskey(account, secretOf(key), withOwner<NewPasskey>(options)),
     );
   }
 

@@ -1,4 +1,5 @@
 /** Clock and randomness. Programs pass the real ones, and tests may pass others. */
+import { requireGlobals } from './globals.ts';
 
 /** Milliseconds since 1970, UTC. */
 export type Clock = () => number;
@@ -8,7 +9,10 @@ export type Random = (length: number) => Uint8Array;
 
 export const systemClock: Clock = () => Date.now();
 
-export const systemRandom: Random = (length) => crypto.getRandomValues(new Uint8Array(length));
+export const systemRandom: Random = (length) => {
+  requireGlobals('crypto.getRandomValues');
+  return crypto.getRandomValues(new Uint8Array(length));
+};
 
 /** Formats a time as fleet entries and roots have it: 2026-01-31T12:00:00Z. */
 export const isoSeconds = (ms: number): string => `${new Date(ms).toISOString().slice(0, 19)}Z`;

@@ -10,6 +10,8 @@ import { fail } from '../base/errors.ts';
 import type { Secret } from '../base/secret.ts';
 import type { FleetEntry } from '../fleet/entry.ts';
 import type { Owner } from '../quorum/client/effects.ts';
+import { isKeyOrSecret, type KeyOrSecret } from '../registration/backup-key.ts';
+import { ownerScalar } from '../registration/owner-key.ts';
 import { accountId, PASSCODE, slotId } from '../registration/slot.ts';
 import { publicKeyOf, signWithUnlock } from '../registration/unlock.ts';
 import { decodeMessage } from '../statements/message.ts';
@@ -21,13 +23,16 @@ const CLAIM = 'claim';
 
 /**
  * Spells an owner key for the tenant's staff, who name it in a reset order.
- * @param owner the key to which the account is to be given
+ * @param owner the backup key to which the account is to be given, or its owner key
  * @returns `claim1...`, in bech32m (BIP 350) to catch typing errors
  * @example
- * console.log(claimOf(ownerOf(new Secret(key))));
+ * console.log(claimOf(key));
  */
-export function claimOf(owner: Owner): string {
-  return bech32m.encodeFromBytes(CLAIM, owner.publicKey);
+export function claimOf(owner: Owner | KeyOrSecret): string {
+  return bech32m.encodeFromBytes(
+    CLAIM,
+    isKeyOrSecret(owner) ? publicKeyOf(ownerScalar(owner)) : owner.publicKey,
+  );
 }
 
 /** @returns the key that the claim names, 33 bytes @throws `malformed` */

@@ -11,6 +11,7 @@ import { addCheck, verifiedAnswer } from '../oprf/checked.ts';
 import { blind, evaluate, finalize, reblind } from '../oprf/oprf.ts';
 import { combineElements, type PartialEvaluation } from '../oprf/sharing.ts';
 import type { Answer, Opened, OpenResult, Owner } from '../quorum/client/effects.ts';
+import type { KeyOrSecret } from '../registration/backup-key.ts';
 import { type Argon2id, harden, type MethodKeys } from '../registration/hardening.ts';
 import { openKept } from '../registration/kept-keys.ts';
 import { ownerScalar } from '../registration/owner-key.ts';
@@ -29,13 +30,13 @@ export interface ClientCrypto {
 
 /**
  * Derives the owner key of an account. It approves changes at once, and objects to announced ones.
- * @param backupKey 32 bytes
+ * @param backupKey 64 hex digits, or 32 bytes
  * @returns the option `owner` of `deposit` and `remove`
- * @throws a plain `Error` unless the key has 32 bytes
+ * @throws as `ownerScalar`
  * @example
- * await client.remove(RECOVERY_CODE, { owner: ownerOf(new Secret(key)) });
+ * await client.remove(RECOVERY_CODE, { owner: ownerOf(key) });
  */
-export function ownerOf(backupKey: Secret<Uint8Array>): Owner {
+export function ownerOf(backupKey: KeyOrSecret): Owner {
   return ownerFrom(ownerScalar(backupKey));
 }
 
@@ -45,7 +46,7 @@ export function ownerOf(backupKey: Secret<Uint8Array>): Owner {
  * @returns as `ownerOf`
  * @throws if the bytes are no private key
  * @example
- * const owner = ownerFrom(ownerScalar(new Secret(key)));
+ * const owner = ownerFrom(ownerScalar(key));
  */
 export function ownerFrom(scalar: Secret<Uint8Array>): Owner {
   return { publicKey: publicKeyOf(scalar), sign: (bytes) => signWithUnlock(scalar, bytes) };

@@ -16,21 +16,21 @@ import { utf8 } from '../base/bytes.ts';
 import { assert } from '../base/errors.ts';
 import { Secret } from '../base/secret.ts';
 import { encodeScalar, SCALAR_SEED_BYTES, scalarFromSeed } from '../oprf/scalar.ts';
+import { asSecret, type KeyOrSecret } from './backup-key.ts';
 
 const INFO = utf8('holdfast/v1/owner-key');
 
 /**
  * Derives the private part of the owner key. A device that keeps it controls the account without a passcode,
  * and can open no backup.
- * @param backupKey 32 bytes
+ * @param backupKey 64 hex digits, or 32 bytes
  * @returns 32 bytes, for `ownerFrom`
- * @throws a plain `Error` unless the key has 32 bytes
+ * @throws `malformed` for a key that is none; a plain `Error` for a `Secret` of another length
  * @example
- * const kept = ownerScalar(new Secret(key)).reveal();
+ * const kept = ownerScalar(key).reveal();
  */
-export function ownerScalar(backupKey: Secret<Uint8Array>): Secret<Uint8Array> {
-  assert(backupKey.reveal().length === 32, 'a backup key has 32 bytes');
-  return new Secret(
-    encodeScalar(scalarFromSeed(hkdf(sha256, backupKey.reveal(), undefined, INFO, SCALAR_SEED_BYTES))),
-  );
+export function ownerScalar(backupKey: KeyOrSecret): Secret<Uint8Array> {
+  const bytes = asSecret(backupKey).reveal();
+  assert(bytes.length === 32, 'a backup key has 32 bytes');
+  return new Secret(encodeScalar(scalarFromSeed(hkdf(sha256, bytes, undefined, INFO, SCALAR_SEED_BYTES))));
 }

@@ -6,7 +6,7 @@
  * The signed bytes begin with `"content-digest"`, and no other statement begins with a quotation mark
  * (message.ts). So neither can pass for the other.
  */
-import { base64 } from '@scure/base';
+import { fromBase64, toBase64 } from '../base/base64.ts';
 import { idToBytes, utf8 } from '../base/bytes.ts';
 import { fail } from '../base/errors.ts';
 import { hash } from './signed.ts';
@@ -23,8 +23,7 @@ const SIGNATURE = /^([a-z*][\w*.-]*)=:([A-Za-z0-9+/]{85}[AQgw])={0,2}:$/;
 /** Returns the header with this name in lower case. */
 export type HeaderOf = (name: string) => string | undefined;
 
-export const contentDigest = (body: Uint8Array): string =>
-  `sha-256=:${base64.encode(idToBytes(hash(body)))}:`;
+export const contentDigest = (body: Uint8Array): string => `sha-256=:${toBase64(idToBytes(hash(body)))}:`;
 
 /** Returns the signature base (section 2.5) for headers with these names. @param input their list, with parameters */
 export function signatureBase(names: readonly string[], header: HeaderOf, input: string): Uint8Array {
@@ -63,6 +62,6 @@ export function readHttpSignature(header: HeaderOf, body: Uint8Array, nowMs: num
   return {
     keyId: parameter('keyid'),
     base: signatureBase(names, header, input),
-    signature: base64.decode(`${signature}==`),
+    signature: fromBase64(`${signature}==`),
   };
 }

@@ -3,7 +3,12 @@ import '../fast-signatures.ts';
 import fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { generateKey, type Vault } from '../../../src/client/index.ts';
-import { dueMessages, GATHER_MS, type Notice, type NoticeMessage } from '../../../src/client/notices/index.ts';
+import {
+  dueMessages,
+  GATHER_MS,
+  type Notice,
+  type NoticeMessage,
+} from '../../../src/client/notices/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { refused } from '../../refusal.ts';
 import { SoftwareAuthenticator } from '../authenticator.ts';
@@ -11,7 +16,10 @@ import { noticesDuring } from './recorded.ts';
 
 const DAY_MS = 86_400_000;
 const [PIN, NEW_PIN] = ['830947', '592761'];
-const PASSKEY = { relyingParty: { id: 'example.org', name: 'Example' }, user: { name: 'dana', displayName: 'Dana' } };
+const PASSKEY = {
+  relyingParty: { id: 'example.org', name: 'Example' },
+  user: { name: 'dana', displayName: 'Dana' },
+};
 
 interface Scene {
   readonly fleet: MemoryFleet;
@@ -41,7 +49,7 @@ const startOver = ({ thief }: Scene) => thief.startOver();
 interface Case {
   readonly before?: (scene: Scene) => Promise<unknown>;
   readonly does: (scene: Scene) => Promise<unknown>;
-  readonly kinds: readonly string[];
+  readonly kinds: readonly NoticeMessage['kind'][];
 }
 
 const CASES: Record<string, Case> = {
@@ -83,7 +91,7 @@ const CASES: Record<string, Case> = {
     does: async ({ owner, key }) => owner.account.remove((await owner.account.methods())[1]!, key),
     kinds: ['method-removed'],
   },
-  'a secret': { does: ({ owner, key }) => owner.setSecret(key, 'token', Uint8Array.of(2)), kinds: [] },
+  'a secret': { does: ({ owner, key }) => owner.setSecret(key, 'seed', Uint8Array.of(2)), kinds: [] },
   'a recovery after a typo': {
     does: async ({ thief }) => [await thief.recover(NEW_PIN), await thief.recover(PIN)],
     kinds: ['key-recovered'],
@@ -95,7 +103,11 @@ const CASES: Record<string, Case> = {
     },
     kinds: ['locked'],
   },
-  'a rotation': { before: startOver, does: ({ owner, key }) => owner.rotate(key, NEW_PIN), kinds: ['key-replaced'] },
+  'a rotation': {
+    before: startOver,
+    does: ({ owner, key }) => owner.rotate(key, NEW_PIN),
+    kinds: ['key-replaced'],
+  },
   'a rotation, and at once a new code and passcode': {
     does: async ({ owner, key }) => {
       const rotated = await owner.rotate(key, NEW_PIN);
@@ -169,7 +181,9 @@ function deliveries(notices: readonly Notice[]): fc.Arbitrary<Notice[]> {
 describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
   it(`gives ${kinds.join(' and ') || 'no message'}, in any order and with repetitions`, () => {
     expect(noticesOf(name)).not.toEqual([]);
-    fc.assert(fc.property(deliveries(noticesOf(name)), (got) => void expect(kindsOf(all(got))).toEqual(kinds)));
+    fc.assert(
+      fc.property(deliveries(noticesOf(name)), (got) => void expect(kindsOf(all(got))).toEqual(kinds)),
+    );
   });
 
   it('gives the same ids to a backend that looks at any time', () => {
@@ -200,24 +214,45 @@ describe.each(Object.entries(CASES))('%s', (name, { kinds }) => {
     const lie = fc.record({
       copied: fc.constantFrom(...truth),
       mixedWith: fc.constantFrom(...everything),
-      members: fc.subarray(['id', 'event', 'way', 'slot', 'change', 'requester', 'movedTo', 'generation'] as const),
+      members: fc.subarray([
+        'id',
+        'event',
+        'way',
+        'slot',
+        'change',
+        'requester',
+        'movedTo',
+        'generation',
+      ] as const),
       earlyMs: fc.oneof(fc.nat(2 * GATHER_MS), fc.nat(30 * DAY_MS)),
       isBackdated: fc.boolean(),
     });
-    const lying = fc.property(fc.constantFrom(...truth), fc.array(lie, { maxLength: 30 }), ({ node, fleet }, lies) => {
-      const told = lies.map(({ copied, mixedWith, members, earlyMs, isBackdated }): Notice => {
-        const changed = Object.fromEntries(members.map((member) => [member, mixedWith[member]]));
-        const receivedMs = startMs - earlyMs;
-        return { ...copied, ...changed, account, node, fleet, receivedMs, time: isBackdated ? receivedMs : startMs };
-      });
-      const notices = [...told, ...truth.filter((notice) => notice.node !== node)];
-      const before = new Set(dueMessages(notices, startMs - 1).map(({ id }) => id));
-      const left = kindsOf(all(notices).filter(({ id }) => !before.has(id)));
-      for (const kind of kinds) {
-        expect(left).toContain(kind);
-        left.splice(left.indexOf(kind), 1);
-      }
-    });
+    const lying = fc.property(
+      fc.constantFrom(...truth),
+      fc.array(lie, { maxLength: 30 }),
+      ({ node, fleet }, lies) => {
+        const told = lies.map(({ copied, mixedWith, members, earlyMs, isBackdated }): Notice => {
+          const changed = Object.fromEntries(members.map((member) => [member, mixedWith[member]]));
+          const receivedMs = startMs - earlyMs;
+          return {
+            ...copied,
+            ...changed,
+            account,
+            node,
+            fleet,
+            receivedMs,
+            time: isBackdated ? receivedMs : startMs,
+          };
+        });
+        const notices = [...told, ...truth.filter((notice) => notice.node !== node)];
+        const before = new Set(dueMessages(notices, startMs - 1).map(({ id }) => id));
+        const left = kindsOf(all(notices).filter(({ id }) => !before.has(id)));
+        for (const kind of kinds) {
+          expect(left).toContain(kind);
+          left.splice(left.indexOf(kind), 1);
+        }
+      },
+    );
     fc.assert(lying, { numRuns: 200 });
   });
 });
@@ -258,7 +293,9 @@ it.each([
   ['a move', ['account-moved']],
   ['turning off', ['account-deleted']],
 ])('nodes before 0.8 say less of %s, and no announcements are merged', (name, kinds) => {
-  const old = noticesOf(name).map(({ slot: _, change: __, requester: ___, movedTo: ____, ...notice }) => notice);
+  const old = noticesOf(name).map(
+    ({ slot: _, change: __, requester: ___, movedTo: ____, ...notice }) => notice,
+  );
   expect(kindsOf(all(old))).toEqual(kinds);
 });
 

@@ -21,7 +21,12 @@ export async function noticesDuring(work: () => Promise<unknown>): Promise<Notic
       const text = noticeOf(slot, record, event, time, bytes && parseRegistration(bytes, fleet).core);
       const { movedTo, ...notice } = JSON.parse(text);
       const signer = { node: this.id, fleet: fleet.id, quorum: fleet.quorum };
-      notices.push({ ...notice, ...(movedTo && movedTo !== fleet.id && { movedTo }), ...signer, receivedMs: time });
+      notices.push({
+        ...notice,
+        ...(movedTo && movedTo !== fleet.id && { movedTo }),
+        ...signer,
+        receivedMs: time,
+      });
     }
     return perform.call(this, effect);
   });

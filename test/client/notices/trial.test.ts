@@ -31,7 +31,9 @@ const server = createServer(async (incoming, outgoing) => {
 beforeAll(async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}/holdfast-events`;
-  expect(await up('--nodes', '3', '--pinned', '--webhook', webhook, '--guess-delays')).toMatchObject({ code: 0 });
+  expect(await up('--nodes', '3', '--pinned', '--webhook', webhook, '--guess-delays')).toMatchObject({
+    code: 0,
+  });
 }, BUSY_MS);
 
 afterAll(async () => {
@@ -52,7 +54,8 @@ async function waitsOf(user: string): Promise<number[]> {
   const vault = await deviceOf(user);
   await vault.store('830947', generateKey());
   const waitsMs: number[] = [];
-  for (let i = 0; i < 4; i += 1) waitsMs.push(((await vault.recover(`11122${i}`)) as { waitMs?: number }).waitMs ?? 0);
+  for (let i = 0; i < 4; i += 1)
+    waitsMs.push(((await vault.recover(`11122${i}`)) as { waitMs?: number }).waitMs ?? 0);
   return waitsMs;
 }
 
@@ -64,7 +67,8 @@ it(
     const dana = accountIdOf(fleet, JSON.parse(read('profile.json')).accounts, 'dana');
     const sent: NoticeMessage[] = [];
     const db = new DatabaseSync(join(root, 'notices.db'));
-    const start = (send = async (message: NoticeMessage) => void sent.push(message)) => noticeService(fleet, db, send);
+    const start = (send = async (message: NoticeMessage) => void sent.push(message)) =>
+      noticeService(fleet, db, send);
     receive = start().receive;
 
     const [owner, thief, key] = [await deviceOf('dana'), await deviceOf('dana'), generateKey()];
@@ -79,7 +83,9 @@ it(
     await expect.poll(() => last.get(), POLL).toEqual({ nodes: 3 });
 
     const laterMs = Date.now() + GATHER_MS;
-    await expect(start(() => Promise.reject(new Error('no mail'))).sendDue(laterMs)).rejects.toThrow('no mail');
+    await expect(start(() => Promise.reject(new Error('no mail'))).sendDue(laterMs)).rejects.toThrow(
+      'no mail',
+    );
     for (const earlyMs of [GATHER_MS, 2000, 0, 0]) await start().sendDue(laterMs - earlyMs);
     expect(sent.map(({ account, kind, methods }) => [account, kind, ...methods])).toEqual([
       [dana, 'method-set', 'passcode'],

@@ -5,7 +5,7 @@ import { accountIdOf, verifyNotices } from '../../../src/client/notices/index.ts
 import { signedHeaders } from '../../../src/platform/http/message-signatures.ts';
 import { NO_ID, toBase64url } from '../../../src/protocol/base/bytes.ts';
 import { makeEntry } from '../../../src/protocol/fleet/entry.ts';
-import { newFleet } from '../../node/server/http/fleet.ts';
+import { newFleet, signWith } from '../../node/server/http/fleet.ts';
 import { entryFleet } from '../../protocol/fleet/entries.ts';
 import { refusalOf, refused } from '../../refusal.ts';
 
@@ -19,18 +19,27 @@ const fleets = [own, next].map(({ fleet, nodes }) => {
   return { ...template, id: fleet.id, nodes: listed };
 });
 const validity = { validFrom: '2026-01-01T00:00:00Z', validUntil: '2027-01-01T00:00:00Z' };
-const entry = makeEntry({ namespace: own.fleet.namespace, sequence: 1, previous: NO_ID, ...validity, fleets });
+const entry = makeEntry({
+  namespace: own.fleet.namespace,
+  sequence: 1,
+  previous: NO_ID,
+  ...validity,
+  fleets,
+});
 const fleet = { tenant: 'acme', entry: `${entry.line}\n` };
 const NOTICE = { id: '1', account: 'a', event: 'deleted', time: 1, reason: 'größer' };
 
 async function posted(changed: object = {}, { nodes: [node] } = own) {
+  const sign = signWith(node!.identity.privateKey);
   const body = JSON.stringify({ fleet: own.fleet.id, tenant: 'acme', notices: [NOTICE], ...changed });
-  return [await signedHeaders(body, { publicKey: node!.identityKey, sign: node!.sign }), body] as const;
+  return [await signedHeaders(body, { publicKey: node!.identityKey, sign }), body] as const;
 }
 
 it('takes the entry, the headers and the body in each of their forms', async () => {
   const [headers, body] = await posted();
-  const shouted = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toUpperCase(), [value]]));
+  const shouted = Object.fromEntries(
+    Object.entries(headers).map(([name, value]) => [name.toUpperCase(), [value]]),
+  );
   const signer = { node: own.nodes[0]!.id, fleet: own.fleet.id, quorum: own.fleet.quorum };
   for (const form of [fleet.entry, JSON.parse(entry.line), entry, structuredClone(entry)])
     for (const given of [headers, new Headers(headers), shouted])
@@ -47,7 +56,10 @@ it('refuses a request in which any character is changed', async () => {
   const changing = fc.property(fc.constantFrom(...Object.keys(request)), fc.nat(), (name, place) => {
     const text = request[name]!;
     const at = place % text.length;
-    const changed = { ...request, [name]: text.slice(0, at) + (text[at] === 'A' ? 'Q' : 'A') + text.slice(at + 1) };
+    const changed = {
+      ...request,
+      [name]: text.slice(0, at) + (text[at] === 'A' ? 'Q' : 'A') + text.slice(at + 1),
+    };
     expect(refusalOf(() => verifyNotices(fleet, changed, changed['body']!))).toBe('not-signed');
   });
   fc.assert(changing, { numRuns: 300 });
@@ -75,7 +87,9 @@ it('lets no node choose the signer, the time of arrival, or a move to a fleet th
 
 it("names a backend's mistakes", async () => {
   const [headers, body] = await posted();
-  expect(() => verifyNotices(fleet, headers, JSON.parse(body))).toThrow(refused('configuration', 'parsed JSON'));
+  expect(() => verifyNotices(fleet, headers, JSON.parse(body))).toThrow(
+    refused('configuration', 'parsed JSON'),
+  );
   expect(() => verifyNotices({ tenant: 'acme' }, headers, body)).toThrow(refused('configuration', '"entry"'));
   expect(() => accountIdOf(fleet, 'issuer', 7 as never)).toThrow(refused('malformed', 'strings'));
 });

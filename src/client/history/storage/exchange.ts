@@ -1,6 +1,7 @@
 /** One HTTP request of a storage, and what its failure means. */
 import { type Code, fail, HoldfastError, isBytes, readAtMost, whyFetchFailed } from '#protocol/base';
 import { abortable } from '../../transport/abort.ts';
+import { fetchOf } from '../../transport/platform-fetch.ts';
 import type { CallOptions } from '../../vault/results.ts';
 import { SilenceWatch, Traffic } from './silence.ts';
 import { element } from './xml.ts';
@@ -42,8 +43,9 @@ const NO_ROOM = /QuotaExceeded|quota is reached|StorageFull/;
 export async function exchange(options: TransportOptions, url: string, sending: Sending): Promise<Answer> {
   const { failure, expected = [], signal } = sending;
   const lost = (why: string): never => fail('unreachable', `${failure}: ${why}`, { mayArrive: true });
+  const fetch = fetchOf(options.fetch);
   const send = () =>
-    transfer(options, url, sending).catch((error: unknown) =>
+    transfer({ ...options, fetch }, url, sending).catch((error: unknown) =>
       lost(
         error instanceof HoldfastError ? 'no answer in time' : whyFetchFailed(error).replace(url, 'its URL'),
       ),
@@ -68,7 +70,11 @@ export async function exchange(options: TransportOptions, url: string, sending: 
 export const startOf = (body: Uint8Array): string => String.fromCharCode(...body.subarray(0, 512));
 
 async function transfer(
-  { fetch = globalThis.fetch, timeoutMs = 300_000, idleMs = 20_000 }: TransportOptions,
+  {
+    fetch,
+    timeoutMs = 300_000,
+    idleMs = 20_000,
+  }: TransportOptions & Required<Pick<TransportOptions, 'fetch'>>,
   url: string,
   { signal, init, bytesMax = 0, traffic = new Traffic(), isRetry = false }: Sending,
 ): Promise<Answer> {

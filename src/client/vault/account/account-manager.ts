@@ -2,8 +2,9 @@
 
 import type { Id } from '#protocol/base';
 import type { Conflict, Owner } from '#protocol/client';
-import type { RecoveryMethodId, Registration } from '#protocol/registration';
+import type { KeyOrSecret, RecoveryMethodId, Registration } from '#protocol/registration';
 import { loadReconciled } from '../../fleet-restore/conflicts.ts';
+import { asOwner, type OwnerOrKey } from '../../low-level/owner-or-key.ts';
 import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { type Connection, changes } from '../connection.ts';
 import type { AnnouncedDeletion, DeletionState } from '../deletion/by-handle.ts';
@@ -17,7 +18,7 @@ import type { AccountReading, ReadOptions } from './reading.ts';
 import { type Resumed, resume } from './resume.ts';
 
 /**
- * Shows and manages a whole account without its backup key: with a login, or with the owner key. Its calls take
+ * Shows and manages a whole account with a login, and with the backup key or only its owner key. Its calls take
  * turns with those of the vault, and throw the same errors.
  * @example
  * const { methods, waiting } = await vault.account.overview();
@@ -98,11 +99,14 @@ export class AccountManager {
    * @returns what opens the key, and what is announced
    * @throws only as every call
    * @example
-   * const isLocked = (await vault.account.health(ownerOf(new Secret(key)))).access.kind === 'locked';
+   * const isLocked = (await vault.account.health(key)).access.kind === 'locked';
    */
-  health(owner: Pick<Owner, 'publicKey'> | undefined, options: CallOptions = {}): Promise<AccountHealth> {
+  health(
+    owner: Pick<Owner, 'publicKey'> | KeyOrSecret | undefined,
+    options: CallOptions = {},
+  ): Promise<AccountHealth> {
     return this.#connection.inTurnHere(options, async (at) =>
-      (await changes()).readHealth(at, owner?.publicKey),
+      (await changes()).readHealth(at, asOwner(owner)?.publicKey),
     );
   }
 
@@ -120,29 +124,29 @@ export class AccountManager {
   /**
    * Asks whether the passcode names an owner key, for a device that keeps no backup key. Prefer `Vault.checkKey`:
    * during an unfinished rotation, a thief can name any owner key.
-   * @param owner only its public key is needed
+   * @param owner the backup key, or the public part of its owner key
    * @returns as `Vault.checkKey`
    * @throws `record-lost`
    * @example
-   * const mayBackUp = (await vault.account.checkOwner(ownerOf(new Secret(key)))) === 'current';
+   * const mayBackUp = (await vault.account.checkOwner(key)) === 'current';
    */
-  checkOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<KeyState> {
+  checkOwner(owner: Pick<Owner, 'publicKey'> | KeyOrSecret, options: CallOptions = {}): Promise<KeyState> {
     return this.#connection.inTurnHere(options, async (at) =>
-      (await changes()).checkOwner(at, owner.publicKey),
+      (await changes()).checkOwner(at, asOwner(owner).publicKey),
     );
   }
 
   /**
    * Asks whether any part of the account is under a key. Ask before you discard a saved `newKey`.
-   * @param owner only its public key is needed
+   * @param owner the backup key, or the public part of its owner key
    * @returns true if a slot in any fleet names it, or has lost its record
    * @throws `no-quorum` if any fleet is unreachable
    * @example
-   * const mustKeep = await vault.account.usesOwner(ownerOf(new Secret(key)));
+   * const mustKeep = await vault.account.usesOwner(key);
    */
-  usesOwner(owner: Pick<Owner, 'publicKey'>, options: CallOptions = {}): Promise<boolean> {
+  usesOwner(owner: Pick<Owner, 'publicKey'> | KeyOrSecret, options: CallOptions = {}): Promise<boolean> {
     return this.#connection.inTurnHere(options, async (at) =>
-      (await changes()).usesOwner(at, owner.publicKey),
+      (await changes()).usesOwner(at, asOwner(owner).publicKey),
     );
   }
 
@@ -186,34 +190,38 @@ export class AccountManager {
   /**
    * Removes one recovery method. Some browsers remove a passkey from its authenticator too.
    * @param method from `methods`
-   * @param owner the owner key
+   * @param owner the backup key, or its owner key
    * @param options whether a replaced key acts at once
    * @throws `cooling-off` for another key than the passcode's: the removal is then announced
    * @example
    * const lost = (await vault.account.methods()).find(({ passkey }) => passkey?.name === 'blue YubiKey');
-   * if (lost !== undefined) await vault.account.remove(lost, ownerOf(new Secret(key)));
+   * if (lost !== undefined) await vault.account.remove(lost, key);
    */
-  remove(method: ActiveMethod, owner: Owner, options: RemoveMethodOptions = {}): Promise<void> {
+  remove(method: ActiveMethod, owner: OwnerOrKey, options: RemoveMethodOptions = {}): Promise<void> {
     return this.#connection.inTurn(options, async (at) =>
-      (await changes()).removeMethod(at, method, owner, options),
+      (await changes()).removeMethod(at, method, asOwner(owner), options),
     );
   }
 
   /**
    * Objects to all that is announced, in all fleets that answer.
-   * @param owner the owner key
-   * @param options further owner keys, for other fleets that do not have this one
+   * @param owner the backup key, or its owner key
+   * @param options further keys, for other fleets that do not have this one
    * @returns the outcome of each objection. Unlike `Vault.cancel`, it does not throw just because one was late.
    * @throws `not-allowed` for another owner key
    * @example
-   * const done = await vault.account.cancel(ownerOf(new Secret(key)));
+   * const done = await vault.account.cancel(key);
    */
   cancel(
-    owner: Owner,
-    options: CallOptions & { readonly earlierOwners?: readonly Owner[] } = {},
+    owner: OwnerOrKey,
+    options: CallOptions & { readonly earlierOwners?: readonly OwnerOrKey[] } = {},
   ): Promise<readonly CancelResult[]> {
     return this.#connection.inTurn(options, async (account) =>
-      (await changes()).cancelAll(account, owner, async () => options.earlierOwners ?? []),
+      (await changes()).cancelAll(
+        account,
+        asOwner(owner),
+        async () => options.earlierOwners?.map(asOwner) ?? [],
+      ),
     );
   }
 

@@ -1,15 +1,6 @@
 /** What the calls of a `Vault` work with, and the checks that they share. */
 
-import {
-  equalBytes,
-  fail,
-  type HoldfastError,
-  type Id,
-  idToBytes,
-  isId,
-  Secret,
-  toHex,
-} from '#protocol/base';
+import { equalBytes, fail, type HoldfastError, type Id, type Secret } from '#protocol/base';
 import { type ClientCrypto, type Deposited, failInDoubt, failWithCause, ownerOf } from '#protocol/client';
 import type { EntryFleet, Fleet } from '#protocol/fleet';
 import { PASSCODE, type Policy, type Registration } from '#protocol/registration';
@@ -17,8 +8,7 @@ import type { PendingStore } from '../../device-state/pending-store.ts';
 import type { PasskeyClient } from '../../passkeys/passkey-client.ts';
 import { isFleetFailure } from '../../transport/fleet-failure.ts';
 
-/** A backup key: 64 hex digits, or 32 bytes. */
-export type Key = string | Uint8Array;
+export { type Key, secretOf } from '#protocol/registration';
 
 /** What an app asks of the passcodes that it stores. All apps of a tenant should ask the same. */
 export interface VaultPolicy extends Partial<Policy> {
@@ -65,12 +55,6 @@ export const skipFleet =
   };
 
 export type BackupKey = Secret<Uint8Array>;
-
-export function secretOf(key: Key): BackupKey {
-  const digits = typeof key === 'string' ? key.toLowerCase() : ArrayBuffer.isView(key) ? toHex(key) : '';
-  if (isId(digits)) return new Secret(idToBytes(digits));
-  return fail('malformed', 'a key has 64 hex digits or 32 bytes: make one with generateKey()');
-}
 
 /** A number would have lost its leading zeros. */
 export const textOf = (typed: string): string =>

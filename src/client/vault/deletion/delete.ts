@@ -3,6 +3,7 @@
 import { type AboutMethod, fail, type Id, toHex, withOldMethodName } from '#protocol/base';
 import { failInDoubt, hasOpenVote, isSettled, type Owner, ownerOf } from '#protocol/client';
 import { KEY_HISTORY, PASSCODE, type RecoveryMethodId, type ResetOrder } from '#protocol/registration';
+import { asOwner, type OwnerOrKey } from '../../low-level/owner-or-key.ts';
 import { withResetOrder } from '../../old-names.ts';
 import {
   type Account,
@@ -28,10 +29,10 @@ import { inDeletionOrder, isSameSlot, mayReceiveMove, ownerIdOf, readAccount, wi
 /** Options of `AccountManager.delete`. */
 export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
   /**
-   * Owner keys. They count only if one of them is the passcode's. In a fleet where none of them controls the
-   * account, the deletion is announced and waits.
+   * Backup keys, or their owner keys. They count only if one of them is the passcode's. In a fleet where none of
+   * them controls the account, the deletion is announced and waits.
    */
-  readonly owners?: readonly Owner[];
+  readonly owners?: readonly OwnerOrKey[];
   /** The tenant's order to reset the account. It names the first of `owners`. */
   readonly resetOrder?: ResetOrder;
   /** @deprecated Use `resetOrder`. */
@@ -39,6 +40,8 @@ export interface DeleteOptions extends CallOptions, ReplacedKeyOptions {
   /** Leaves the passcode in this fleet, for a `store` that replaces it. Other fleets are left alone too. */
   readonly keepPasscode?: boolean;
 }
+
+type Approval = Omit<DeleteOptions, 'owners'> & { readonly owners: readonly Owner[] };
 
 /** What became of one slot. */
 export interface Deletion extends AboutMethod<RecoveryMethodId> {
@@ -68,7 +71,8 @@ export async function deleteWithKey(account: Account, key: BackupKey): Promise<v
 }
 
 export async function deleteAccount(account: Account, given: DeleteOptions): Promise<readonly Deletion[]> {
-  const { owners = [], ...options } = withResetOrder(given);
+  const { owners: keys = [], ...options } = withResetOrder(given);
+  const owners = keys.map(asOwner);
   const fleets = options.keepPasscode ? [account] : inAllFleets(account);
   await settleAll(fleets);
   const first = await readAccount(fleets);
@@ -81,7 +85,7 @@ export async function deleteAccount(account: Account, given: DeleteOptions): Pro
 function deleteAll(
   account: Account,
   first: readonly Slot[],
-  options: DeleteOptions,
+  options: Approval,
 ): Promise<readonly Deletion[]> {
   const fleets = [...new Set(first.map(({ at }) => at))].reverse();
   const closesVotes = Boolean(options.owners?.length) && !options.keepPasscode && !options.resetOrder;
@@ -128,7 +132,7 @@ function unsettledIn(at: Account, slots: readonly Slot[], results: readonly Step
 function planSteps(
   slots: readonly Slot[],
   withVotes: readonly Slot[],
-  { owners = [], resetOrder, keepPasscode }: DeleteOptions,
+  { owners, resetOrder, keepPasscode }: Approval,
   results: readonly StepResult[],
 ): readonly Step[] {
   const heldBeside = ({ at }: Slot) => slots.filter((slot) => slot.at === at && controlsAccount(slot));

@@ -1,0 +1,17 @@
+/** Lets an app pass the backup key wherever a call takes the owner key, which is derived from it. */
+import { type Owner, ownerOf } from '#protocol/client';
+import { isKeyOrSecret, type KeyOrSecret } from '#protocol/registration';
+
+/** The owner key, or the backup key from which it is derived. */
+export type OwnerOrKey = Owner | KeyOrSecret;
+
+/** The same options, whose `owner` may also be the backup key. */
+export type WithOwnerOrKey<T> = { [Name in keyof T]: Name extends 'owner' ? T[Name] | KeyOrSecret : T[Name] };
+
+/** @throws `malformed` for a key that is none */
+export const asOwner = <T>(given: T | KeyOrSecret): T | Owner =>
+  isKeyOrSecret(given) ? ownerOf(given) : given;
+
+export function withOwner<T extends { readonly owner?: Owner }>(options: WithOwnerOrKey<T>): T {
+  return (isKeyOrSecret(options.owner) ? { ...options, owner: ownerOf(options.owner) } : options) as T;
+}

@@ -1,0 +1,19 @@
+/** What each request needs of the platform. */
+import { requireGlobals } from '#protocol/base';
+
+/** @throws `configuration` unless the platform can check addresses, and limit the time of a request */
+export const requireRequestGlobals = (): void =>
+  requireGlobals('URL', 'AbortController', 'setTimeout', 'clearTimeout');
+
+/**
+ * Returns the app's `fetch`, or else one that calls the global of that moment, which a test may replace.
+ * @throws `configuration` if requests cannot work on this platform
+ */
+export function fetchOf<Own>(
+  own: Own | undefined,
+): Own | ((url: string, init: RequestInit) => Promise<Response>) {
+  requireRequestGlobals();
+  if (own) return own;
+  requireGlobals('fetch');
+  return (url, init) => fetch(url, init);
+}

@@ -1,0 +1,162 @@
+/** Every call that takes a key, or an owner key, takes the key as the SDK gives it out, and in its other forms. */
+import './fast-signatures.ts';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { memoryStorage, openHistory } from '../../src/client/history/index.ts';
+import * as sdk from '../../src/client/index.ts';
+import { MemoryFleet } from '../../src/client/testing/index.ts';
+import { refused } from '../refusal.ts';
+import { SoftwareAuthenticator } from './authenticator.ts';
+
+const { PASSCODE, RECOVERY_CODE, Secret } = sdk;
+const [PIN, NEW_PIN] = ['830947', '592761'];
+const bytesOf = (key: string) => Uint8Array.from(Buffer.from(key, 'hex'));
+const newPasskey = () => ({
+  name: 'phone',
+  relyingParty: { id: 'example.org', name: 'Example' },
+  user: { name: 'dana', displayName: 'Dana' },
+  authenticators: new SoftwareAuthenticator(),
+});
+
+async function account() {
+  const [fleet, key] = [new MemoryFleet(), sdk.generateKey()];
+  const vault = await fleet.connect('dana');
+  await vault.store(PIN, key);
+  await vault.addRecoveryCode(key);
+  const registration = (await vault.client.registration(PASSCODE))!;
+  const announced = async () => {
+    await (await fleet.connect('dana')).startOver();
+    return vault.announced();
+  };
+  return { fleet, key, vault, client: vault.client, registration, announced };
+}
+
+/** Uses `given` in place of the account's key. @returns a true value if it had the key's effect */
+type Call<Given> = (given: Given, scene: Awaited<ReturnType<typeof account>>) => unknown;
+
+const isDone = async (done: Promise<sdk.Deposited>) => (await done).kind === 'deposited';
+const areCancelled = (results: readonly { outcome: string }[]) =>
+  results.length > 0 && results.every(({ outcome }) => outcome === 'cancelled');
+const input = () => sdk.choosePasscode(NEW_PIN);
+
+const TAKE_OWNER: Record<string, Call<sdk.OwnerOrKey>> = {
+  claimOf: (given, { key }) => sdk.claimOf(given) === sdk.claimOf(sdk.ownerOf(new Secret(bytesOf(key)))),
+  health: async (given, { vault, key }) => {
+    const { account } = vault;
+    expect(await account.health(given)).toEqual(await account.health(sdk.ownerOf(key)));
+    return (
+      (await account.health(given)).access.kind !== (await account.health(sdk.generateKey())).access.kind
+    );
+  },
+  checkOwner: async (given, { vault }) => (await vault.account.checkOwner(given)) === 'current',
+  usesOwner: (given, { vault }) => vault.account.usesOwner(given),
+  'account.remove': async (given, { vault }) => {
+    await vault.account.remove((await vault.account.methods())[1]!, given);
+    return (await vault.account.methods()).length === 1;
+  },
+  'account.cancel': async (given, { vault, announced }) => {
+    await announced();
+    return areCancelled(await vault.account.cancel(given, { earlierOwners: [given] }));
+  },
+  'account.delete': async (given, { vault }) =>
+    (await vault.account.delete({ owners: [given] })).every(({ secondsLeft }) => secondsLeft === undefined),
+  'store with owner': async (owner, { vault }) => {
+    const other = sdk.generateKey();
+    await vault.store(NEW_PIN, other, { replace: true, owner });
+    return (await vault.checkKey(other)) === 'current';
+  },
+  'addPasskey with owner': async (owner, { vault, key, client }) => {
+    await vault.addPasskey(key, { ...newPasskey(), owner });
+    return isDone(client.addPasskey(key, { ...newPasskey(), name: 'tablet', owner }));
+  },
+  'deposit with owner': async (owner, { client }) =>
+    isDone(client.deposit(PASSCODE, sdk.generateKey(), await input(), { owner })),
+  'client.remove': (owner, { client }) => isDone(client.remove(RECOVERY_CODE, { owner })),
+  'client.cancel': async (owner, { client, registration, announced }) => {
+    const [change] = await announced();
+    return (await client.cancel(change!.method, change!, { registration, owner })).kind === 'cancelled';
+  },
+  cancelChanges: async (owner, { client, registration, announced }) =>
+    areCancelled(await sdk.cancelChanges(client, await announced(), { registration, owner })),
+};
+
+const TAKE_SECRET: Record<string, Call<sdk.KeyOrSecret>> = {
+  ownerOf: (given, { registration }) => `${sdk.ownerOf(given).publicKey}` === `${registration.core.ownerKey}`,
+  ownerScalar: (given, { registration }) =>
+    `${sdk.ownerFrom(sdk.ownerScalar(given)).publicKey}` === `${registration.core.ownerKey}`,
+  deposit: async (given, { client, vault, key }) => {
+    await client.deposit(PASSCODE, given, await input());
+    return ((await vault.recover(NEW_PIN)) as { key?: string }).key === key;
+  },
+  depositAgain: (given, { client, registration }) =>
+    isDone(client.depositAgain(PASSCODE, registration, given)),
+  'client.addPasskey': (given, { client }) => isDone(client.addPasskey(given, newPasskey())),
+  removePasskey: async (given, { client, key }) => {
+    await client.addPasskey(key, newPasskey());
+    return isDone(client.removePasskey((await client.passkeys())[0]!, given));
+  },
+};
+
+const TAKE_KEY: Record<string, Call<sdk.Key>> = {
+  'the calls of a vault': async (given, { fleet, vault, announced }) => {
+    await vault.store(PIN, given, { replace: given });
+    await vault.addRecoveryCode(given);
+    await vault.addPasskey(given, newPasskey());
+    await vault.setSecret(given, 'token', Uint8Array.of(1));
+    await vault.addContact(given, 'Bob', { show: () => undefined });
+    await vault.removeContact(given, 'Bob');
+    await announced();
+    await vault.cancel(given);
+    for (const call of ['checkKey', 'residualAccess', 'earlierKeys', 'secrets', 'contacts'] as const)
+      await vault[call](given);
+    const isRight = await vault.checkPasscode(PIN, given);
+    fleet.replace();
+    const moved = await fleet.connect('dana');
+    await moved.move(given);
+    await moved.delete(given);
+    await moved.finishStartOver(PIN, given);
+    return isRight && (await moved.rotate(given, NEW_PIN, { earlierKeys: [given] })).key;
+  },
+  openHistory: async (given, { vault, key }) => {
+    const storage = memoryStorage();
+    await openHistory({ vault, storage, key: given }).backup([{ name: 'chat', data: Uint8Array.of(7) }]);
+    return (await (await openHistory({ vault, storage, key }).open()).read('chat'))[0] === 7;
+  },
+};
+
+const KEYS = { 'hex digits': (key: string) => key, bytes: bytesOf };
+const SECRETS = {
+  ...KEYS,
+  'a Secret of bytes': (key: string) => new Secret(bytesOf(key)),
+  'a Secret of hex digits': (key: string) => new Secret(key),
+};
+
+function check<Given>(
+  calls: Record<string, Call<Given>>,
+  forms: Record<string, (key: string) => Given>,
+): void {
+  describe.each(Object.entries(calls))('%s', (_, call) => {
+    it.each(Object.entries(forms))('takes %s', async (_, form) => {
+      const scene = await account();
+      expect(await call(form(scene.key), scene)).toBeTruthy();
+    });
+
+    it('says what a key is, and changes nothing, if the key is cut off', async () => {
+      const scene = await account();
+      const calling = async () => call(scene.key.slice(2) as Given, scene);
+      await expect(calling()).rejects.toEqual(refused('malformed', '64 hex digits'));
+      expect(await scene.client.registration(PASSCODE)).toEqual(scene.registration);
+    });
+  });
+}
+
+check(TAKE_KEY, KEYS);
+check(TAKE_SECRET, SECRETS);
+check(TAKE_OWNER, { ...SECRETS, 'the owner key': (key) => sdk.ownerOf(key) });
+
+it('no documented call wraps the key in its example', () => {
+  const root = join(import.meta.dirname, '../..');
+  const wraps = (file: string) => /^ *\* .*new Secret\(key\)/m.test(readFileSync(join(root, file), 'utf8'));
+  expect(globSync('src/{client,protocol}/**/*.ts', { cwd: root }).filter(wraps)).toEqual([]);
+});
