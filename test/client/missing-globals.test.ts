@@ -1,13 +1,16 @@
 /** Whichever global a platform lacks, the SDK loads. Each use then works, or gets a final error that names the global. */
 import './fast-signatures.ts';
+import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { createContext, runInContext, Script } from 'node:vm';
 import { buildSync } from 'esbuild';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { planOf } from '../../scripts/packages/packages.ts';
 import { MemoryFleet } from '../../src/client/testing/index.ts';
 import { verifyP256 } from '../../src/protocol/exports/statements.ts';
 
+const PROJECT = join(import.meta.dirname, '../..');
 const contents = `
   export * as browser from './src/client/browser/main.ts';
   export * as portable from './src/client/index.ts';
@@ -16,10 +19,13 @@ const contents = `
   export * as testing from './src/client/testing/index.ts';
   export { utf8 } from './src/protocol/base/bytes.ts';`;
 const { outputFiles } = buildSync({
-  stdin: { contents, resolveDir: join(import.meta.dirname, '../..') },
+  stdin: { contents, resolveDir: PROJECT },
   bundle: true,
   write: false,
   globalName: 'sdk',
+  // As under Jest and Metro, which also run what nobody uses.
+  treeShaking: false,
+  ignoreAnnotations: true,
   logLevel: 'error',
 });
 const script = new Script(outputFiles[0]!.text);
@@ -113,3 +119,15 @@ it('encodes text without TextEncoder as with it', () => {
   const encodes = (text: string) => void expect(utf8(text)).toEqual(new TextEncoder().encode(text));
   fc.assert(fc.property(fc.string({ unit: 'binary' }), encodes), { examples: [['%41 100%']] });
 });
+
+it.each(Object.values(planOf('@holdfast/client').entries))(
+  '%s loads without TextEncoder and TextDecoder',
+  (file) => {
+    const program = `delete globalThis.TextEncoder; delete globalThis.TextDecoder; await import('./${file}');`;
+    const args = ['--no-warnings', '--input-type=module', '--eval', program];
+    expect(spawnSync(process.execPath, args, { cwd: PROJECT, encoding: 'utf8' })).toMatchObject({
+      stderr: '',
+      status: 0,
+    });
+  },
+);

@@ -5,6 +5,7 @@
  */
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { fail } from './errors.ts';
+import { encoder } from './text-encoder.ts';
 
 export { bytesToHex as toHex, concatBytes, isBytes } from '@noble/hashes/utils.js';
 
@@ -49,16 +50,7 @@ export function idToBytes(id: Id): Uint8Array {
   return hexToBytes(id);
 }
 
-const encoder = typeof TextEncoder === 'function' ? new TextEncoder() : { encode: encodeAsUri };
 const decoder = strictDecoder();
-
-/** Jest's jsdom has no `TextEncoder`, and modules encode their constants as they load. */
-function encodeAsUri(text: string): Uint8Array {
-  const binary = encodeURIComponent(text).replace(/%(..)/g, (_, hex) =>
-    String.fromCharCode(Number(`0x${hex}`)),
-  );
-  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
-}
 
 /** React Native has no `TextDecoder`, and some of its polyfills refuse `fatal`. URIs are decoded as strictly. */
 function strictDecoder(): { decode(bytes: Uint8Array): string } {

@@ -2,6 +2,7 @@
  * Puts a platform's P-256 and SHA-256 in the place of the JavaScript ones. It asks only for what CryptoKit, Java and
  * OpenSSL all have. Signing stays here, because theirs takes random nonces, and unlock.ts promises RFC 6979.
  */
+import '../base/text-encoder.ts';
 import { ecdsa } from '@noble/curves/abstract/weierstrass.js';
 import { p256 } from '@noble/curves/nist.js';
 import { sha256 } from '@noble/hashes/sha2.js';

@@ -1,4 +1,5 @@
 /** The schemas of the smaller parts of a fleet entry (entry.ts). */
+import '../base/text-encoder.ts';
 import { p256 } from '@noble/curves/nist.js';
 import { fromBase64url, type Id, isId } from '../base/bytes.ts';
 import { LruCache } from '../base/lru-cache.ts';

@@ -1,4 +1,5 @@
 /** Multiplies points with a platform's ECDH, which is ten times as fast as JavaScript but returns only x. */
+import '../base/text-encoder.ts';
 import { p256 } from '@noble/curves/nist.js';
 import { bytesToNumberBE } from '@noble/curves/utils.js';
 import { decodeUncompressed, encodeUncompressed, GENERATOR, type Point } from './point.ts';

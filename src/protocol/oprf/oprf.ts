@@ -8,6 +8,7 @@
  * The verifiable mode is no option: its proof (section 2.2.1) needs arithmetic on k, which PKCS#11 does not
  * offer. checked.ts finds wrong answers instead.
  */
+import '../base/text-encoder.ts';
 import { p256_hasher } from '@noble/curves/nist.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { concatBytes, utf8 } from '../base/bytes.ts';

@@ -12,6 +12,7 @@
  *
  * P-256 has cofactor 1, so every point on the curve is in the group.
  */
+import '../base/text-encoder.ts';
 import { p256 } from '@noble/curves/nist.js';
 import { fail } from '../base/errors.ts';
 

@@ -3,6 +3,7 @@
  * out whether nodes will accept a new passkey. Nodes use OpenSSL.
  */
 
+import '../base/text-encoder.ts';
 import { DER } from '@noble/curves/abstract/der.js';
 import { pow } from '@noble/curves/abstract/modular.js';
 import { p256 } from '@noble/curves/nist.js';

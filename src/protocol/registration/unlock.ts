@@ -8,6 +8,7 @@
  * other form. A second valid signature for the same bytes gains an attacker nothing: each statement names its
  * slot, generation and attempt.
  */
+import '../base/text-encoder.ts';
 import { p256 } from '@noble/curves/nist.js';
 import type { Secret } from '../base/secret.ts';
 import { decodePoint, encodePoint, GENERATOR, multiply } from '../oprf/point.ts';

@@ -2,6 +2,7 @@
  * The second rule of ed25519.ts, in JavaScript. It is a file of its own so that a page loads the curve only
  * where WebCrypto has no Ed25519.
  */
+import '../base/text-encoder.ts';
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { bytesToNumberLE } from '@noble/curves/utils.js';
 import { sha512 } from '@noble/hashes/sha2.js';

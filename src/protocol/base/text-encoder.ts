@@ -1,0 +1,15 @@
+/**
+ * Defines `TextEncoder` where it is missing, as in Jest's jsdom. Our modules and @noble/curves encode constants as
+ * they load, which is before any call could name what is missing. So import this file before a curve.
+ */
+
+globalThis.TextEncoder ??= class {
+  encode(text: string): Uint8Array {
+    const binary = encodeURIComponent(text).replace(/%(..)/g, (_, hex) =>
+      String.fromCharCode(Number(`0x${hex}`)),
+    );
+    return Uint8Array.from(binary, (character) => character.charCodeAt(0));
+  }
+} as typeof TextEncoder;
+
+export const encoder = new TextEncoder();
