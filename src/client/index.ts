@@ -122,13 +122,8 @@ export {
   type VaultClientOptions,
 } from './low-level/options.ts';
 export type { OwnerOrKey, WithOwnerOrKey } from './low-level/owner-or-key.ts';
-export {
-  type Cancellation,
-  cancelChanges,
-  type PendingChange,
-  type PendingKind,
-  pendingChanges,
-} from './low-level/pending-changes.ts';
+export { cancelChanges, pendingChanges } from './low-level/pending-calls.ts';
+export type { Cancellation, PendingChange, PendingKind } from './low-level/pending-changes.ts';
 export { VaultClient } from './low-level/vault-client.ts';
 export {
   type ActiveWay,

@@ -1,5 +1,5 @@
 /** `connect` with the defaults of a browser. */
-import { type Id, requireGlobals } from '#protocol/base';
+import { type Id, requireGlobal } from '#protocol/base';
 import { type PendingStore, parsePending, serialisePending } from '../device-state/pending-store.ts';
 import type { DeviceStores } from '../device-state/stores.ts';
 import { fetchUnder } from '../vault/authority.ts';
@@ -25,7 +25,7 @@ export function connect(options: ConnectOptions): Promise<Vault> {
 
 async function connectInBrowser(options: ConnectOptions): Promise<Vault> {
   const send = fetchUnder(options.profile, (url, init) => fetch(url, init));
-  if (!options.fetch) requireGlobals('fetch');
+  if (!options.fetch) requireGlobal('fetch');
   return connectOn({ stores: browserStores(), argon2id: browserArgon2id }, { fetch: send, ...options });
 }
 

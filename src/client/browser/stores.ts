@@ -3,7 +3,7 @@
  * key. The browser never shows the private key to the page.
  */
 
-import { requireGlobals } from '#protocol/base';
+import { requireGlobal } from '#protocol/base';
 import { type PendingStore, pendingStoreIn } from '../device-state/pending-store.ts';
 import { type TrustStore, trustStoreIn } from '../device-state/trust-store.ts';
 import { type ClientKey, clientKeyOf, generateClientKeyPair } from '../login/client-key.ts';
@@ -90,7 +90,7 @@ export class Database {
 }
 
 async function openDatabase(name: string): Promise<IDBDatabase> {
-  requireGlobals('indexedDB');
+  requireGlobal('indexedDB', 'pass `storage` to connect');
   const opening = indexedDB.open(name, 1);
   opening.onupgradeneeded = () => opening.result.createObjectStore(TABLE);
   const database = await resultOf(opening);

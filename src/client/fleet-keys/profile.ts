@@ -1,6 +1,6 @@
 /** The profile that an app connects with, and the fleet keys that it leads to. */
 
-import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf, requireGlobals } from '#protocol/base';
+import { fail, type Id, jsonLineOf, parseJsonFile, propertiesOf, requireGlobal } from '#protocol/base';
 import { type FleetEntry, parseEntry } from '#protocol/fleet';
 import * as v from '#protocol/schema';
 import type { Stores } from '../device-state/old-stores.ts';
@@ -66,7 +66,7 @@ export function parseProfile(profile: string | object): Profile {
   const members = membersOf(profile);
   const { exchange, subjectClaim } = propertiesOf(members['accounts']);
   // Otherwise each address would count as invalid.
-  requireGlobals('URL');
+  requireGlobal('URL');
   const read = v.examine(schema, { ...membersOf({ exchange, subjectClaim }), ...members });
   return read.success ? read.output : fail('configuration', `profile: ${v.describeIssue(read.issues[0])}`);
 }

@@ -1,8 +1,11 @@
 /** The client key. It signs every request. In WebCrypto the private key can stay unreadable. */
 
-import { requireGlobals, type Secret, systemRandom } from '#protocol/base';
+import { requireGlobal, type Secret, systemRandom } from '#protocol/base';
 import { decodeUncompressed, encodePoint, randomSecretScalar } from '#protocol/curve';
 import { publicKeyOf, signWithUnlock } from '#protocol/statements';
+
+const requireSubtle = (): void =>
+  requireGlobal('crypto.subtle', 'pages have it only with https, and on localhost');
 
 const ECDSA = { name: 'ECDSA', namedCurve: 'P-256' } as const;
 
@@ -32,7 +35,7 @@ export interface ClientKey {
  */
 export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
   const { publicKey, privateKey } = pair;
-  requireGlobals('crypto.subtle');
+  requireSubtle();
   const uncompressed = new Uint8Array(await crypto.subtle.exportKey('raw', publicKey));
   return {
     publicKey: encodePoint(decodeUncompressed(uncompressed)),
@@ -45,7 +48,7 @@ export async function clientKeyOf(pair: CryptoKeyPair): Promise<ClientKey> {
 
 /** Makes a key pair whose private key no program can read. Browsers can store it. */
 export function generateClientKeyPair(): Promise<CryptoKeyPair> {
-  requireGlobals('crypto.subtle');
+  requireSubtle();
   return crypto.subtle.generateKey(ECDSA, false, ['sign', 'verify']);
 }
 

@@ -13,7 +13,7 @@ import {
   idToBytes,
   propertiesOf,
   readAtMost,
-  requireGlobals,
+  requireGlobal,
   toBase64url,
   utf8,
   whyFetchFailed,
@@ -99,7 +99,7 @@ async function post(url: string, body: string, dpop: string, fetch: Fetch) {
     if (!read.success) throw new Error(`it answers with status ${status}, and not as an exchange`);
     return { status, answer: read.output, dateMs: Date.parse(new Map(response.headers).get('date') ?? '') };
   } catch (error) {
-    if (error instanceof ReferenceError) requireGlobals('fetch');
+    if (error instanceof ReferenceError) requireGlobal('fetch');
     return fail('account-service-away', `${url} gives no access token: ${whyFetchFailed(error)}`, {}, error);
   } finally {
     clearTimeout(timer);

@@ -1,4 +1,4 @@
-/** Finds in an account's events what waits for the owner's objection, and objects. */
+/** Finds in an account's events what waits for the owner's objection, and objects. pending-calls.ts documents both. */
 
 import { type AboutMethod, fail, HoldfastError, type Id, withOldMethodName } from '#protocol/base';
 import {
@@ -38,15 +38,7 @@ export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> 
   readonly fleet?: Id;
 }
 
-/**
- * Lists what is announced for an account, in all recovery methods.
- * @param client of the account
- * @param events from `VaultClient.events`
- * @returns what is not in force, cancelled or expired, for `VaultClient.cancel`
- * @throws `no-quorum`
- * @example
- * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
- */
+/** Lists what is announced, and is not in force, cancelled or expired. */
 export async function pendingChanges(
   client: VaultClient,
   events: readonly SeenEvent[],
@@ -113,17 +105,7 @@ export interface Cancellation extends Omit<PendingChange, 'fleet'> {
   readonly nodes: number;
 }
 
-/**
- * Objects to all of these changes, also after too few nodes took one of the objections.
- * @param client of the account
- * @param waiting from `pendingChanges`
- * @param by as for `VaultClient.cancel`
- * @returns the outcome for each change
- * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if
- *   another one is in force too
- * @example
- * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
- */
+/** Objects to all of these changes, also after too few nodes took one of the objections. */
 export async function cancelChanges(
   client: VaultClient,
   waiting: readonly WithEitherMethodName<PendingChange>[],

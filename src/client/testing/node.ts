@@ -1,6 +1,6 @@
 /** A node in memory: the real rules of a member, with keys in plain variables in place of a token. */
 
-import { fail, type Id, requireGlobals, systemRandom, toHex } from '#protocol/base';
+import { fail, type Id, requireGlobal, systemRandom, toHex } from '#protocol/base';
 import { answerWithShare, isSignedByPasskey, unsealShare } from '#protocol/client';
 import { isProven } from '#protocol/curve';
 import { holdsEquation } from '#protocol/ed25519';
@@ -43,7 +43,8 @@ export class MemoryNode extends MemoryMember {
   constructor(surroundings: () => Surroundings) {
     super();
     // Without these, which the fleet's `fetch` uses, all nodes would seem to be down.
-    requireGlobals('Response', 'Headers');
+    for (const name of ['Response', 'Headers'])
+      requireGlobal(name, 'for Jest, see docs/integrate/platforms.md');
     this.#surroundings = surroundings;
   }
 

@@ -1,9 +1,10 @@
 /** What each request needs of the platform. */
-import { requireGlobals } from '#protocol/base';
+import { requireGlobal } from '#protocol/base';
 
 /** @throws `configuration` unless the platform can check addresses, and limit the time of a request */
-export const requireRequestGlobals = (): void =>
-  requireGlobals('URL', 'AbortController', 'setTimeout', 'clearTimeout');
+export function requireRequestGlobals(): void {
+  for (const name of ['URL', 'AbortController', 'setTimeout', 'clearTimeout']) requireGlobal(name);
+}
 
 /**
  * Returns the app's `fetch`, or else one that calls the global of that moment, which a test may replace.
@@ -14,6 +15,6 @@ export function fetchOf<Own>(
 ): Own | ((url: string, init: RequestInit) => Promise<Response>) {
   requireRequestGlobals();
   if (own) return own;
-  requireGlobals('fetch');
+  requireGlobal('fetch');
   return (url, init) => fetch(url, init);
 }

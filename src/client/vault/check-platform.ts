@@ -1,5 +1,5 @@
 /** Finds out before a guess whether this platform could open the key. Otherwise a right one would look wrong. */
-import { fail, requireGlobals, toHex } from '#protocol/base';
+import { fail, requireGlobal, toHex } from '#protocol/base';
 import type { Argon2id } from '#protocol/client';
 import { requireRequestGlobals } from '../transport/platform-fetch.ts';
 
@@ -17,7 +17,7 @@ const bytes = (length: number) => Uint8Array.from({ length }, (_, i) => (i * 139
  * await checkPlatform(nativeArgon2id);
  */
 export async function checkPlatform(argon2id?: Argon2id): Promise<void> {
-  requireGlobals('crypto.getRandomValues');
+  requireGlobal('crypto.getRandomValues');
   requireRequestGlobals();
   if ('\uff11e\u0301'.normalize?.('NFKC') !== '1\u00e9')
     fail('configuration', 'this platform does not normalise Unicode, so passcodes would differ from others');

@@ -1,5 +1,5 @@
 /** Clock and randomness. Programs pass the real ones, and tests may pass others. */
-import { requireGlobals } from './globals.ts';
+import { requireGlobal } from './globals.ts';
 
 /** Milliseconds since 1970, UTC. */
 export type Clock = () => number;
@@ -10,7 +10,7 @@ export type Random = (length: number) => Uint8Array;
 export const systemClock: Clock = () => Date.now();
 
 export const systemRandom: Random = (length) => {
-  requireGlobals('crypto.getRandomValues');
+  requireGlobal('crypto.getRandomValues');
   return crypto.getRandomValues(new Uint8Array(length));
 };
 

@@ -12,4 +12,4 @@ globalThis.TextEncoder ??= class {
   }
 } as typeof TextEncoder;
 
-export const encoder = new TextEncoder();
+export const encoder: { encode(text: string): Uint8Array } = new TextEncoder();

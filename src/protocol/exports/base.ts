@@ -24,7 +24,7 @@ export {
 export { DAY_MS, HOUR_MS } from '../base/durations.ts';
 export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
 export { loadScript, readAtMost, whyFetchFailed } from '../base/fetch.ts';
-export { requireGlobals } from '../base/globals.ts';
+export { requireGlobal } from '../base/globals.ts';
 export { LruCache } from '../base/lru-cache.ts';
 export { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 export {

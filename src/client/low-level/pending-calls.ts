@@ -1,0 +1,42 @@
+/** The public calls for pending changes. They load their code on demand, as the calls of the client beside them do. */
+import type { Authority, Objector, SeenEvent } from '#protocol/client';
+import type { WithEitherMethodName } from '../old-names.ts';
+import { loadOnDemand } from './load-on-demand.ts';
+import type { WithOwnerOrKey } from './owner-or-key.ts';
+import type { Cancellation, PendingChange } from './pending-changes.ts';
+import type { VaultClient } from './vault-client.ts';
+
+/**
+ * Lists what is announced for an account, in all recovery methods.
+ * @param client of the account
+ * @param events from `VaultClient.events`
+ * @returns what is not in force, cancelled or expired, for `VaultClient.cancel`
+ * @throws `no-quorum`
+ * @example
+ * const waiting = await pendingChanges(client, (await client.events(PASSCODE)).events);
+ */
+export async function pendingChanges(
+  client: VaultClient,
+  events: readonly SeenEvent[],
+): Promise<readonly PendingChange[]> {
+  return (await loadOnDemand()).pendingChanges(client, events);
+}
+
+/**
+ * Objects to all of these changes, also after too few nodes took one of the objections.
+ * @param client of the account
+ * @param waiting from `pendingChanges`
+ * @param by as for `VaultClient.cancel`
+ * @returns the outcome for each change
+ * @throws `no-quorum`, or the refusal of most nodes, if a change still waits; `stale-generation` if
+ *   another one is in force too
+ * @example
+ * const done = await cancelChanges(client, await pendingChanges(client, events), recovered);
+ */
+export async function cancelChanges(
+  client: VaultClient,
+  waiting: readonly WithEitherMethodName<PendingChange>[],
+  by: WithOwnerOrKey<Objector> | Authority,
+): Promise<readonly Cancellation[]> {
+  return (await loadOnDemand()).cancelChanges(client, waiting, by);
+}
