@@ -2,19 +2,35 @@
 
 import { type AboutMethod, fail, HoldfastError, type Id, withOldMethodName } from '#protocol/base';
 import {
+  type AccountEvents,
   type Announced,
   type Authority,
   type ChangeKind,
   failWithCause,
   medianTimeMs,
+  type Objected,
   type Objector,
   type Refusals,
   type SeenEvent,
+  type SlotStatus,
 } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId, type Registration } from '#protocol/registration';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
 import type { WithOwnerOrKey } from './owner-or-key.ts';
-import type { VaultClient } from './vault-client.ts';
+
+/** What this file needs of the account's `VaultClient`, which loads it. */
+interface AccountClient {
+  readonly fleet: Id;
+  cancel(
+    method: RecoveryMethodId,
+    announced: Announced,
+    by: WithOwnerOrKey<Objector> | Authority,
+  ): Promise<Objected>;
+  events(method: RecoveryMethodId): Promise<AccountEvents>;
+  holds(method: RecoveryMethodId): Promise<'registration' | 'lost' | 'votes' | 'nothing'>;
+  slot(method: RecoveryMethodId): Id;
+  status(method: RecoveryMethodId): Promise<SlotStatus>;
+}
 
 /**
  * What a pending change does. A reset is a `deletion` of each recovery method. A `replacement` may also add a method.
@@ -40,7 +56,7 @@ export interface PendingChange extends Announced, AboutMethod<RecoveryMethodId> 
 
 /** Lists what is announced, and is not in force, cancelled or expired. */
 export async function pendingChanges(
-  client: VaultClient,
+  client: AccountClient,
   events: readonly SeenEvent[],
 ): Promise<readonly PendingChange[]> {
   const all: PendingChange[] = [];
@@ -62,14 +78,14 @@ export async function pendingChanges(
 
 /** Takes a lost record for none, so that it does not hide what is announced. */
 async function registrationIn(
-  client: VaultClient,
+  client: AccountClient,
   method: RecoveryMethodId,
 ): Promise<Registration | undefined> {
   return (await client.holds(method)) === 'lost' ? undefined : (await client.status(method)).registration;
 }
 
 /** Returns a lower bound of the wait in a slot. An empty slot waits at least as long as the passcode. */
-async function shortestWaitMs(client: VaultClient, inForce: Registration | undefined): Promise<number> {
+async function shortestWaitMs(client: AccountClient, inForce: Registration | undefined): Promise<number> {
   const deciding = inForce?.core.tombstone === false ? inForce : await registrationIn(client, PASSCODE);
   return deciding?.core.tombstone === false ? 1000 * deciding.core.policy.coolingOffSeconds : 0;
 }
@@ -107,7 +123,7 @@ export interface Cancellation extends Omit<PendingChange, 'fleet'> {
 
 /** Objects to all of these changes, also after too few nodes took one of the objections. */
 export async function cancelChanges(
-  client: VaultClient,
+  client: AccountClient,
   waiting: readonly WithEitherMethodName<PendingChange>[],
   by: WithOwnerOrKey<Objector> | Authority,
 ): Promise<readonly Cancellation[]> {
@@ -137,7 +153,7 @@ export async function cancelChanges(
 }
 
 /** A recovery by contacts is announced under the next generation. An objection takes no answer back. */
-async function wasAnswered(client: VaultClient, { method, generation }: PendingChange): Promise<boolean> {
+async function wasAnswered(client: AccountClient, { method, generation }: PendingChange): Promise<boolean> {
   if (method.kind !== 'contacts') return false;
   const { events } = await client.events(method);
   return events.some(

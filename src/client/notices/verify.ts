@@ -22,7 +22,10 @@ export interface NoticeFleet {
 
 /** The headers of a request: a `Headers` object, or a record as Node and Express have it. */
 export type NoticeHeaders =
-  | { get(name: string): string | null }
+  | {
+      /** Returns the header of this name. */
+      get(name: string): string | null;
+    }
   | Readonly<Record<string, string | readonly string[] | undefined>>;
 
 /** One node's report of one event. It is plain JSON: store all of it. */
