@@ -62,6 +62,12 @@ const USES: Record<string, readonly [string, readonly string[]]> = {
     `const vault = await browser.connect(options); ${STORE}`,
     [...REQUESTS, ...RANDOM],
   ],
+  'a backup account': [
+    `const account = browser.openBackupAccount({ ...options, userId: 'dana', keyStore: portable.memoryTexts() });
+     const { kind, message } = await account.turnOn({ passcode: 'größer 830947' });
+     if (kind !== 'done') throw new Error(message);`,
+    [...REQUESTS, ...RANDOM],
+  ],
   generateKey: ['portable.generateKey()', RANDOM],
   generateClientKey: ['await portable.generateClientKey()', ['crypto']],
   'a history': [
@@ -100,6 +106,10 @@ describe.each(Object.entries(USES))('%s', (_, [program, needs]) => {
 it.each([
   ['indexedDB', 'await browser.connect({ ...options, storage: undefined })'],
   ['fetch', `await portable.connect(${LEARN})`],
+  [
+    'indexedDB',
+    `await browser.openBackupAccount({ ...options, userId: 'dana' }).turnOn({ passcode: '830947' })`,
+  ],
   ['Response', `await new testing.MemoryFleet().connect('dana')`],
   ['Headers', `await new testing.MemoryFleet().connect('dana')`],
   ['URL', `await portable.connect(${LEARN})`],

@@ -26,7 +26,9 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
   const { profile, own } = await readProfile(options.profile);
   const stores = storesIn(fileStorage(defaultFolder()), options.resetStorage);
   // The exchange may have a certificate of a public authority although the nodes do not.
-  const plain = own.some(Boolean) ? fetchWith([...own, ...rootCertificates].join('\n')).fetch : globalThis.fetch;
+  const plain = own.some(Boolean)
+    ? fetchWith([...own, ...rootCertificates].join('\n')).fetch
+    : globalThis.fetch;
   const web =
     'ca' in profile
       ? { fetch: fetchUnder(profile, plain, (ca) => fetchWith(ca).fetch) }

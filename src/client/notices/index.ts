@@ -1,7 +1,7 @@
 /**
  * For an app's backend: verifies the notices that nodes post to its webhook, and turns them into one message for
  * each request by a person. `@holdfast/client/notices`.
- * @module client/notices
+ * @module client-notices
  */
 export type { MessageKind } from './kinds.ts';
 export { dueMessages, GATHER_MS, type NoticeMessage } from './messages.ts';

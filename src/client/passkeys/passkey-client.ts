@@ -212,7 +212,10 @@ export class PasskeyClient extends VaultClient {
   }
 
   /** @internal Makes a passkey on an authenticator that has none of the existing ones. It stores nothing. */
-  async createPasskey(options: NewPasskey, existing: readonly Passkey[]): Promise<CreatedPasskey> {
+  async createPasskey(
+    options: Omit<NewPasskey, 'owner'>,
+    existing: readonly Passkey[],
+  ): Promise<CreatedPasskey> {
     const { name, relyingParty, user, origins, authenticators } = options;
     requireFreeName(name, []);
     const { createPasskey } = await loadOnDemand();
