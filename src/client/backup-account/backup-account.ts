@@ -1,6 +1,7 @@
 /** The backup key of one person on one device, for apps: one state to show, and a few actions. */
 import { fail, systemClock, systemRandom } from '#protocol/base';
 import { generateRecoveryCode } from '#protocol/client';
+import { requireRequestGlobals } from '../transport/platform-fetch.ts';
 import { connect } from '../vault/connect.ts';
 import type { CallOptions, ResetHandleOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
@@ -66,6 +67,7 @@ export class BackupAccount {
   constructor(options: BackupAccountOptions, platform: () => Promise<AccountPlatform>) {
     if (typeof options?.userId !== 'string' || options.userId === '')
       fail('configuration', 'pass "userId": a string that names the person who is signed in');
+    requireRequestGlobals();
     this.#runner = new Runner(
       async () => new AccountContext(options, await platform()),
       options.clock ?? systemClock,
