@@ -110,6 +110,7 @@ it.each([
     'indexedDB',
     `await browser.openBackupAccount({ ...options, userId: 'dana' }).turnOn({ passcode: '830947' })`,
   ],
+  ['crypto.subtle', 'await portable.clientKeyOf({})'],
   ['Response', `await new testing.MemoryFleet().connect('dana')`],
   ['Headers', `await new testing.MemoryFleet().connect('dana')`],
   ['URL', `await portable.connect(${LEARN})`],

@@ -35,7 +35,7 @@ writeFileSync(
 );
 
 const notice = { id: '1', account: 'a', event: 'guess', time: 1 };
-const body = JSON.stringify({ fleet: fleet.id, tenant: 'development', notices: [notice] });
+const body = JSON.stringify({ fleet: fleet.id, tenant: 'acme', notices: [notice] });
 const { tokens } = await successorsOf(fleet, nodes[0]!, 2);
 const headersOf = (incarnation: number, node = 0) => {
   const { identityKey, sign, chain } = tokens[incarnation]!;

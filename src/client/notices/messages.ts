@@ -61,7 +61,9 @@ export function dueMessages(notices: readonly Notice[], nowMs = systemClock()): 
   if (!notices.every(({ receivedMs }) => Number.isFinite(receivedMs)))
     fail('malformed', 'expected the notices as verifyNotices returned them, with receivedMs');
   const byAccount = new Map<string, Map<string, Notice>>();
-  for (const notice of [...notices].sort((a, b) => a.receivedMs - b.receivedMs)) {
+  // Guesses need no message, and whoever has a login can make any number at a recovery code.
+  const relevant = notices.filter(({ event }) => event !== 'guess');
+  for (const notice of relevant.sort((a, b) => a.receivedMs - b.receivedMs)) {
     const distinct = byAccount.get(notice.account) ?? new Map<string, Notice>();
     // A node repeats a notice if it has missed the answer.
     const name = `${notice.node} ${notice.time} ${notice.id}`;

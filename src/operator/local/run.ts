@@ -6,7 +6,6 @@ import { withFolderLock } from '#platform/deployment';
 import { fail, HOUR_MS, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { developmentFleet } from '../ceremony/plans/development-fleet.ts';
 import {
-  DEVELOPMENT_TENANT,
   type DevelopmentParameters,
   parseDevelopmentParameters,
   publicHostOf,
@@ -46,7 +45,7 @@ export async function chooseParameters(
   const now = systemClock();
   return {
     namespace: 'holdfast-development',
-    tenant: DEVELOPMENT_TENANT,
+    tenant: 'development',
     quorum: Math.floor(size / 2) + 1,
     validFrom: isoSeconds(now - HOUR_MS),
     validUntil: isoSeconds(now + VALID_MS),

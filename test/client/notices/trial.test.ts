@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { generateKey, type LoginRequest, memoryTexts } from '../../../src/client/index.ts';
+import { generateKey, type Id, type LoginRequest, memoryTexts, PASSCODE } from '../../../src/client/index.ts';
 import { connect } from '../../../src/client/node/index.ts';
 import { accountIdOf, GATHER_MS, type NoticeMessage } from '../../../src/client/notices/index.ts';
 import { holdfast, holdfastJson } from '../../cli/holdfast.ts';
@@ -99,6 +99,20 @@ it(
   },
   BUSY_MS,
 );
+
+it('a node says to which fleet a deleted slot has moved', async () => {
+  const posted: object[] = [];
+  receive = async (request) => {
+    posted.push(...(await request.json()).notices);
+    return new Response(null, { status: 204 });
+  };
+  const [vault, key, movedTo] = [await deviceOf('mo'), generateKey(), generateKey() as Id];
+  await vault.store('830947', key);
+  await vault.client.remove(PASSCODE, { owner: key, movedTo });
+  await expect
+    .poll(() => posted, POLL)
+    .toContainEqual(expect.objectContaining({ event: 'deleted', movedTo }));
+});
 
 it(
   'the settings last, a wrong URL changes nothing, and each can be taken back',

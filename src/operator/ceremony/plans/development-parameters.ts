@@ -2,8 +2,6 @@
 import * as v from '#protocol/schema';
 import { hostParameters } from '../steps/enrol-host.ts';
 
-export const DEVELOPMENT_TENANT = 'development';
-
 const port = v.int(1, 65_535);
 const second = v.isoTime();
 const word = v.nonEmptyText(255);

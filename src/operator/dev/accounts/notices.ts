@@ -8,8 +8,9 @@
 import { readFileSync } from 'node:fs';
 import { accountIdOf, verifyNotices } from '#client/notices';
 import type { SignedHttpMessage } from '#platform/system';
+import { propertiesOf } from '#protocol/base';
 import { parseEntry } from '#protocol/fleet';
-import { DEVELOPMENT_TENANT } from '../../ceremony/plans/development-parameters.ts';
+import * as v from '#protocol/schema';
 
 const EVENTS_MAX = 1_000;
 
@@ -55,7 +56,9 @@ export class Notices {
   /** @throws `not-signed` unless a node of the fleet signed it */
   receive({ headers, body }: SignedHttpMessage): void {
     const entry = parseEntry(readFileSync(this.#entryFile, 'utf8'));
-    const notices = verifyNotices({ tenant: DEVELOPMENT_TENANT, entry }, headers, body);
+    // It shows the events of every tenant that posts here.
+    const tenant = String(propertiesOf(v.parseJson(body, 'the body'))['tenant']);
+    const notices = verifyNotices({ tenant, entry }, headers, body);
     const nodes = entry.fleets.flatMap(({ nodes }) => nodes);
     const people = new Map<string, string>(
       [...this.#users].map((subject) => [accountIdOf({ entry }, this.#issuer, subject), subject]),
