@@ -141,7 +141,7 @@ export {
   type WayIn,
 } from './old-exports.ts';
 export { canonicalPasscode } from './passcode/canonical.ts';
-export { passcodeInputs } from './passcode/encoding.ts';
+export { isStandIn, passcodeInputs } from './passcode/encoding.ts';
 export { choosePasscode, normalisePasscode } from './passcode/passcode.ts';
 export { nextReminder, type Reminder } from './passcode/reminders.ts';
 export { guessesNeeded } from './passcode/strength.ts';

@@ -37,7 +37,15 @@ const STAND_IN_TAG = utf8('HFp1none');
 export const standInSalt = (random: Random): Uint8Array =>
   concatBytes(STAND_IN_TAG, random(SALT_BYTES - STAND_IN_TAG.length));
 
-export const isStandIn = ({ core }: Registration): boolean => startsWith(core.kdf.salt, STAND_IN_TAG);
+/**
+ * Tells whether a passcode is a random one that nobody knows. Then do not ask for it, and show neither its guesses nor its lock.
+ * @param registration of the passcode
+ * @returns true in an account that was turned on with only a recovery code or a passkey
+ * @example
+ * const hasPasscode = (await vault.account.methods()).some(({ method, registration }) => method.kind === 'passcode' && !isStandIn(registration));
+ */
+export const isStandIn = (registration: Registration): boolean =>
+  startsWith(registration.core.kdf.salt, STAND_IN_TAG);
 
 /** Needs `TextDecoder`, which React Native lacks, only for bytes that no string gives. */
 function lossy(bytes: Uint8Array): string {

@@ -12,6 +12,7 @@ import {
 import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
 import { type PendingChange, pendingAnnouncements, pendingChanges } from '../../low-level/pending-changes.ts';
+import { isStandIn } from '../../passcode/encoding.ts';
 import { ignoreFleetFailure } from '../../transport/fleet-failure.ts';
 import { pendingStartOver } from '../deletion/start-over.ts';
 import type { StartOver } from '../results.ts';
@@ -95,7 +96,7 @@ async function accessIn(
       return { kind: 'replaced', ...(waiting && { untilMs: waiting.untilMs }) };
     }
     const guesses = countGuesses(at.listed, status, events);
-    if (!status.locked && guesses.guessesLeft > 0)
+    if (!isStandIn(passcode) && !status.locked && guesses.guessesLeft > 0)
       return { kind: 'passcode', guesses, isLow: 2 * guesses.guessesLeft <= passcode.core.policy.guesses };
   }
   // Without a passcode here, each older fleet answers for itself.
@@ -103,7 +104,7 @@ async function accessIn(
   const methods = all.filter(({ registration }) => isOwn(registration)).map(({ method }) => method);
   if (passcode === undefined && methods.length === 0) return { kind: 'nothing' };
   return {
-    kind: passcode ? 'locked' : 'no-passcode',
+    kind: passcode && !isStandIn(passcode) ? 'locked' : 'no-passcode',
     spare: methods.find((method) => method !== PASSCODE && method !== SECRETS),
     hasSecrets: methods.includes(SECRETS),
   };
