@@ -171,7 +171,7 @@ describe('while people move to a newer fleet, a thief with a login', () => {
   it('can announce its deletion in the old fleet, where the owner sees it and objects', async () => {
     const stranger = await device('carol', 'stranger');
     expect(await stranger.json(['delete', '--announce'])).toMatchObject([{ way: 'passcode', done: false }]);
-    expect((await laptop.run(['status'])).out).toContain('ANNOUNCED: a reset or deletion of your passcode');
+    expect((await laptop.run(['status'])).out).toContain('URGENT: A reset was requested on');
     const dropped = await laptop.run(['cancel'], {}, [
       join(import.meta.dirname, '../cli/dropping-program.ts'),
       '/v1/cancel',

@@ -126,7 +126,7 @@ it('when two people announce the erasure of an account, its owner sees that and 
     { way: 'passcode', done: false },
   ];
   expect(await eraser.json(['delete', '--reset-order', at('act-of-erin')])).toMatchObject(announced);
-  expect((await erin.run(['status'])).out).toContain('ANNOUNCED by your organisation');
+  expect((await erin.run(['status'])).out).toContain('URGENT: Your organisation ordered a reset');
   expect((await erin.run(['key'], { passcode: OWNERS })).code).toBe(0);
   // The act lapses after the same time again, so this does not wait for the other tests.
   const isGone = async () =>
@@ -184,7 +184,7 @@ it('two people free an account: the thief sees it and cannot stop it, and the ow
   await bothSign('act');
   const { code, err } = await carol.run([...set, '--new-key', '--freed', at('act')], { passcode: OWNERS });
   expect({ code, err }).toEqual({ code: 6, err: expect.stringContaining('announced') });
-  expect((await thief.run(['status'])).out).toContain('ANNOUNCED by your organisation');
+  expect((await thief.run(['status'])).out).toContain('URGENT: Your organisation ordered a reset');
   expect(await thief.json(['cancel'])).toEqual([]);
   expect(
     (await thief.run(['passcode', 'change'], { passcode: THIEFS, 'new-passcode': '640275' })).code,

@@ -205,13 +205,11 @@ it(
     expect(await recover(link)).toContain('from 1 of your contacts, and at least 2 must help');
     expect(await recover(`${link}, ${code}`)).toContain('cooling-off');
     const { out } = await terminal.run(['status']);
-    expect(out).toMatch(/You asked your contacts for help. Go on in \d+ minutes/);
-    expect(out).not.toContain('ANNOUNCED');
+    expect(out).toMatch(/You asked your contacts for help. You can continue on .*holdfast contact recover/);
+    expect(out).not.toContain('URGENT');
     const other = new Device(join(root, 'other'));
     await other.json(['setup', '--profile', join(fleet.folder, 'profile.json'), '--user', 'erin']);
-    expect((await other.run(['status'])).out).toContain(
-      'ANNOUNCED: a recovery with the help of your contacts',
-    );
+    expect((await other.run(['status'])).out).toContain('URGENT: A recovery with the help of your contacts');
     await page.goto(`${url}/#overview`);
     await page.getByText('A recovery with the help of your contacts was requested on').waitFor();
     await press(page, texts.change.object.action);

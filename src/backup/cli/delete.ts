@@ -20,6 +20,7 @@ import {
 } from './options.ts';
 import { allowReplacedKeyOption } from './replaced-key.ts';
 import { oldResetOrderOption, type ResetOrderOptions, readResetOrder } from './reset-order.ts';
+import { insteadOfPasscode } from './unlock.ts';
 
 interface Options
   extends CommonOptions,
@@ -62,6 +63,7 @@ export function deletion(): Command {
       const { passcodeFd, recoveryCode, recoveryCodeFd, announce, ...common } = options;
       const reset = readResetOrder(options);
       const ask = {
+        instead: insteadOfPasscode(common),
         ...(!announce && { passcode: askFor('Passcode', passcodeFd, '--passcode-fd') }),
         ...((recoveryCode || recoveryCodeFd !== undefined) && {
           recoveryCode: askForRecoveryCode(recoveryCodeFd),

@@ -18,6 +18,7 @@ import {
   secretOption,
   withSecretOptions,
 } from './options.ts';
+import { insteadOfPasscode } from './unlock.ts';
 
 interface Options extends CommonOptions, SecretOptions {
   readonly onlyRecoveryCode?: true;
@@ -74,6 +75,7 @@ export function move(): Command {
         const { from: oldProfile, newPasscodeFd, endSuperseded, ...common } = more;
         const withCode = recoveryCode || onlyRecoveryCode || recoveryCodeFd !== undefined;
         const ask = {
+          instead: insteadOfPasscode(common),
           newPasscode: askForNew('New passcode', newPasscodeFd, '--new-passcode-fd'),
           ...(!onlyRecoveryCode && { passcode: askFor('Passcode', passcodeFd, '--passcode-fd') }),
           ...(withCode && { recoveryCode: askForRecoveryCode(recoveryCodeFd) }),

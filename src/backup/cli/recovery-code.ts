@@ -9,6 +9,7 @@ import { type ConfirmOptions, confirmLoss, yesOption } from './confirm.ts';
 import { askForEarlierCode, type ReplaceOptions, withReplaceOptions } from './old-names.ts';
 import { askForRecoveryCode, type CommonOptions, command, group, homeOf, secretOption } from './options.ts';
 import { restoreWith } from './restore.ts';
+import { insteadOfPasscode } from './unlock.ts';
 
 export function recoveryCode(): Command {
   return group(
@@ -34,7 +35,11 @@ function generate(): Command {
     .addOption(yesOption())
     .action(async (options: GenerateOptions) => {
       const { passcodeFd, ...common } = options;
-      const unlock = { method: PASSCODE, ask: askFor('Passcode', passcodeFd, '--passcode-fd') };
+      const unlock = {
+        method: PASSCODE,
+        ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
+        instead: insteadOfPasscode(common),
+      };
       const show = (code: string) =>
         common.json ? printJson({ recoveryCode: code }) : print(`\n  ${code}\n`);
       await makeRecoveryCode(

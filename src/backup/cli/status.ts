@@ -13,7 +13,7 @@ import { type CommonOptions, command, homeOf } from './options.ts';
 export function status(): Command {
   return command(
     'status',
-    'show the guesses used and left, what happened to your account, and which nodes say so',
+    'show what needs your attention, the guesses used and left, what happened to your account, and which nodes say so',
     'holdfast status',
   ).action(async (common: CommonOptions) => {
     const home = homeOf(common);
@@ -30,8 +30,9 @@ export function status(): Command {
     const profile = await home.load();
     const { readStatus } = await import('../device/account/status.ts');
     const account = await readStatus(home, say);
-    const { warnIfReplaced } = await import('../device/backups/key-check.ts');
-    const isReplaced = profile.backup !== undefined && (await warnIfReplaced(home, say));
+    const { checkKeyStatus } = await import('../device/backups/key-check.ts');
+    const isReplaced =
+      profile.backup !== undefined && (await checkKeyStatus(home, () => undefined)) === 'other';
     if (common.json)
       printJson({
         ...renameMembers({ unreachable: 'silent' }, account),
@@ -43,7 +44,7 @@ export function status(): Command {
           withOldMethodName({ ...change, method: change.method.kind }),
         ),
       });
-    else (await import('./print-account.ts')).printAccount(account, profile, home);
+    else (await import('./print-account.ts')).printAccount(account, profile);
   });
 }
 

@@ -15,19 +15,31 @@ export function unlockOf({
   passkey,
   ...common
 }: UnlockOptions & CommonOptions): Unlock {
-  if (passkey)
-    return {
-      method: ANY_PASSKEY,
-      ask: async () => (await import('./web-client.ts')).askWebClient(homeOf(common), 'key'),
-    };
-  return recoveryCode || recoveryCodeFd !== undefined
-    ? { method: RECOVERY_CODE, ask: askForRecoveryCode(recoveryCodeFd) }
-    : {
-        method: PASSCODE,
-        ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
-        ...(passcodeFd === undefined && { localKey: () => loadLocalKey(homeOf(common)) }),
-      };
+  if (passkey) return byPasskey(common);
+  if (recoveryCode || recoveryCodeFd !== undefined) return byRecoveryCode(recoveryCodeFd);
+  return {
+    method: PASSCODE,
+    ask: askFor('Passcode', passcodeFd, '--passcode-fd'),
+    instead: insteadOfPasscode(common),
+    ...(passcodeFd === undefined && { localKey: () => loadLocalKey(homeOf(common)) }),
+  };
 }
+
+/** What a command asks for in an account that has no passcode to remember. */
+export const insteadOfPasscode = (common: CommonOptions): readonly Unlock[] => [
+  byRecoveryCode(undefined),
+  byPasskey(common),
+];
+
+const byRecoveryCode = (fd: number | undefined): Unlock => ({
+  method: RECOVERY_CODE,
+  ask: askForRecoveryCode(fd),
+});
+
+const byPasskey = (common: CommonOptions): Unlock => ({
+  method: ANY_PASSKEY,
+  ask: async () => (await import('./web-client.ts')).askWebClient(homeOf(common), 'key'),
+});
 
 async function loadLocalKey(home: DeviceHome): ReturnType<NonNullable<Unlock['localKey']>> {
   const { localKey } = await import('../device/account/local-keys.ts');

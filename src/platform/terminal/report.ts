@@ -53,7 +53,7 @@ export function exitCodeOf(error: unknown): number {
 function describeError(error: HoldfastError): string {
   const { code, message, cause } = error;
   const details = describeEvidence(detailsOf(error));
-  const next = nextStep(code);
+  const next = message.includes('. Run: ') ? '' : nextStep(code);
   const where =
     code === 'alarm' && cause instanceof Error
       ? `\n${(cause.stack ?? '').split('\n').slice(1).join('\n')}`
@@ -207,7 +207,7 @@ function nextStep(code: Code): string {
 }
 
 /** Evidence that only a program can use, or that the message has in words. */
-const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call']);
+const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call', 'isRecoveryCode']);
 
 /** Returns the evidence that tells a person more than the message does. */
 function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
@@ -215,6 +215,7 @@ function detailsOf({ code, message, evidence }: HoldfastError): Evidence {
     (typeof value === 'boolean' && (name === 'sure' || name === 'pin')) ||
     message.includes(`${name} ${value}`) ||
     (name === 'answer' && message.includes(String(value))) ||
+    (name === 'reason' && 'isRecoveryCode' in evidence) ||
     (name === 'code' && 'call' in evidence) ||
     (name === 'cause' && message.includes('cannot be read: ')) ||
     (name === 'secondsLeft' &&

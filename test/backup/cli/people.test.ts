@@ -263,7 +263,9 @@ describe(
         exit: 6,
         err: expect.stringContaining('announced: it takes effect in 7 days'),
       });
-      expect((await laptop.run(['status'])).out).toContain('ANNOUNCED: a replacement of your passcode');
+      expect((await laptop.run(['status'])).out).toMatch(
+        /^URGENT: A replacement of your passcode was requested on .* Run: holdfast cancel$/m,
+      );
       expect(await laptop.json(['cancel'])).toMatchObject([{ way: 'passcode', outcome: 'cancelled' }]);
       expect(await statusOf(laptop)).toMatchObject({ waiting: [] });
       // The stranger's device reports the objection, whatever he does next.
@@ -443,7 +445,7 @@ describe(
       await laptop.json(['passcode', 'set', '--new-key'], { passcode: NEW_PIN });
       const before = readdirSync(path('erin-backup'));
       expect((await desktop.run(backup('erin'))).err).toMatch(
-        /^error: superseded: .*holdfast passcode change/m,
+        /error: superseded: .*Run: holdfast key --adopt\n$/,
       );
       expect(readdirSync(path('erin-backup'))).toEqual(before);
       await desktop.json(['passcode', 'change'], { passcode: NEW_PIN, 'new-passcode': PIN });

@@ -1,18 +1,23 @@
 /** With a locked passcode, a backup is made as long as anything may still open it. The warning says what. */
 import '../../client/fast-signatures.ts';
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { isEarlierKey } from '../../../src/backup/device/account/adopt-key.ts';
 import type { RecoveredKey } from '../../../src/backup/device/account/recovery.ts';
 import { assessKey } from '../../../src/backup/device/backups/key-health.ts';
+import { DeviceHome } from '../../../src/backup/device/home.ts';
 import type { Profile } from '../../../src/backup/device/state.ts';
 import { PASSCODE } from '../../../src/client/index.ts';
 import { NEW_PIN } from '../../client/device.ts';
 import { invite, plainAccount, SEED } from '../../client/rotation/account.ts';
 
+/** It has no notes. */
+const HOME = new DeviceHome(join(import.meta.dirname, 'missing'));
+
 test('each way to the key gets advice that works', async () => {
   const { vault, key } = await plainAccount();
   const assess = async () =>
-    assessKey(await vault.account.health(undefined), { ...vault, vault, profile: {} as Profile });
+    assessKey(await vault.account.health(undefined), { ...vault, vault, profile: {} as Profile }, HOME);
   const atRisk = (message: string) => ({ keeps: 'own', risks: [expect.stringContaining(message)] });
   for (let guess = 0; guess < 10; guess += 1) await vault.recover(NEW_PIN);
   expect(await assess()).toMatchObject({ refusal: { code: 'locked' } });
@@ -29,9 +34,11 @@ test('after a restore that lacks a change, a device is not told that its own key
   const conflicts = [{ slot: vault.account.id, kind: 'passcode', state: 'missing' }] as const;
   const health = { ...(await vault.account.health(undefined)), conflicts };
   const session = { ...vault, vault, profile: {} as Profile };
-  expect(assessKey(health, session).risks).toEqual([expect.stringContaining('Keep your keys')]);
+  expect((await assessKey(health, session, HOME)).risks).toEqual([expect.stringContaining('Keep your keys')]);
   for (const kind of ['replaced', 'nothing'] as const)
-    expect(assessKey({ ...health, access: { kind } }, session).refusal?.message).toContain('Keep your keys');
+    expect((await assessKey({ ...health, access: { kind } }, session, HOME)).refusal?.message).toContain(
+      'Keep your keys',
+    );
 });
 
 test("during a conflict, the command does not take the fleet's key in place of its own", async () => {

@@ -20,12 +20,15 @@ import { makeRecoveryCode } from '../../../src/backup/device/account/recovery-co
 import { finishStartOver } from '../../../src/backup/device/account/start-over.ts';
 import { readStatus } from '../../../src/backup/device/account/status.ts';
 import { backUp } from '../../../src/backup/device/backups/backup.ts';
+import { withSession } from '../../../src/backup/device/fleet/connect.ts';
 import { DeviceHome } from '../../../src/backup/device/home.ts';
+import { generateKey } from '../../../src/client/index.ts';
 import { readPublishedProfile } from '../../../src/platform/files/profile.ts';
 import { PASSCODE, RECOVERY_CODE } from '../../../src/protocol/registration/slot.ts';
 import { MAIN } from '../../cli/holdfast.ts';
 import { Device } from '../../cli/person.ts';
 import { TestFleet, waitingForAll } from '../../e2e/fleet.ts';
+import { guessWrongly as guessAsThief } from '../../e2e/guess.ts';
 import { newestIn } from '../newest.ts';
 import { restoreBackup } from './restore.ts';
 
@@ -197,7 +200,14 @@ it(
     expect((await run('--finish')).err).toContain('nothing to finish');
     expect((await run()).out).toContain('the owner can object until');
     await setTimeout(2000);
-    expect(await readStatus(laptop, log)).toMatchObject({ registered: true });
+    expect(await readStatus(laptop, log)).toMatchObject({
+      registered: true,
+      screen: 'reset-ready',
+      alerts: [{ isOwn: true, isUrgent: false, command: 'holdfast passcode start-over --finish' }],
+    });
+    expect((await new Device(lost.path).run(['status'])).out).toMatch(
+      /^URGENT: A reset was requested on .* Run: holdfast cancel\nNote: /,
+    );
 
     const finish = (confirm: () => Promise<void>) => finishStartOver(laptop, typing('592716'), log, confirm);
     await expect(finish(() => Promise.reject(new Error('no')))).rejects.toThrow('no');
@@ -238,6 +248,53 @@ it(
     expect(await areDone()).toEqual([false, false]);
     await exportKey(laptop, withPin('592716'), log);
     expect(await areDone('--allow-replaced-key')).toEqual([true, true]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'status warns of wrong passcodes only on the other devices, with the time',
+  async () => {
+    const [laptop, other] = [await device('wes', 'laptop'), await device('wes', 'other')];
+    await setPasscode(laptop, typing(PIN), log);
+    const guessesOn = async (home: DeviceHome) =>
+      (await readStatus(home, log)).alerts.filter(({ kind }) => kind === 'wrong-guesses');
+    await guessWrongly(other);
+    expect(await guessesOn(other)).toEqual([]);
+    expect(await guessesOn(laptop)).toMatchObject([{ count: 1, lastGuessAtMs: expect.any(Number) }]);
+    await exportKey(laptop, withPin(), log);
+    await guessWrongly(laptop);
+    expect(await guessesOn(other)).toMatchObject([{ count: 1 }]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'a passcode that nobody knows is never asked for, and its lock is no risk',
+  async () => {
+    const home = await device('vic', 'laptop');
+    const key = generateKey();
+    const code = await withSession(home, log, async ({ vault }) => {
+      await vault.store(generateKey(), key, { isStandIn: true });
+      return vault.addRecoveryCode(key);
+    });
+    const laptop = new Device(home.path);
+    expect((await laptop.run(['key'], { passcode: PIN })).err).toContain('--recovery-code-fd');
+    const instead = [{ method: RECOVERY_CODE, ask: typing(code) }];
+    const ask = () => expect.fail('it asks for the passcode');
+    expect(
+      (await exportKey(home, { method: PASSCODE, ask, instead }, log)).digits.reveal().replaceAll('-', ''),
+    ).toBe(key);
+    expect(await laptop.json(['status'])).toMatchObject({ standIn: true, guessesUsed: 0 });
+
+    await laptop.json(['key', '--adopt'], { 'recovery-code': code });
+    await guessAsThief(await fleet.device('vic'), 10);
+    expect((await backUpOn(home)).risks).toEqual([]);
+    const { out } = await laptop.run(['status']);
+    expect(out).toContain('no passcode to remember');
+    expect(out).not.toMatch(/URGENT|LOCKED|guesses (left|used)/);
+    await laptop.json(['passcode', 'change'], { 'recovery-code': code, 'new-passcode': PIN });
+    expect((await laptop.run(['key'], { passcode: code })).err).toMatch(/again with --recovery-code$/m);
   },
   BUSY_MS,
 );

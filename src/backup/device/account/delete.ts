@@ -9,7 +9,7 @@ import type { DeviceHome } from '../home.ts';
 import { deduplicate, type Log } from '../ui.ts';
 import { describeHold, explainChange } from './change-errors.ts';
 import { ownerIn } from './local-keys.ts';
-import { askEachOnce, type Prompts, promptFor, recoverKey } from './recovery.ts';
+import { askEachOnce, type Prompts, recoverKey, unlockFor } from './recovery.ts';
 
 export interface Deletion {
   readonly method: RecoveryMethodId['kind'];
@@ -71,9 +71,9 @@ export async function deleteKey(
 async function openEach({ vault }: DeviceSession, prompts: Prompts, log: Log): Promise<readonly Owner[]> {
   const owners: Owner[] = [];
   for (const method of [PASSCODE, RECOVERY_CODE]) {
-    const ask = promptFor(method, prompts);
-    if (ask !== undefined && (await vault.account.registration(method).catch(unlessLost)))
-      owners.push((await recoverKey(vault, { method, ask }, log)).authority.opened.owner);
+    const unlock = unlockFor(method, prompts);
+    if (unlock !== undefined && (await vault.account.registration(method).catch(unlessLost)))
+      owners.push((await recoverKey(vault, unlock, log)).authority.opened.owner);
   }
   return owners;
 }

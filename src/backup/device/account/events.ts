@@ -38,9 +38,3 @@ export function readableEvents(events: readonly AccountEvent[]): readonly Accoun
     return count === 0 ? [] : [{ ...event, count }];
   });
 }
-
-/** @param events the newest first @returns the tenant's announcement to reset the account, while it waits */
-export function pendingReset<T extends Pick<SeenEvent, 'kind'>>(events: readonly T[]): T | undefined {
-  const last = events.find(({ kind }) => kind === 'freeing' || kind === 'freed');
-  return last?.kind === 'freeing' ? last : undefined;
-}

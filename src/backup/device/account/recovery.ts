@@ -4,10 +4,12 @@ import { setTimeout } from 'node:timers/promises';
 import {
   type Authority,
   failWithCause,
+  isStandIn,
   type Owner,
   ownerOf,
   PASSCODE,
   passcodeInputs,
+  RECOVERY_CODE,
   type Recovered,
   type RecoveryMethodId,
   type Registration,
@@ -15,8 +17,9 @@ import {
   type Vault,
 } from '#client';
 import type { Prompt } from '#platform/prompts';
-import { fail, fromUtf8, Secret, systemClock, utf8 } from '#protocol/base';
+import { fail, fromUtf8, HoldfastError, Secret, systemClock, utf8 } from '#protocol/base';
 import { type BackupKey, decodeKey, recipientOf } from '../../format/key.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
 import type { Profile } from '../state.ts';
@@ -41,11 +44,13 @@ function once<T>(ask: () => Promise<T>): () => Promise<T> {
 export interface Prompts {
   readonly passcode?: Prompt;
   readonly recoveryCode?: Prompt;
+  readonly instead?: Unlock['instead'];
 }
 
 /** For a command that asks several fleets: each recovery method is asked for only once. */
-export function askEachOnce({ passcode, recoveryCode }: Prompts): Prompts {
+export function askEachOnce({ passcode, recoveryCode, instead = [] }: Prompts): Prompts {
   return {
+    instead: instead.map(({ method, ask }) => ({ method, ask: askOnce(ask) })),
     ...(passcode && { passcode: askOnce(passcode) }),
     ...(recoveryCode && { recoveryCode: askOnce(recoveryCode) }),
   };
@@ -59,12 +64,23 @@ export const promptFor = (method: RecoveryMethodId, prompts: Prompts): Prompt | 
       ? prompts.recoveryCode
       : undefined;
 
+/** As `promptFor`, with what takes the place of a passcode that nobody knows. */
+export function unlockFor(method: RecoveryMethodId, prompts: Prompts): Unlock | undefined {
+  const { recoveryCode, instead = [] } = prompts;
+  const ask = promptFor(method, prompts);
+  return (
+    ask && { method, ask, instead: recoveryCode ? [{ method: RECOVERY_CODE, ask: recoveryCode }] : instead }
+  );
+}
+
 /** The recovery method to use, and how to ask for it. For a passkey, a page gives the backup key that it opened. */
 export interface Unlock {
   readonly method: RecoveryMethodId;
   readonly ask: Prompt;
   /** Returns the backup key that this device keeps. It is used only if the person named no recovery method. */
   readonly localKey?: () => Promise<BackupKey | undefined>;
+  /** If nobody knows the account's passcode, the first of these that the account has is used. */
+  readonly instead?: readonly Unlock[];
 }
 
 /** A passcode or a recovery code, as the client takes it. */
@@ -86,7 +102,7 @@ export interface RecoveredKey {
  */
 export async function recoverKey(
   vault: Vault,
-  { method, ask, localKey }: Unlock,
+  { method, ask, localKey, instead = [] }: Unlock,
   log: Log,
 ): Promise<RecoveredKey> {
   const local = await localKey?.();
@@ -94,15 +110,42 @@ export async function recoverKey(
   if (known) return known;
   if (method.kind === 'passkey') return recoveredElsewhere(vault, decodeKey(await ask()));
   // Before the prompt, because a restore changes which passcode is the right one.
-  if (method.kind === 'passcode')
-    await vault.prepare({ onRestored: (snapshot) => log(`warning: ${describeSnapshot(snapshot)}`) });
-  const inputs = await inputsOf(vault, method, ask);
+  if (method.kind === 'passcode') {
+    const [isUnknown] = await Promise.all([
+      hasStandIn(vault),
+      vault.prepare({ onRestored: (snapshot) => log(`warning: ${describeSnapshot(snapshot)}`) }),
+    ]);
+    if (isUnknown) return recoverKey(vault, await firstOfAccount(vault, instead), log);
+  }
+  const inputs = await inputsOf(vault, method, ask).catch(explainRecoveryCode);
   const { recovered, input } = await guess(vault, method, inputs, log);
   const authority = expectOpened(recovered, method, systemClock());
   if (authority.liars.length > 0)
     log(`warning: ${authority.liars.length} of the nodes gave false answers: tell the operator`);
   const key = new Secret(authority.opened.secret);
   return { key, recipient: await recipientOf(key), authority, input };
+}
+
+/** @returns false also if the fleet fails, which the guess then reports */
+async function hasStandIn({ account }: Vault): Promise<boolean> {
+  try {
+    const passcode = await account.registration(PASSCODE);
+    return passcode !== undefined && isStandIn(passcode);
+  } catch (error) {
+    if (!isTolerable(error)) throw error;
+    return false;
+  }
+}
+
+async function firstOfAccount({ account }: Vault, unlocks: readonly Unlock[]): Promise<Unlock> {
+  const kinds = (await account.methods()).map(({ method }) => method.kind);
+  return (
+    unlocks.find(({ method }) => kinds.includes(method.kind)) ??
+    fail(
+      'configuration',
+      'this account has no passcode. Use its recovery code or its passkey: see holdfast status',
+    )
+  );
 }
 
 /** Returns the owner key of the account. Asks the person only if this device does not have it. */
@@ -174,7 +217,7 @@ async function recoverSettled(
   let missed = 0;
   for (let looks = 0; ; looks += 1) {
     const recovered = await (method.kind === 'passcode'
-      ? vault.recover(input, { confirmLater: true })
+      ? vault.recover(input, { confirmLater: true }).catch(explainRecoveryCode)
       : vault.recoverWithCode(fromUtf8(input.reveal())));
     if (recovered.kind !== 'last-guess') return recovered;
     missed = recovered.awaits === undefined ? 0 : missed + 1;
@@ -188,6 +231,13 @@ async function recoverSettled(
     if (looks === 0) log(`${state}. This command waits a while for that. ${OTHER_METHODS}`);
     await setTimeout(Math.max(recovered.waitMs, POLL_MS));
   }
+}
+
+function explainRecoveryCode(error: unknown): never {
+  if (!(error instanceof HoldfastError && error.evidence['isRecoveryCode'])) throw error;
+  const message =
+    'this is a recovery code, and no guess was made. Run the command again with --recovery-code';
+  return fail(error.code, message, error.evidence);
 }
 
 /** Finds what is wrong with the input before it costs a guess. */

@@ -1,23 +1,30 @@
-/** Reports the state of this device's account (account.ts). */
+/** Reports the state of this device's account: its screen and alerts, and what each node says (account.ts). */
+import { isStandIn } from '#client';
 import { requireRecord } from '#protocol/base';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
-import { conflictWarning, describeSnapshot } from '../format-restore.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Log } from '../ui.ts';
 import { type AccountStatus, describeAccount, opensKeyOf, warnOfEarlierKey } from './account.ts';
+import { type DeviceState, readDeviceState } from './alerts.ts';
 
 export type { AccountStatus };
 
+export interface DeviceStatus extends AccountStatus, Pick<DeviceState, 'screen' | 'alerts' | 'methods'> {
+  /** Set if nobody knows the passcode. Its guesses and its lock then mean nothing. */
+  readonly standIn?: true;
+}
+
+const ANNOUNCED =
+  'warning: somebody has announced a change of this account. To see and stop it: holdfast cancel';
+
 /** @throws `no-quorum`, `record-lost` */
-export function readStatus(home: DeviceHome, log: Log): Promise<AccountStatus> {
+export function readStatus(home: DeviceHome, log: Log): Promise<DeviceStatus> {
   return withSession(home, log, async (session) => {
     const overview = await session.vault.account.overview();
-    const { passcode, conflicts } = overview;
-    if (passcode.lost && overview.waiting.length > 0)
-      log('warning: somebody has announced a change of this account. To see and stop it: holdfast cancel');
+    const { passcode, waiting } = overview;
+    if (passcode.lost && waiting.length > 0) log(ANNOUNCED);
     requireRecord(passcode);
-    if (passcode.fromSnapshot) log(`warning: ${describeSnapshot(passcode.fromSnapshot)}`);
-    if (conflicts) log(`warning: ${conflictWarning(conflicts)}`);
     const [first, ...others] = overview.methods;
     if (first?.method.kind === 'passcode') {
       const earlier = others.filter(
@@ -30,6 +37,13 @@ export function readStatus(home: DeviceHome, log: Log): Promise<AccountStatus> {
     }
     if (overview.unmoved.length > 0)
       log('warning: a part of this account is still in a fleet that is being retired: holdfast move');
-    return describeAccount(session, overview);
+    const { screen, alerts, methods } = await readDeviceState(home, session).catch((error: unknown) => {
+      if (!isTolerable(error)) throw error;
+      log(`warning: this shows one fleet only, and no alerts: ${error.message}`);
+      if (waiting.length > 0) log(ANNOUNCED);
+      return { screen: 'unavailable', alerts: [], methods: [] } as const;
+    });
+    const standIn = passcode.registration && isStandIn(passcode.registration);
+    return { ...describeAccount(session, overview), screen, alerts, methods, ...(standIn && { standIn }) };
   });
 }

@@ -9,7 +9,6 @@
 import { systemClock } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { ownerIn } from '../account/local-keys.ts';
-import { ownRequest } from '../contacts/request-note.ts';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeSeconds, shortRecipient } from '../format.ts';
@@ -51,13 +50,6 @@ export async function checkKeyStatus(home: DeviceHome, log: Log): Promise<KeyHea
   return health.keeps;
 }
 
-/** Warns if the account has another key than this device. @returns whether it has */
-export async function warnIfReplaced(home: DeviceHome, log: Log): Promise<boolean> {
-  const { keeps, refusal } = await checkKey(home, () => undefined);
-  if (keeps === 'other') log(`warning: ${refusal?.message}`);
-  return keeps === 'other';
-}
-
 const risksOf = ({ refusal, risks }: KeyHealth): readonly string[] =>
   refusal === undefined ? risks : [refusal.message];
 
@@ -80,13 +72,12 @@ async function checkKey(home: DeviceHome, log: Log): Promise<KeyHealth> {
 }
 
 function askFleets(home: DeviceHome, log: Log): Promise<KeyHealth> {
-  const own = ownRequest.read(home);
   const ask = ({ vault, profile }: DeviceSession) => vault.account.health(ownerIn(profile));
   const assess = async (active: DeviceSession): Promise<KeyHealth> => {
     const health = await ask(active);
-    if (health.fleet === active.fleet.fleet.id) return assessKey(health, active, own);
+    if (health.fleet === active.fleet.fleet.id) return assessKey(health, active, home);
     // A session in that fleet finishes what this device began there, which may change the answer.
-    return withSession(home, log, async (there) => assessKey(await ask(there), there, own), health.fleet);
+    return withSession(home, log, async (there) => assessKey(await ask(there), there, home), health.fleet);
   };
   return withSession(home, log, assess, 'active');
 }

@@ -1,13 +1,16 @@
-/** Decides from `AccountManager.health` whether this device may make a backup, and words the warnings. */
+/**
+ * Decides from `AccountManager.health` whether this device may make a backup. That takes two requests. Only if they show
+ * a pending change does it read the whole account, to warn with the alerts of `holdfast status`.
+ */
 
-import { type AccountHealth, type GuessCounts, groupChanges, type RecoveryMethodId } from '#client';
-import { HoldfastError, RECORD_LOST, systemClock } from '#protocol/base';
-import { pendingReset } from '../account/events.ts';
-import type { OwnRequest } from '../contacts/request.ts';
+import type { AccountHealth, GuessCounts, RecoveryMethodId } from '#client';
+import { HoldfastError, RECORD_LOST } from '#protocol/base';
+import { describeAlert, isContactRequest, readDeviceState } from '../account/alerts.ts';
+import { isTolerable } from '../fleet/candidate-fleets.ts';
 import type { DeviceSession } from '../fleet/connect.ts';
 import { describeSkipped, methodName } from '../format.ts';
-import { describeRequest } from '../format-requests.ts';
 import { conflictWarning, describeConflicts } from '../format-restore.ts';
+import type { DeviceHome } from '../home.ts';
 
 export interface KeyHealth {
   /** What the fleet keeps of the account: the key of this device, another one, or nothing. */
@@ -19,7 +22,7 @@ export interface KeyHealth {
 }
 
 const OTHER_KEY =
-  'this account has another backup key now, and the one of this device may be stolen, so it makes no backups. Take the new key over with the new passcode: holdfast key --adopt (holdfast passcode change does that too)';
+  'your key was replaced on another device, and the one here may be stolen, so it makes no backups. Run: holdfast key --adopt';
 
 export const replacedKey = (): KeyHealth => ({
   keeps: 'other',
@@ -31,21 +34,20 @@ const NOTHING =
   'no fleet keeps the backup key of this device any more, so no passcode would open this backup. Begin with a new key: holdfast passcode set --new-key';
 const LOST = `${RECORD_LOST}, and no passcode would open this backup. To see what to do: holdfast status`;
 const LOCKED = 'your passcode is locked, because all guesses are used up';
-const LOCKED_OUT = `${LOCKED}, and there is no recovery code and no passkey, so nothing would open this backup. If another device keeps the key, run there: holdfast passcode change. If you wrote the key down: holdfast passcode set --with-key. Otherwise begin with a new key: holdfast passcode set --new-key`;
+const NO_SPARE =
+  'there is no recovery code and no passkey, so nothing would open this backup. If another device keeps the key, run there: holdfast passcode change. If you wrote the key down: holdfast passcode set --with-key. Otherwise begin with a new key: holdfast passcode set --new-key';
 const ONLY_AN_APP =
   'your passcode is locked or deleted, and there is no other recovery method. Nothing opens this backup, unless an app that keeps secrets in this account still has the key: set a new passcode there. Otherwise begin with a new key: holdfast passcode set --new-key';
 
 export const RETIRING = 'your backup key is in a fleet that will be shut down. Move it: holdfast move';
 
-/**
- * @param session in the fleet that `health` names
- * @param own what this device has asked of the contacts, which is no risk
- */
-export function assessKey(
+/** @param session in the fleet that `health` names */
+export async function assessKey(
   health: AccountHealth,
-  { profile, fleet }: DeviceSession,
-  own?: OwnRequest,
-): KeyHealth {
+  session: DeviceSession,
+  home: DeviceHome,
+): Promise<KeyHealth> {
+  const { profile, fleet } = session;
   const { access, conflicts } = health;
   // The fleet's key may be the stolen one, so the usual advice would be wrong.
   if (conflicts && access.kind === 'replaced')
@@ -66,7 +68,10 @@ export function assessKey(
   // The backup is still worth making, because the record may come back.
   if (access.kind === 'record-lost') return { keeps: 'own', risks: [LOST] };
 
-  const risks = [...pendingChangeRisks(health, own), ...(fleet.state === 'retiring' ? [RETIRING] : [])];
+  const risks = [
+    ...(await pendingChangeRisks(health, session, home)),
+    ...(fleet.state === 'retiring' ? [RETIRING] : []),
+  ];
   if (conflicts) risks.push(conflictWarning(conflicts));
   // A few typing errors are normal, and must not make every scheduled backup fail.
   if (access.kind === 'passcode')
@@ -77,7 +82,8 @@ export function assessKey(
   if (kind === 'locked' && (spare || profile.key !== undefined))
     return { keeps: 'own', risks: [`${LOCKED}: ${adviceFor(spare)}`, ...risks] };
   if (hasSecrets) return { keeps: 'own', risks: [ONLY_AN_APP, ...risks] };
-  return { keeps: 'own', refusal: new HoldfastError('locked', LOCKED_OUT), risks };
+  const why = kind === 'locked' ? LOCKED : 'this account has no passcode';
+  return { keeps: 'own', refusal: new HoldfastError('locked', `${why}, and ${NO_SPARE}`), risks };
 }
 
 function describeFewGuesses({ guessesLeft: left, guessesSkipped: skipped }: GuessCounts): string {
@@ -97,15 +103,20 @@ function adviceFor(spare: RecoveryMethodId | undefined): string {
   return `${only} still opens your backups. Set a new one: holdfast passcode change${option}`;
 }
 
-function pendingChangeRisks(
+/** What this device has asked of the contacts is no risk. Its reset is one, because it ends the key of this backup. */
+async function pendingChangeRisks(
   { waiting, events }: AccountHealth,
-  own: OwnRequest | undefined,
-): readonly string[] {
-  const others = waiting.filter(({ digest }) => digest !== own?.digest);
-  const risks = groupChanges(others).map(
-    (request) => `${describeRequest(request, systemClock())}. If it was not you: holdfast cancel`,
-  );
-  return pendingReset(events)
-    ? [...risks, 'your organisation announced that it erases the key of this account: see holdfast status']
-    : risks;
+  session: DeviceSession,
+  home: DeviceHome,
+): Promise<readonly string[]> {
+  const isOrdered = events.find(({ kind }) => kind === 'freeing' || kind === 'freed')?.kind === 'freeing';
+  if (waiting.length === 0 && !isOrdered) return [];
+  try {
+    return (await readDeviceState(home, session)).alerts
+      .filter((alert) => ['pending-change', 'reset-order'].includes(alert.kind) && !isContactRequest(alert))
+      .map(describeAlert);
+  } catch (error) {
+    if (!isTolerable(error)) throw error;
+    return ['a change of your account is pending. To see it: holdfast status'];
+  }
 }

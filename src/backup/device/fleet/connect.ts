@@ -8,6 +8,7 @@ import { connect } from '#client/node';
 import type { PublishedProfile } from '#platform/deployment';
 import { multiplyWithOpenSsl } from '#platform/openssl';
 import { fail, type Id, toBase64url } from '#protocol/base';
+import { noteWrongGuess } from '../account/own-guesses.ts';
 import { resumePending } from '../account/resume.ts';
 import type { DeviceHome } from '../home.ts';
 import { signIn } from '../login/device-flow.ts';
@@ -46,6 +47,9 @@ export async function withSession<T>(
     if (session.fleet.state === 'retiring') log(retirementWarning(session.fleet.since));
     try {
       return await work({ ...session, profile: await resumePending(home, profile, session.vault, log) });
+    } catch (error) {
+      await noteWrongGuess(home, session.vault, error);
+      throw error;
     } finally {
       if (!(await session.vault.flush()))
         log('warning: too few nodes have recorded this success: the next command tells them again');

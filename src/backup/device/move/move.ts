@@ -11,7 +11,7 @@ import type { RecordKey } from '../../format/record.ts';
 import { loadRecord, saveHeader, type Version } from '../../storage/versions.ts';
 import { depositAt } from '../account/account.ts';
 import { recordKeyIn, withBackupKey } from '../account/local-keys.ts';
-import { type Prompts, promptFor, recoverKey } from '../account/recovery.ts';
+import { type Prompts, recoverKey, unlockFor } from '../account/recovery.ts';
 import { versionsAt } from '../backups/restore.ts';
 import { type DeviceSession, withSession } from '../fleet/connect.ts';
 import { describeItem, methodName } from '../format.ts';
@@ -52,14 +52,9 @@ export function moveKey(
   const move = async (target: DeviceSession): Promise<readonly Move[]> => {
     const { unmoved, unlockWith } = await target.account.planMove();
     for (const { method, fleet } of unlockWith) {
-      const prompt = promptFor(method, ask);
-      if (prompt === undefined) continue;
-      const { key } = await withSession(
-        home,
-        log,
-        ({ vault }) => recoverKey(vault, { method, ask: prompt }, log),
-        fleet,
-      );
+      const unlock = unlockFor(method, ask);
+      if (unlock === undefined) continue;
+      const { key } = await withSession(home, log, ({ vault }) => recoverKey(vault, unlock, log), fleet);
       return moveTo(home, target, key, log, consent);
     }
     const to = target.fleet.fleet.id;
