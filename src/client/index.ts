@@ -67,6 +67,7 @@ export type {
   ConfirmOptions,
   ExtraMethod,
   FirstMethod,
+  RotationOptions,
   UnlockMethod,
 } from './backup-account/options.ts';
 export type { ActionResult, Loss } from './backup-account/results.ts';

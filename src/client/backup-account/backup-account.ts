@@ -20,6 +20,7 @@ import type {
   ConfirmOptions,
   ExtraMethod,
   FirstMethod,
+  RotationOptions,
   UnlockMethod,
 } from './options.ts';
 import type { ActionResult } from './results.ts';
@@ -266,7 +267,7 @@ export class BackupAccount {
    * @example
    * await account.reportLostDevice(typed);
    */
-  reportLostDevice(newPasscode: string, options: ConfirmOptions = {}): Promise<ActionResult> {
+  reportLostDevice(newPasscode: string, options: RotationOptions = {}): Promise<ActionResult> {
     return this.#runner.act(['lost device', newPasscode, options.accept], options.signal, (look) =>
       reportLostDevice(look, newPasscode, options),
     );
@@ -279,7 +280,7 @@ export class BackupAccount {
    * @example
    * await account.finishRotation(typed);
    */
-  finishRotation(passcode: string, options: ConfirmOptions = {}): Promise<ActionResult> {
+  finishRotation(passcode: string, options: RotationOptions = {}): Promise<ActionResult> {
     return this.#runner.act(['finish rotation', passcode, options.accept], options.signal, (look) =>
       finishRotation(look, passcode, options),
     );

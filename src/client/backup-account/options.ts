@@ -46,3 +46,14 @@ export interface ConfirmOptions extends CallOptions {
   /** The `losses` of a result `confirm`, once the person has agreed to its message. */
   readonly accept?: readonly Loss[] | undefined;
 }
+
+/** Options of the actions that replace the key. */
+export interface RotationOptions extends ConfirmOptions {
+  /** The passcode until now, if the person has typed it. Then the new one may not be another spelling of it. */
+  readonly oldPasscode?: string | undefined;
+  /**
+   * Called with both keys before the new one is used; if it throws, nothing is sent. With a key store in memory, save the
+   * new key here: after an interruption, a thief can lock the only passcode that opens it.
+   */
+  readonly saveKey?: ((newKey: string, oldKey: string) => Promise<void>) | undefined;
+}

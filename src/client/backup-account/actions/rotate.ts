@@ -1,7 +1,7 @@
 /** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
 import { fail, HoldfastError } from '#protocol/base';
 import { type KeyList, ownerKeyOf, withKey } from '../key-list.ts';
-import type { ConfirmOptions } from '../options.ts';
+import type { RotationOptions } from '../options.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, askFor, Outcome, STATE_CHANGED } from '../results.ts';
 import { isRefusedInput, nextKey, requireCurrentKey } from './guards.ts';
@@ -10,7 +10,7 @@ import { isRefusedInput, nextKey, requireCurrentKey } from './guards.ts';
 export function reportLostDevice(
   look: Look,
   newPasscode: string,
-  options: ConfirmOptions,
+  options: RotationOptions,
 ): Promise<ActionResult> {
   const isRepeated = look.device.currentKey?.isUnfinished && look.reading.passcode?.isUnused;
   return rotate(look, newPasscode, options, Boolean(isRepeated));
@@ -19,7 +19,7 @@ export function reportLostDevice(
 export async function finishRotation(
   look: Look,
   passcode: string,
-  options: ConfirmOptions,
+  options: RotationOptions,
 ): Promise<ActionResult> {
   requireCurrentKey(look);
   if (!look.device.state.actions.includes('finishRotation')) return STATE_CHANGED;
@@ -30,7 +30,7 @@ export async function finishRotation(
 async function rotate(
   look: Look,
   passcode: string,
-  { accept = [] }: ConfirmOptions,
+  { accept = [], oldPasscode, saveKey }: RotationOptions,
   mayResume: boolean,
 ): Promise<ActionResult> {
   const { device, vault, reading, signal } = look;
@@ -39,6 +39,7 @@ async function rotate(
     mayResume && !device.currentKey?.isExposed && (await vault.checkPasscode(passcode, current, { signal }));
   const [old = current] = resumes ? await vault.earlierKeys(current, { signal }) : [];
   const newKey = old === current ? nextKey(look) : current;
+  await saveKey?.(newKey, old);
 
   const before = device.requireKeys();
   await device.noteBeforeChange({ isInDoubt: true });
@@ -49,6 +50,7 @@ async function rotate(
   const { ended, unfinished } = await vault
     .rotate(old, passcode, {
       newKey,
+      oldPasscode,
       earlierKeys: before
         .map(({ key }) => key)
         .filter((key) => key !== current && reading.otherOwners.includes(ownerKeyOf(key))),
