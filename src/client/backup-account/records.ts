@@ -108,6 +108,8 @@ export class NotesRecord {
       return undefined;
     } catch (error) {
       this.#unsaved = notes;
+      // A phone's storage says so once the app has closed the account.
+      if (error instanceof HoldfastError && error.code === 'aborted') return error;
       return new HoldfastError('device-storage', 'the storage of this device fails', {}, error);
     }
   }

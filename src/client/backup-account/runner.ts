@@ -38,8 +38,8 @@ export class Runner {
   constructor(open: () => Promise<AccountContext>, clock: () => number) {
     this.#open = open;
     const first = accountState(undefined, { keys: [] }, 0);
-    this.publisher = new StatePublisher(first, clock, (mayRetry) =>
-      this.refresh(undefined, mayRetry ? 'if due' : 'unless failed'),
+    this.publisher = new StatePublisher(first, clock, (mayRetry, signal) =>
+      this.refresh(signal, mayRetry ? 'if due' : 'unless failed'),
     );
   }
 

@@ -7,19 +7,22 @@ const CHECK_INTERVAL_MS = 60_000;
 const RETRY_INTERVAL_MS = 300_000;
 
 type Listener = (state: AccountState) => void;
+type Update = (mayRetry: boolean, signal: AbortSignal) => Promise<unknown>;
 
 export class StatePublisher {
   readonly #clock: () => number;
-  readonly #update: (mayRetry: boolean) => Promise<unknown>;
+  readonly #update: Update;
   readonly #subscriptions = new Set<{ readonly listener: Listener }>();
   #state: AccountState;
   #busyCount = 0;
   #isEnded = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #retriedAtMs = 0;
+  /** Ends the running update when the last subscriber leaves. */
+  #updates = new AbortController();
 
   /** @param update computes the state anew, and asks the fleet if that is due */
-  constructor(first: AccountState, clock: () => number, update: (mayRetry: boolean) => Promise<unknown>) {
+  constructor(first: AccountState, clock: () => number, update: Update) {
     this.#state = first;
     this.#clock = clock;
     this.#update = update;
@@ -37,6 +40,10 @@ export class StatePublisher {
     if (this.#subscriptions.size === 1) this.#check(true);
     return () => {
       this.#subscriptions.delete(subscription);
+      if (this.#subscriptions.size === 0) {
+        this.#updates.abort();
+        this.#updates = new AbortController();
+      }
       this.#setTimer();
     };
   }
@@ -75,7 +82,7 @@ export class StatePublisher {
   #check(mayRetry: boolean): void {
     if (mayRetry) this.#retriedAtMs = this.#clock();
     const next = (): void => this.#setTimer();
-    void this.#update(mayRetry).then(next, next);
+    void this.#update(mayRetry, this.#updates.signal).then(next, next);
   }
 
   #setTimer(): void {
