@@ -11,6 +11,7 @@ const SCALARS = {
   key: 'BackupKey',
   bytes: 'ByteArray',
   path: 'File',
+  keyStore: 'BackupKeyStore',
   void: 'Unit',
 };
 
@@ -68,6 +69,8 @@ export const decoder = (type: Type): string => (type.kind === 'void' ? '{}' : `{
 function encoded(type: Type, value: string): string {
   if (type.kind === 'enum') return `${value}.value`;
   if (type.kind === 'record') return `${value}.toMap()`;
+  if (type.kind === 'keyStore') return `Callback.of(${value})`;
+  if ('isState' in type) return 'states.callback';
   if (type.kind === 'callback') {
     if (encoded(type.gives, 'it') !== 'it') throw new Error('a Kotlin callback cannot return a named type');
     return `Callback.of(${value})${type.takes.kind === 'void' ? '' : ` ${decoder(type.takes)}`}`;

@@ -12,7 +12,16 @@ import {
   typeName,
   withList,
 } from './kotlin-syntax.ts';
-import { type Generated, type NamedType, namedTypes, pascalCase, typesOf } from './model.ts';
+import {
+  type Generated,
+  type NamedType,
+  namedTypes,
+  pascalCase,
+  publicParams,
+  sharedFields,
+  stateTypeOf,
+  typesOf,
+} from './model.ts';
 
 type Owner = keyof typeof API;
 
@@ -21,6 +30,7 @@ const METHODS = Object.values(API).flatMap((owner) => Object.values(owner));
 
 const IMPORTS = {
   'holdfast.internal.*': /\b(Remote|JsonElement)\b/,
+  'kotlinx.coroutines.flow.StateFlow': /\bStateFlow\b/,
   'kotlinx.serialization.json.JsonElement': /\bJsonElement\b/,
   'okhttp3.OkHttpClient': /\bOkHttpClient\b/,
   'java.io.File': /[ <]File\b/,
@@ -33,36 +43,51 @@ function fileOf(declarations: readonly string[]): string {
   return `${[head, imports.join('\n'), body].filter(Boolean).join('\n\n')}\n`;
 }
 
-const propertiesOf = (fields: Fields): string[] =>
+const propertiesOf = (fields: Fields, inherited: Fields = {}): string[] =>
   Object.entries(fields).map(([name, { type, doc }]) =>
-    documented(doc, `public val ${parameter(name, type)}`),
+    name in inherited
+      ? `override val ${parameter(name, type)}`
+      : documented(doc, `public val ${parameter(name, type)}`),
   );
 
 const decodedFields = (fields: Fields, json: string): string[] =>
   Object.entries(fields).map(([name, { type }]) => `${name} = ${json}["${name}"]${decoding(type)}`);
 
-const enumEntry = (value: string): string => `${value.toUpperCase().replaceAll('-', '_')}("${value}"),`;
+const constantName = (value: string): string => value.replace(/-|(?=[A-Z])/g, '_').toUpperCase();
+const enumEntry = (value: string): string => `${constantName(value)}("${value}"),`;
 const enumClass = (name: string, entries: string): string =>
   block(`public enum class ${name}(public val value: String)`, entries);
 
-function dataClass(name: string, fields: Fields, supertype = ''): string {
+/** A `when` over these constants needs an `else`, so a new one breaks no app. */
+function openEnumClass(name: string, values: readonly string[]): string {
+  const constants = values.map((value) => `public val ${constantName(value)}: ${name} = ${name}("${value}")`);
+  return block(
+    `public data class ${name}(public val value: String)`,
+    block('public companion object', constants.join('\n')),
+  );
+}
+
+function dataClass(name: string, fields: Fields, supertype = '', inherited: Fields = {}): string {
   if (Object.keys(fields).length === 0) return `public data object ${name}${supertype}`;
-  return withList(`public data class ${name}`, propertiesOf(fields), supertype);
+  return withList(`public data class ${name}`, propertiesOf(fields, inherited), supertype);
 }
 
 function declarationOf(type: NamedType): string {
+  if (type.kind === 'enum' && type.isOpen) return openEnumClass(type.name, type.values);
   if (type.kind === 'enum') return enumClass(type.name, type.values.map(enumEntry).join('\n'));
   if (type.kind === 'record') return dataClass(type.name, type.fields);
+  const shared = sharedFields(type.cases);
   const cases = Object.entries(type.cases).map(([kind, { doc, fields }]) =>
-    documented(doc, dataClass(pascalCase(kind), fields, ` : ${type.name}`)),
+    documented(doc, dataClass(pascalCase(kind), fields, ` : ${type.name}`, shared)),
   );
-  return block(`public sealed interface ${type.name}`, cases.join('\n\n'));
+  return block(`public sealed interface ${type.name}`, [...propertiesOf(shared), ...cases].join('\n\n'));
 }
 
 function decoderOf(type: NamedType): string {
   const head = `internal fun JsonElement.as${type.name}() =`;
   const construct = (start: string, fields: Fields): string =>
     Object.keys(fields).length === 0 ? start : withList(start, decodedFields(fields, 'this'));
+  if (type.kind === 'enum' && type.isOpen) return `${head} ${type.name}(asString())`;
   if (type.kind === 'enum') return `${head} ${type.name}.entries.first { it.value == asString() }`;
   if (type.kind === 'record') return construct(`${head} ${type.name}`, type.fields);
   const cases = Object.entries(type.cases).map(([kind, { fields }]) =>
@@ -102,19 +127,25 @@ function fieldsOfClass(owner: Owner): Fields {
   return result?.kind === 'record' ? result.fields : {};
 }
 
+const stateOfClass = (owner: Owner): Type | undefined =>
+  stateTypeOf(METHODS.find(({ creates }) => creates === owner)?.params ?? {});
+
 function creation(owner: Owner, args: readonly string[]): string {
   const fields = decodedFields(fieldsOfClass(owner), 'json');
-  const lambda = block('', withList(pascalCase(owner), ['created', ...fields]));
+  const state = stateOfClass(owner);
+  const flow = state ? ['states.flowOf(created)'] : [];
+  const lambda = block('', withList(pascalCase(owner), ['created', ...flow, ...fields]));
   const parameters = `{ created, ${fields.length > 0 ? 'json' : '_'} ->`;
-  return withList('return remote.create', args, lambda.replace('{', parameters));
+  const call = withList('return remote.create', args, lambda.replace('{', parameters));
+  return state ? `val states = StateSource ${decoder(state)}\n${call}` : call;
 }
 
 function methodOf(owner: Owner, name: string, { doc, params, result, creates }: Method<Target>): string {
-  const entries = Object.entries(params);
+  const entries = Object.entries(publicParams(params));
   const parameters = entries.map(([param, { type }]) => parameter(param, type));
   const tags = entries.flatMap(([param, field]) => (field.doc ? `@param ${param} ${field.doc}` : []));
   const args = [`"${owner}.${name}"`, ...encodedPairs(params)];
-  if (creates === 'vault') {
+  if (creates && owner === 'holdfast') {
     // It keeps its position of release 0.6. The login stays last, so that it can be a trailing lambda.
     parameters.splice(
       -1 - entries.filter(([, { type }]) => 'isAdded' in type).length,
@@ -160,9 +191,13 @@ const methodsOf = (owner: Owner): string[] =>
 
 function classOf(owner: Owner, doc: string, ...properties: string[]): string {
   const isCloseable = METHODS.some(({ creates }) => creates === owner);
+  const state = stateOfClass(owner);
+  const aboutState =
+    'It is up to date after each call. While it has collectors, it also refreshes when that is due.';
+  const flow = state ? [documented(aboutState, `public val state: StateFlow<${typeName(state)}>`)] : [];
   const head = withList(
     `public class ${pascalCase(owner)} internal constructor`,
-    ['private val remote: Remote', ...propertiesOf(fieldsOfClass(owner))],
+    ['private val remote: Remote', ...flow, ...propertiesOf(fieldsOfClass(owner))],
     isCloseable ? ' : SuspendCloseable' : '',
   );
   const members = [...properties, ...methodsOf(owner)];
@@ -187,6 +222,7 @@ export function kotlinFiles(): Generated {
         block('public object Holdfast', rootMembers.join('\n\n')),
       ),
     ],
+    BackupAccount: [classOf('backupAccount', "Keeps a person's backup key, and says which screen to show.")],
     Vault: [classOf('vault', "Keeps one person's backup key in a fleet.", account)],
     Account: [classOf('account', aboutAccount)],
     History: [classOf('history', "The encrypted snapshots of one person's files.")],

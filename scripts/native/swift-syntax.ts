@@ -21,6 +21,7 @@ const SIMPLE = {
   key: 'BackupKey',
   bytes: 'Data',
   path: 'URL',
+  keyStore: 'any BackupKeyStore',
   void: 'Void',
 };
 

@@ -2,7 +2,16 @@
 import type { Cases, Fields, Method, Type } from '../../src/client/embedded/api/describe.ts';
 import { API } from '../../src/client/embedded/api/index.ts';
 import { codes } from '../../src/protocol/base/errors.ts';
-import { type Generated, type NamedType, namedTypes, pascalCase, typesOf } from './model.ts';
+import {
+  type Generated,
+  type NamedType,
+  namedTypes,
+  pascalCase,
+  publicParams,
+  sharedFields,
+  stateTypeOf,
+  typesOf,
+} from './model.ts';
 import {
   block,
   caseName,
@@ -74,11 +83,40 @@ function unionBody(cases: Cases): Lines {
   });
 }
 
+function sharedProperties(cases: Cases): Lines[] {
+  return Object.entries(sharedFields(cases)).map(([name, { type, doc }]) => {
+    const branches = Object.entries(cases).map(([kind, { fields }]) => {
+      const values = Object.keys(fields).map((field) => (field === name ? `let ${name}` : '_'));
+      return `case .${caseName(kind)}(${values.join(', ')}): ${name}`;
+    });
+    return [
+      ...comment(doc),
+      ...block(`public var ${name}: ${typeName(type)}`, ['switch self {', ...branches, '}']),
+    ];
+  });
+}
+
+/** A `switch` over these constants needs a `default`, so a new one breaks no app. */
+const openEnumBody = (values: readonly string[]): Lines =>
+  paragraphs([
+    ['public let rawValue: String'],
+    block('public init(rawValue: String)', ['self.rawValue = rawValue']),
+    values.map((value) => `public static let ${caseName(value)} = Self(rawValue: "${value}")`),
+  ]);
+
 function declaration(type: NamedType): Lines {
+  if (type.kind === 'enum' && type.isOpen)
+    return block(
+      `public struct ${type.name}: RawRepresentable, Sendable, Hashable`,
+      openEnumBody(type.values),
+    );
   if (type.kind === 'enum')
     return block(`public enum ${type.name}: String, Sendable, CaseIterable`, type.values.map(rawCase));
   if (type.kind === 'union')
-    return block(`public enum ${type.name}: Sendable, Equatable`, unionBody(type.cases));
+    return block(
+      `public enum ${type.name}: Sendable, Equatable`,
+      paragraphs([unionBody(type.cases), ...sharedProperties(type.cases)]),
+    );
   // An app reads the properties of a new object from that object.
   const access = METHODS.some(({ creates, result }) => creates && result === type) ? '' : 'public ';
   return block(`${access}struct ${type.name}: Sendable, Equatable`, recordBody(type.fields, access));
@@ -109,6 +147,8 @@ function conversion(type: NamedType, isSent: boolean): Lines {
 const isCallback = (type: Type): boolean => ('of' in type ? type.of : type).kind === 'callback';
 
 function callbackAssignment(name: string, type: Type): Lines {
+  if (type.kind === 'keyStore') return [`call.callbacks["${name}"] = ${name}.callback`];
+  if ('isState' in type) return [`call.callbacks["${name}"] = states.callback`];
   if (!isCallback(type)) return [];
   if ('of' in type) return block(`if let ${name}`, callbackAssignment(name, type.of));
   const { takes, gives } = type as Extract<Type, { kind: 'callback' }>;
@@ -119,23 +159,26 @@ function callbackAssignment(name: string, type: Type): Lines {
     : [`${head} ${invocation}.json }`];
 }
 
-function lastStatement({ creates, result }: Method<never>): string {
+function lastStatement(owner: keyof typeof API, { creates, params, result }: Method<never>): string {
   if (creates === undefined)
     return result.kind === 'void'
       ? 'try await Bridge.shared.run(call)'
       : 'return try await Bridge.shared.run(call).decoded()';
-  const http = creates === 'vault' ? ', http: http ?? HTTPOptions()' : '';
-  return `return try await ${pascalCase(creates)}(Bridge.shared.create(call${http}))`;
+  const http = owner === 'holdfast' ? ', http: http ?? HTTPOptions()' : '';
+  const states = stateTypeOf(params) ? ', states' : '';
+  return `return try await ${pascalCase(creates)}(Bridge.shared.create(call${http})${states})`;
 }
 
 function methodOf(owner: keyof typeof API, name: string, method: Method<never>): Lines {
   const { doc, params, result, creates } = method;
   const values = Object.fromEntries(Object.entries(params).filter(([, { type }]) => !isCallback(type)));
   // Functions come last, for trailing closures.
-  const ordered = { ...values, ...(creates === 'vault' && HTTP), ...params };
+  const ordered = { ...values, ...(creates && owner === 'holdfast' && HTTP), ...publicParams(params) };
   const returned = creates ? pascalCase(creates) : typeName(result);
   const tail = `) async throws${returned === 'Void' ? '' : ` -> ${returned}`} {`;
-  const sent = entries(Object.keys(values));
+  const sent = entries(Object.keys(values).filter((param) => values[param]?.type.kind !== 'keyStore'));
+  const state = stateTypeOf(params);
+  const source = state ? [`let states = StateSource<${typeName(state)}>()`] : [];
   const assignments = [
     ...(sent.length > 0 ? commaList('call.arguments = [', sent, ']') : []),
     ...Object.entries(params).flatMap(([param, { type }]) => callbackAssignment(param, type)),
@@ -145,7 +188,7 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
   return [
     ...commentWithParameters(doc, ordered),
     ...commaList(`public func ${name}(`, parameters(ordered), tail),
-    ...indent([call, ...assignments, lastStatement(method)]),
+    ...indent([...source, call, ...assignments, lastStatement(owner, method)]),
     '}',
   ];
 }
@@ -176,6 +219,7 @@ export function swiftFiles(): Generated {
   const files = {
     // Not in a type `Holdfast`: that would hide the module, and an app with a `History` could not name ours.
     Functions: membersOf('holdfast'),
+    BackupAccount: block('extension BackupAccount', membersOf('backupAccount')),
     Vault: block('extension Vault', membersOf('vault')),
     AccountManager: block('extension AccountManager', membersOf('account')),
     History: block('extension History', membersOf('history')),

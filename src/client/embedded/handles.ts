@@ -1,15 +1,17 @@
-/** Runs calls on the vaults and histories that a host has opened, and ends what they began. */
+/** Runs calls on the accounts, vaults and histories that a host has opened, and ends what they began. */
 import { fail, HoldfastError } from '#protocol/base';
 import { connectMobile, type MobileVault } from '../mobile/connect.ts';
 import type { FileHistory } from '../mobile/file-history.ts';
 import { type CallBack, fieldsFromJson, toJson } from './api/convert.ts';
-import type { Method } from './api/describe.ts';
+import { type Method, methodsOf, nothing } from './api/describe.ts';
 import { API, type Target } from './api/index.ts';
+import { ask } from './host.ts';
+import { HostedAccount } from './hosted-account.ts';
 import { OpenRequests } from './open-requests.ts';
 import { platformFor } from './platform.ts';
 
 export interface CallParams {
-  /** The vault or history to call. */
+  /** The object to call. */
   readonly target?: number;
   /** For the object that the call creates. The host chooses it, so that it can close it whatever became of the call. */
   readonly handle?: number;
@@ -22,15 +24,16 @@ interface Call {
 }
 
 interface Handle {
+  hosted?: HostedAccount;
   vault?: MobileVault;
   history?: FileHistory;
-  /** Of a history: the handle of its vault. */
+  /** Of a history: its vault. Of an account's vault: the account. */
   readonly parent: Handle | undefined;
-  /** HTTP requests and syncs. A history shares those of its vault. */
+  /** HTTP requests and syncs. An object shares those of its parent. */
   readonly requests: OpenRequests;
   /** Nothing waits for these to stop, because the app may ignore an abort. */
   readonly callbacks: OpenRequests;
-  /** A vault also has those of its histories. */
+  /** Also those of its descendants. */
   readonly calls: Set<Call>;
 }
 
@@ -50,11 +53,25 @@ const METHODS = new Map<string, Method<Target>>(
   ),
 );
 
+// The packages make this call by themselves, while the app observes a state.
+METHODS.set(
+  'state.observe',
+  methodsOf<Target>()({
+    doc: 'Keeps the state up to date, until the call is aborted or the state is the last one.',
+    result: nothing,
+    run: ({ hosted }, { signal }) => hosted.reporter.observe(signal),
+  }),
+);
+
 const handles = new Map<number | undefined, Handle>();
 
 let closing = Promise.resolve();
 
 const refuseClosed = (what: string): never => fail('configuration', `this ${what} is closed`);
+
+/** Lists a handle and its ancestors, the nearest first. */
+const lineageOf = (handle: Handle | undefined): Handle[] =>
+  handle ? [handle, ...lineageOf(handle.parent)] : [];
 
 function newHandle(parent: Handle | undefined): Handle {
   const requests = parent?.requests ?? new OpenRequests();
@@ -70,22 +87,34 @@ function addHandle(id: number | undefined, parent: Handle | undefined): Handle {
 }
 
 function callBackThrough(callbacks: OpenRequests): CallBack {
-  return (id, value) =>
-    callbacks.ask('callback', [id, value]).then(
-      ({ result }) => result,
-      (error: Error) =>
-        Promise.reject(error instanceof HoldfastError ? error : new CallbackError(id, error.message)),
-    );
+  return async (id, value, options) => {
+    try {
+      if (options?.mustFinish) return await ask('callback', id, value);
+      return (await callbacks.ask('callback', [id, value])).result;
+    } catch (error) {
+      throw error instanceof HoldfastError ? error : new CallbackError(id, (error as Error).message);
+    }
+  };
 }
 
 /** @param handle the one that the call creates, or else its target */
 function targetOf(id: number, handle: Handle): Target {
   return {
+    get hosted() {
+      return handle.hosted ?? refuseClosed('account');
+    },
     get vault() {
       return handle.vault ?? refuseClosed('vault');
     },
     get history() {
       return handle.history ?? refuseClosed('history');
+    },
+    openBackupAccount(options) {
+      handle.hosted = new HostedAccount(platformFor(id, handle.requests), options);
+    },
+    async vaultOfAccount(options) {
+      handle.vault = await (handle.parent?.hosted ?? refuseClosed('account')).account.vault(options);
+      return handle.vault;
     },
     async connect(options) {
       handle.vault = await connectMobile(platformFor(id, handle.requests), options);
@@ -97,15 +126,15 @@ function targetOf(id: number, handle: Handle): Target {
   };
 }
 
-/** Aborts the calls of a vault or history, and resolves once they have ended. It may be closed already. */
+/** Aborts the calls of an object, and resolves once they have ended. It may be closed already. */
 async function close(id: number | undefined): Promise<void> {
   const handle = handles.get(id);
   if (handle !== undefined) {
     for (const { controller } of handle.calls) controller.abort();
     release(handle);
-    const ended = Promise.all([...handle.calls].map((call) => call.ended)).then(() =>
-      handle.requests.stopped(),
-    );
+    const ended = Promise.all([...handle.calls].map((call) => call.ended))
+      .then(() => handle.hosted?.close())
+      .then(() => handle.requests.stopped());
     closing = closing.then(() => ended);
   }
   await closing;
@@ -113,7 +142,7 @@ async function close(id: number | undefined): Promise<void> {
 
 function release(handle: Handle): void {
   for (const [id, other] of handles) {
-    if (other !== handle && other.parent !== handle) continue;
+    if (!lineageOf(other).includes(handle)) continue;
     handles.delete(id);
     other.callbacks.close();
   }
@@ -130,16 +159,21 @@ export async function callByHandle(
   const [owner = ''] = name.split('.');
   const target = owner === 'holdfast' ? undefined : (handles.get(params.target) ?? refuseClosed(owner));
   const handle = method.creates ? addHandle(params.handle, target) : (target ?? newHandle(undefined));
-  const vault = handle.parent ?? handle;
+  const lineage = lineageOf(handle);
   const callbacks = method.creates ? handle.callbacks : new OpenRequests();
 
   const run = async (): Promise<unknown> => {
     const args = fieldsFromJson(method.params, params.args ?? {}, name, callBackThrough(callbacks));
-    return method.run(targetOf(params.handle ?? 0, handle), { ...args, signal: controller.signal });
+    try {
+      return await method.run(targetOf(params.handle ?? 0, handle), { ...args, signal: controller.signal });
+    } finally {
+      // So an app that reads the state after a call sees what that call has done, also without observing.
+      await handle.hosted?.reporter.report();
+    }
   };
   const running = run();
   const call = { controller, ended: running.catch(() => undefined) };
-  for (const { calls } of [handle, vault]) calls.add(call);
+  for (const { calls } of lineage) calls.add(call);
   let isAborted = false;
   try {
     return toJson(method.result, await running);
@@ -150,13 +184,13 @@ export async function callByHandle(
     if (method.creates) release(handle);
     throw error;
   } finally {
-    for (const { calls } of [handle, vault]) calls.delete(call);
+    for (const { calls } of lineage) calls.delete(call);
     if (!method.creates) callbacks.close();
     // The calls of a vault share some requests, such as the renewal of the login.
-    for (const idle of [handle, vault].filter(({ calls }) => isAborted && calls.size === 0)) {
+    for (const idle of lineage.filter(({ calls }) => isAborted && calls.size === 0)) {
       idle.callbacks.abortAll();
-      if (idle === vault) vault.requests.abortAll();
+      if (idle.parent === undefined) idle.requests.abortAll();
     }
-    await vault.requests.stopped();
+    await handle.requests.stopped();
   }
 }

@@ -1,12 +1,13 @@
 /** `connect` for a phone, which gives a folder and its native code. */
 
+import type { TextStorage } from '../device-state/versioned-json.ts';
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
 import { fetchUnder } from '../vault/authority.ts';
 import { type ConnectOptions, connect } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { closable } from './closable-storage.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
-import { absolutePath } from './files.ts';
+import { absolutePath, type DeviceFiles } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { STATE_FOLDER, textsIn } from './state-folder.ts';
 
@@ -30,16 +31,22 @@ export interface MobileVault extends Vault {
   openHistory(options: FileHistoryOptions): FileHistory;
 }
 
+const rootIn = (folder: string): string => `${absolutePath(folder)}/${STATE_FOLDER}`;
+
+export const vaultStorageIn = (files: DeviceFiles, folder: string): TextStorage =>
+  textsIn(files, `${rootIn(folder)}/vault`);
+
 export async function connectMobile(
   platform: MobilePlatform,
   { folder, ...options }: MobileConnectOptions,
+  state: TextStorage = vaultStorageIn(platform.files, folder),
 ): Promise<MobileVault> {
-  const { files, fetchTrusting, watchesSilence: _, ...native } = platform;
-  const root = `${absolutePath(folder)}/${STATE_FOLDER}`;
+  const { files: _, fetchTrusting, watchesSilence: __, ...native } = platform;
+  const root = rootIn(folder);
   const limits = options.patienceMs !== undefined && {
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
   };
-  const storage = closable(textsIn(files, `${root}/vault`));
+  const storage = closable(state);
   const fetch = fetchUnder(options.profile, platform.fetch, fetchTrusting);
   const vault = await connect({ ...limits, storage, ...native, fetch, ...options }).catch(
     async (error: unknown) => {

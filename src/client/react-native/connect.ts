@@ -25,7 +25,7 @@ export interface ReactNativeOptions extends MobileConnectOptions {
   readonly libraries: Libraries;
 }
 
-function withErrorCodes(storage: TextStorage): TextStorage {
+export function withErrorCodes(storage: TextStorage): TextStorage {
   async function coded<T>(work: () => T): Promise<Awaited<T>> {
     try {
       return await work();
@@ -49,6 +49,15 @@ function eitherOf(signals: readonly (AbortSignal | null | undefined)[]): AbortSi
   return controller.signal;
 }
 
+/** Checks that none is missing, and defines `crypto.getRandomValues` if the engine lacks it. */
+export function useLibraries(libraries: Libraries): void {
+  for (const name of ['crypto', 'files', 'storage', 'fetch'] as const)
+    if (!libraries?.[name]) fail('configuration', `"libraries" lacks "${name}"`);
+  const { getRandomValues } = libraries.crypto;
+  if (globalThis.crypto?.getRandomValues === undefined)
+    Object.assign(globalThis, { crypto: { ...globalThis.crypto, getRandomValues } });
+}
+
 /**
  * Connects as `connect` of `@holdfast/client` does, with native cryptography. It defines `crypto.getRandomValues` if
  * that is missing.
@@ -57,11 +66,8 @@ function eitherOf(signals: readonly (AbortSignal | null | undefined)[]): AbortSi
  * @throws as `connect` of `@holdfast/client`
  */
 export async function connect({ libraries, ...options }: ReactNativeOptions): Promise<MobileVault> {
-  for (const name of ['crypto', 'files', 'storage', 'fetch'] as const)
-    if (!libraries?.[name]) fail('configuration', `"libraries" lacks "${name}"`);
+  useLibraries(libraries);
   const { crypto, files, storage, fetch } = libraries;
-  if (globalThis.crypto?.getRandomValues === undefined)
-    Object.assign(globalThis, { crypto: { ...globalThis.crypto, getRandomValues: crypto.getRandomValues } });
   let connecting = options.signal;
   const platform: MobilePlatform = {
     primitives: primitivesOf(crypto),

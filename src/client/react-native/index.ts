@@ -1,7 +1,8 @@
 /**
- * The vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
+ * The account, its vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
  * @module client-react-native
  */
+export type { MobileAccountOptions, MobileBackupAccount } from '../mobile/backup-account.ts';
 export type { MobileVault } from '../mobile/connect.ts';
 export type {
   FileHistory,
@@ -10,4 +11,5 @@ export type {
   RestoredFiles,
 } from '../mobile/file-history.ts';
 export type { BackupItem } from '../mobile/list-files.ts';
+export { openBackupAccount, type ReactNativeAccountOptions } from './backup-account.ts';
 export { connect, type Libraries, type ReactNativeOptions } from './connect.ts';

@@ -1,12 +1,12 @@
 /** The laws of docs/spec/embedded.md, on generated sequences of all calls by two people on one phone. */
 import { expect, it } from 'vitest';
-import type { Fields, Type } from '../../../src/client/embedded/api/describe.ts';
 import { API } from '../../../src/client/embedded/api/index.ts';
 import { generateKey } from '../../../src/client/index.ts';
 import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
 import { digestsOf } from '../../native/scenario.ts';
 import { Dice } from '../history/network.ts';
 import { newFolder } from '../history/samples.ts';
+import { fits } from './fits.ts';
 import { type Person, Phone } from './phone.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
@@ -17,25 +17,6 @@ const CALLS = (['vault', 'account', 'history'] as const).flatMap((owner) =>
     method.creates ? [] : { ...method, name: `${owner}.${name}` },
   ),
 );
-
-/** Kotlin and Swift refuse a result that does not fit its type. */
-function fits(type: Type, json: Json): boolean {
-  const hasFields = (fields: Fields, members: Json) =>
-    Object.keys({ ...fields, ...members }).every(
-      (name) => name in fields && fits(fields[name]!.type, members[name]),
-    );
-  if (type.kind === 'optional') return json === undefined || fits(type.of, json);
-  if (type.kind === 'nullable') return json === null || fits(type.of, json);
-  if ('of' in type) return Object.values(json).every((item) => fits(type.of, item));
-  if (type.kind === 'record') return hasFields(type.fields, json);
-  if (type.kind === 'union')
-    return hasFields({ ...type.cases[json.kind]!.fields, kind: { type: { kind: 'string' } } }, json);
-  if (type.kind === 'enum') return type.values.includes(json);
-  if (type.kind === 'integer') return Number.isSafeInteger(json);
-  return type.kind === 'void'
-    ? json === null
-    : typeof json === (type.kind === 'boolean' ? 'boolean' : 'string');
-}
 
 /** The arguments of all calls, by their names. It makes what they need. */
 async function argumentsFor(call: string, person: Person, passkeys: Json): Promise<Json> {

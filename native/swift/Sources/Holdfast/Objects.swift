@@ -1,6 +1,30 @@
 // The other methods of these types are in the folder Generated.
 
-/// The vault of one person, from `Holdfast.connect`. Keep it while they are logged in.
+/// Keeps a person's backup key, and says which screen to show. It comes from `Holdfast.openBackupAccount`.
+public final class BackupAccount: Sendable {
+  let handle: Handle
+  private let source: StateSource<AccountState>
+
+  init(_ created: (handle: Handle, properties: JSON), _ source: StateSource<AccountState>) {
+    handle = created.handle
+    self.source = source
+  }
+
+  /// The latest state. It is up to date after each call.
+  public var state: AccountState { source.state }
+
+  /// A new stream of the latest state and those that follow. A slow reader misses states, but never the last one.
+  /// While there is a stream, the account refreshes when that is due. It ends after `signOut` or `close`.
+  public var states: AsyncStream<AccountState> { source.stream(of: handle) }
+
+  /// Aborts the calls of this account, its vaults and their histories, and returns once they have ended.
+  /// It may be repeated.
+  public func close() async {
+    await handle.close()
+  }
+}
+
+/// The vault of one person, from `BackupAccount.vault` or `Holdfast.connect`.
 public final class Vault: Sendable {
   let handle: Handle
   let properties: VaultInfo

@@ -25,7 +25,7 @@ import {
   type ValueOf,
 } from './describe.ts';
 import { allowReplacedKey, kindsOf, type MethodNames, resetOrder } from './vault.ts';
-import { conflict, conflicts, methodKind } from './vault-types.ts';
+import { conflict, conflicts, methodKind, pendingKind } from './vault-types.ts';
 
 const method = methodsOf<{ readonly vault: Vault }>();
 const ownerOfKey = (hex: string): Owner => ownerOf(secretOf(hex));
@@ -88,12 +88,7 @@ function describeAccess(access: KeyAccess): ValueOf<typeof keyAccess> {
 const waiting = [list(methodKind), 'What is announced, and the owner can still cancel.'] as const;
 
 const pendingRequest = record('PendingRequest', 'One request that the owner can still cancel.', {
-  kind: enumOf('PendingKind', 'A reset is a `deletion`. An `unknown` change can be any of the others.', [
-    'deletion',
-    'replacement',
-    'recovery',
-    'unknown',
-  ]),
+  kind: pendingKind,
   announcedMs: [integer, 'When it was announced, in milliseconds since 1970.'],
   earliestMs: [integer, 'When it can take effect at the earliest. That may be in the past.'],
   methods: [list(methodKind), 'One for each of its announcements.'],

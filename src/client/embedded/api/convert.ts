@@ -1,11 +1,11 @@
 /** Converts values to and from JSON by their descriptions. Errors name a place, and never a value. */
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
-import type { Fields, Type } from './describe.ts';
+import { type Fields, nullable, string, type Type } from './describe.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Calls a function of the app. */
-export type CallBack = (id: number, value: unknown) => Promise<unknown>;
+/** Calls a function of the app. Unless it `mustFinish`, the end of its call or object aborts it. */
+export type CallBack = (id: number, value: unknown, options?: { mustFinish: boolean }) => Promise<unknown>;
 
 /** Leaves out all that the type does not name, such as the key material in a result of the SDK. */
 export function toJson(type: Type, value: unknown): unknown {
@@ -76,7 +76,16 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
       return refuse('no value, because only results have cases');
     case 'callback':
       if (typeof json !== 'number') return refuse('the number of a callback');
-      return async (value: unknown) => inner(type.gives, await callBack(json, toJson(type.takes, value)));
+      return async (value: unknown) =>
+        inner(type.gives, await callBack(json, toJson(type.takes, value), { mustFinish: 'isState' in type }));
+    case 'keyStore':
+      if (typeof json !== 'number') return refuse('the number of a callback');
+      // An abandoned write could land after a later one, and take a key away.
+      return {
+        getItem: async (name: string) =>
+          inner(nullable(string), await callBack(json, { name }, { mustFinish: true })),
+        setItem: (name: string, text: string) => callBack(json, { name, text }, { mustFinish: true }),
+      };
   }
 }
 

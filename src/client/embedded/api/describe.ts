@@ -2,18 +2,22 @@
  * Describes types as data. The script converts arguments and results by these descriptions, the compiler checks them
  * against the SDK, and scripts/native generates the Kotlin and Swift types from them.
  */
+import type { TextStorage } from '../../device-state/versioned-json.ts';
 
 export type Type =
   /** In JSON, a `key` is 64 hex digits, `bytes` are base64url, a `path` is absolute, and `void` is null. */
   | { readonly kind: 'string' | 'integer' | 'boolean' | 'key' | 'bytes' | 'path' | 'void' }
   /** An `optional` value may be left out. A `nullable` one must be given, perhaps as null. */
   | { readonly kind: 'list' | 'map' | 'optional' | 'nullable'; readonly of: Type; readonly isAdded?: true }
-  | ({ readonly kind: 'enum'; readonly values: readonly string[] } & Named)
+  /** A later release may add values to an open one, so it is no `enum` in Kotlin and Swift. */
+  | ({ readonly kind: 'enum'; readonly values: readonly string[]; readonly isOpen?: true } & Named)
   | ({ readonly kind: 'record'; readonly fields: Fields } & Named)
   /** The member `kind` of a value names its case. */
   | ({ readonly kind: 'union'; readonly cases: Cases } & Named)
   /** In JSON, a number that the host has chosen. */
-  | { readonly kind: 'callback'; readonly takes: Type; readonly gives: Type };
+  | { readonly kind: 'callback'; readonly takes: Type; readonly gives: Type; readonly isState?: true }
+  /** In JSON, the number of a callback. It takes `{name}` to get an item, and `{name, text}` to set one. */
+  | { readonly kind: 'keyStore' };
 
 interface Named {
   readonly name: string;
@@ -42,6 +46,7 @@ export const boolean: Typed<boolean> = { kind: 'boolean' };
 export const key: Typed<string> = { kind: 'key' };
 export const bytes: Typed<Uint8Array> = { kind: 'bytes' };
 export const path: Typed<string> = { kind: 'path' };
+export const keyStore: Typed<TextStorage> = { kind: 'keyStore' };
 export const nothing: Typed<void> = { kind: 'void' };
 
 export const list = <T>(of: Typed<T>): Typed<readonly T[]> => ({ kind: 'list', of });
@@ -55,6 +60,11 @@ export function callback<A, R>(takes: Typed<A>, gives: Typed<R>): Typed<(value: 
   return { kind: 'callback', takes, gives };
 }
 
+/** Takes the states of the object that a call creates. The package passes it, and gives the app an observable state. */
+export function stateCallback<S>(state: Typed<S>): Typed<(state: S) => Promise<void>> {
+  return { kind: 'callback', takes: state, gives: nothing, isState: true };
+}
+
 function fieldsOf(members: Members): Fields {
   return Object.fromEntries(
     Object.entries(members).map(([name, member]) => [
@@ -66,6 +76,14 @@ function fieldsOf(members: Members): Fields {
 
 export function enumOf<const V extends string>(name: string, doc: string, values: readonly V[]): Typed<V> {
   return { kind: 'enum', name, doc, values };
+}
+
+export function openEnumOf<const V extends string>(
+  name: string,
+  doc: string,
+  values: readonly V[],
+): Typed<V> {
+  return { kind: 'enum', name, doc: `${doc} A later release may add values.`, values, isOpen: true };
 }
 
 export function record<const M extends Members>(name: string, doc: string, members: M): Typed<ObjectOf<M>> {
@@ -89,7 +107,7 @@ export interface Method<Target> {
   readonly params: Fields;
   readonly result: Type;
   /** The call makes an object of this class under a new handle. The result has that object's properties. */
-  readonly creates?: 'vault' | 'history';
+  readonly creates?: 'backupAccount' | 'vault' | 'history';
   run(target: Target, args: object): unknown;
 }
 

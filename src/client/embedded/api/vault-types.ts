@@ -47,6 +47,12 @@ export const conflict = record(
 
 export const conflicts = [optional(list(conflict)), 'While there are any, discard no key.'] as const;
 
+export const pendingKind = enumOf(
+  'PendingKind',
+  'A reset is a `deletion`. An `unknown` change can be any of the others.',
+  ['deletion', 'replacement', 'recovery', 'unknown'],
+);
+
 const interrupted = enumOf('Interrupted', 'What became of a change whose call did not return.', [
   'took-effect',
   'no-effect',

@@ -34,7 +34,7 @@ export const kindsOf = (all: readonly { readonly method: RecoveryMethodId }[]): 
 
 type AskPasskey = (options: string) => Promise<string | null>;
 
-function authenticatorsOf(get: AskPasskey, create?: AskPasskey): Authenticators {
+export function authenticatorsOf(get: AskPasskey, create?: AskPasskey): Authenticators {
   const inJson =
     (ask: AskPasskey | undefined) =>
     async (options: object): Promise<unknown> => {
@@ -54,7 +54,27 @@ const getPasskey = [
   askPasskey,
   "Takes WebAuthn's request options as JSON, and gives the response as JSON.",
 ] as const;
-const about = [optional(list(string)), 'What an attacker knows of the person, such as the name.'] as const;
+export const newPasskey = {
+  name: [string, "The person's name for the passkey. Nodes can read it."],
+  relyingParty: record('RelyingParty', 'Your domain, and a name to show.', { id: string, name: string }),
+  user: record('PasskeyUser', 'The names of the account and the person.', {
+    name: string,
+    displayName: string,
+  }),
+  origins: [optional(list(string)), "Who may use it. By default this app, and the profile's origins."],
+} as const;
+export const passkeyCallbacks = {
+  createPasskey: [askPasskey, "Takes WebAuthn's creation options as JSON, and gives the response as JSON."],
+  getPasskey,
+} as const;
+export const passkeyToUse = {
+  relyingParty: [optional(string), 'The domain. By default that of the first passkey.'],
+  getPasskey,
+} as const;
+export const about = [
+  optional(list(string)),
+  'What an attacker knows of the person, such as the name.',
+] as const;
 const onRestored = [
   optional(callback(types.fromSnapshot, nothing)),
   'Called first if the passcode is from before the fleet was restored. It must not call this vault.',
@@ -175,19 +195,9 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
     doc: 'Makes a passkey, and stores the key under it.',
     params: {
       key,
-      name: [string, "The person's name for the passkey. Nodes can read it."],
-      relyingParty: record('RelyingParty', 'Your domain, and a name to show.', { id: string, name: string }),
-      user: record('PasskeyUser', 'The names of the account and the person.', {
-        name: string,
-        displayName: string,
-      }),
-      origins: [optional(list(string)), "Who may use it. By default this app, and the profile's origins."],
+      ...newPasskey,
       evenAsOnlyMethod: [optional(boolean), 'Adds it even if no passcode or recovery code opens the key.'],
-      createPasskey: [
-        askPasskey,
-        "Takes WebAuthn's creation options as JSON, and gives the response as JSON.",
-      ],
-      getPasskey,
+      ...passkeyCallbacks,
     },
     result: nothing,
     run: ({ vault }, { key, createPasskey, getPasskey, evenAsOnlyMethod = false, ...options }) =>
@@ -199,10 +209,7 @@ export const vaultMethods: Record<MethodNames<Vault>, Method<{ readonly vault: V
   }),
   recoverWithPasskey: method({
     doc: 'Recovers the key with a passkey. It uses no guess.',
-    params: {
-      relyingParty: [optional(string), 'The domain. By default that of the first passkey.'],
-      getPasskey,
-    },
+    params: passkeyToUse,
     result: types.recoveredByPasskey,
     run: ({ vault }, { getPasskey, ...options }) =>
       vault.recoverWithPasskey({ ...options, authenticators: authenticatorsOf(getPasskey) }),

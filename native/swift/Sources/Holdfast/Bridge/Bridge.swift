@@ -45,7 +45,7 @@ actor Bridge {
     return try await perform(call, id: id, handle: nil)
   }
 
-  /// Runs a call that makes a vault or a history.
+  /// Runs a call that makes an object.
   func create(_ call: Call, http: HTTPOptions? = nil) async throws -> (handle: Handle, properties: JSON) {
     let id = nextId()
     objects[id] = (call.target?.id, http.map { HTTPClient(options: $0) })

@@ -9,11 +9,11 @@ struct Call: Sendable {
   var callbacks: [String: Callback] = [:]
 }
 
-/// Names a vault or a history in the script, and closes it when the app has let go of it.
+/// Names an object in the script, and closes it when the app has let go of it.
 final class Handle: Sendable {
   let id: Int
   private let bridge: Bridge
-  /// A history keeps its vault open.
+  /// A history keeps its vault open, and a vault its account.
   private let parent: Handle?
 
   init(id: Int, bridge: Bridge, parent: Handle?) {

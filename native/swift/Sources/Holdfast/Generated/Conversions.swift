@@ -1,6 +1,28 @@
 // `npm run native` writes this file. Do not edit it.
 import Foundation
 
+extension AccountAction: FromJSON {}
+
+extension AccountAlert: FromJSON {
+  init(json: JSON) throws {
+    id = try json["id"].decoded()
+    kind = try json["kind"].decoded()
+    isUrgent = try json["isUrgent"].decoded()
+    message = try json["message"].decoded()
+    actions = try json["actions"].decoded()
+    change = try json["change"].decoded()
+    methods = try json["methods"].decoded()
+    requestedAtMs = try json["requestedAtMs"].decoded()
+    effectiveAtMs = try json["effectiveAtMs"].decoded()
+    isOwn = try json["isOwn"].decoded()
+    conflicts = try json["conflicts"].decoded()
+    snapshot = try json["snapshot"].decoded()
+    count = try json["count"].decoded()
+    lastGuessAtMs = try json["lastGuessAtMs"].decoded()
+    method = try json["method"].decoded()
+  }
+}
+
 extension AccountEvent: FromJSON {
   init(json: JSON) throws {
     kind = try json["kind"].decoded()
@@ -28,6 +50,79 @@ extension AccountItem: FromJSON {
     fleet = try json["fleet"].decoded()
   }
 }
+
+extension AccountMethod: FromJSON {
+  init(json: JSON) throws {
+    id = try json["id"].decoded()
+    kind = try json["kind"].decoded()
+    name = try json["name"].decoded()
+    relyingParty = try json["relyingParty"].decoded()
+  }
+}
+
+extension AccountProblem: FromJSON {
+  init(json: JSON) throws {
+    code = try json["code"].decoded()
+    message = try json["message"].decoded()
+    detail = try json["detail"].decoded()
+  }
+}
+
+extension AccountScreen: FromJSON {}
+
+extension AccountState: FromJSON {
+  init(json: JSON) throws {
+    screen = try json["screen"].decoded()
+    alerts = try json["alerts"].decoded()
+    actions = try json["actions"].decoded()
+    canBackUp = try json["canBackUp"].decoded()
+    methods = try json["methods"].decoded()
+    isBusy = try json["isBusy"].decoded()
+    guessesLeft = try json["guessesLeft"].decoded()
+    retryAtMs = try json["retryAtMs"].decoded()
+    resetAtMs = try json["resetAtMs"].decoded()
+    checkedAtMs = try json["checkedAtMs"].decoded()
+    problem = try json["problem"].decoded()
+  }
+}
+
+extension ActionResult: FromJSON {
+  init(json: JSON) throws {
+    switch try String(json: json["kind"]) {
+    case "done":
+      self = try .done(
+        message: json["message"].decoded(),
+        cancelled: json["cancelled"].decoded(),
+        handle: json["handle"].decoded(),
+        ended: json["ended"].decoded()
+      )
+    case "wrong":
+      self = try .wrong(message: json["message"].decoded(), guessesLeft: json["guessesLeft"].decoded())
+    case "locked":
+      self = try .locked(message: json["message"].decoded())
+    case "wait":
+      self = try .wait(message: json["message"].decoded(), untilMs: json["untilMs"].decoded())
+    case "refused":
+      self = try .refused(message: json["message"].decoded(), reason: json["reason"].decoded())
+    case "confirm":
+      self = try .confirm(message: json["message"].decoded(), losses: json["losses"].decoded())
+    case "earlier-key":
+      self = try .earlierKey(message: json["message"].decoded())
+    case "state-changed":
+      self = try .stateChanged(message: json["message"].decoded())
+    case "unavailable":
+      self = try .unavailable(
+        code: json["code"].decoded(),
+        message: json["message"].decoded(),
+        detail: json["detail"].decoded()
+      )
+    default:
+      throw JSON.mismatch
+    }
+  }
+}
+
+extension AlertKind: FromJSON {}
 
 extension BackedUp: FromJSON {
   init(json: JSON) throws {
@@ -184,6 +279,10 @@ extension LoginRequest: FromJSON {
   }
 }
 
+extension Loss: ToJSON {}
+
+extension Loss: FromJSON {}
+
 extension MethodKind: ToJSON {}
 
 extension MethodKind: FromJSON {}
@@ -262,6 +361,13 @@ extension PendingRequest: FromJSON {
     announcedMs = try json["announcedMs"].decoded()
     earliestMs = try json["earliestMs"].decoded()
     methods = try json["methods"].decoded()
+  }
+}
+
+extension PreparedBackup: FromJSON {
+  init(json: JSON) throws {
+    urgentAlerts = try json["urgentAlerts"].decoded()
+    key = try json["key"].decoded()
   }
 }
 

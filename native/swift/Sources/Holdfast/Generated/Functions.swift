@@ -1,6 +1,47 @@
 // `npm run native` writes this file. Do not edit it.
 import Foundation
 
+/// Opens the account of the person who is signed in. It makes no request. Close it when they sign out.
+///
+/// - Parameters:
+///   - profile: Which fleet to trust, as JSON.
+///   - folder: For this device's state. Keep it out of the system's cloud backup.
+///   - userId: Your app's id of the person. The device keeps their keys under it.
+///   - keyStore: Where the device keeps backup keys.
+///   - about: What an attacker knows of the person, such as the name.
+///   - patienceMs: How long a call waits for the nodes. By default 45 seconds.
+///   - resetStorage: Replaces damaged state. An unfinished guess may then count twice.
+///   - http: For a proxy, pinned certificates or a private authority.
+///   - login: Gives the token of your app's login. It must not call this account.
+public func openBackupAccount(
+  profile: String,
+  folder: URL,
+  userId: String,
+  keyStore: any BackupKeyStore,
+  about: [String]? = nil,
+  policy: VaultPolicy? = nil,
+  patienceMs: Int? = nil,
+  resetStorage: Bool? = nil,
+  http: HTTPOptions? = nil,
+  login: @escaping @Sendable (LoginRequest) async throws -> String
+) async throws -> BackupAccount {
+  let states = StateSource<AccountState>()
+  var call = Call(method: "holdfast.openBackupAccount")
+  call.arguments = [
+    "profile": profile,
+    "folder": folder,
+    "userId": userId,
+    "about": about,
+    "policy": policy,
+    "patienceMs": patienceMs,
+    "resetStorage": resetStorage,
+  ]
+  call.callbacks["keyStore"] = keyStore.callback
+  call.callbacks["onState"] = states.callback
+  call.callbacks["login"] = { value in try await login(value.decoded()).json }
+  return try await BackupAccount(Bridge.shared.create(call, http: http ?? HTTPOptions()), states)
+}
+
 /// Connects to the vault of the person who is logged in. Close it when they log out.
 ///
 /// - Parameters:

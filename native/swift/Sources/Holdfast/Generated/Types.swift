@@ -1,6 +1,97 @@
 // `npm run native` writes this file. Do not edit it.
 import Foundation
 
+/// Names a method of `BackupAccount`, or a family such as `unlockWithKey`. A later release may add values.
+public struct AccountAction: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let turnOn = Self(rawValue: "turnOn")
+  public static let unlock = Self(rawValue: "unlock")
+  public static let changePasscode = Self(rawValue: "changePasscode")
+  public static let addMethod = Self(rawValue: "addMethod")
+  public static let removeMethod = Self(rawValue: "removeMethod")
+  public static let cancelPendingChanges = Self(rawValue: "cancelPendingChanges")
+  public static let requestReset = Self(rawValue: "requestReset")
+  public static let finishReset = Self(rawValue: "finishReset")
+  public static let reportLostDevice = Self(rawValue: "reportLostDevice")
+  public static let finishRotation = Self(rawValue: "finishRotation")
+  public static let turnOff = Self(rawValue: "turnOff")
+  public static let dismiss = Self(rawValue: "dismiss")
+  public static let refresh = Self(rawValue: "refresh")
+  public static let signOut = Self(rawValue: "signOut")
+}
+
+/// Something that needs the person's attention. Times are milliseconds since 1970.
+public struct AccountAlert: Sendable, Equatable {
+  /// The same for as long as the cause is. Use it to notify only once, and for `dismiss`.
+  public var id: String
+  public var kind: AlertKind
+  /// Backups have stopped, or the key is at risk. Show it as a system notification too.
+  public var isUrgent: Bool
+  /// For the person, in English.
+  public var message: String
+  /// Each of these resolves it. The best one comes first.
+  public var actions: [AccountAction]
+  /// Of a pending change.
+  public var change: PendingKind?
+  /// What a pending change is about.
+  public var methods: [MethodKind]?
+  /// Of a pending change, or an order to reset.
+  public var requestedAtMs: Int?
+  /// From when a pending change can take effect.
+  public var effectiveAtMs: Int?
+  /// Whether this device has requested the pending change.
+  public var isOwn: Bool?
+  /// What a restored fleet lacks.
+  public var conflicts: [Conflict]?
+  /// Of a restored fleet.
+  public var snapshot: FromSnapshot?
+  /// The number of wrong guesses on other devices.
+  public var count: Int?
+  /// When the last of them was made.
+  public var lastGuessAtMs: Int?
+  /// What an interrupted change was about.
+  public var method: MethodKind?
+
+  public init(
+    id: String,
+    kind: AlertKind,
+    isUrgent: Bool,
+    message: String,
+    actions: [AccountAction],
+    change: PendingKind? = nil,
+    methods: [MethodKind]? = nil,
+    requestedAtMs: Int? = nil,
+    effectiveAtMs: Int? = nil,
+    isOwn: Bool? = nil,
+    conflicts: [Conflict]? = nil,
+    snapshot: FromSnapshot? = nil,
+    count: Int? = nil,
+    lastGuessAtMs: Int? = nil,
+    method: MethodKind? = nil
+  ) {
+    self.id = id
+    self.kind = kind
+    self.isUrgent = isUrgent
+    self.message = message
+    self.actions = actions
+    self.change = change
+    self.methods = methods
+    self.requestedAtMs = requestedAtMs
+    self.effectiveAtMs = effectiveAtMs
+    self.isOwn = isOwn
+    self.conflicts = conflicts
+    self.snapshot = snapshot
+    self.count = count
+    self.lastGuessAtMs = lastGuessAtMs
+    self.method = method
+  }
+}
+
 /// Something that happened to the account.
 public struct AccountEvent: Sendable, Equatable {
   /// Such as `guess`, `success`, `replaced` or `locked`.
@@ -59,6 +150,198 @@ public struct AccountItem: Sendable, Equatable {
     self.name = name
     self.fleet = fleet
   }
+}
+
+/// A recovery method that opens the current key.
+public struct AccountMethod: Sendable, Equatable {
+  /// For `removeMethod`.
+  public var id: String
+  public var kind: MethodKind
+  /// Of a passkey. Show it as text: a thief may have chosen it.
+  public var name: String?
+  /// Of a passkey: its domain.
+  public var relyingParty: String?
+
+  public init(id: String, kind: MethodKind, name: String? = nil, relyingParty: String? = nil) {
+    self.id = id
+    self.kind = kind
+    self.name = name
+    self.relyingParty = relyingParty
+  }
+}
+
+/// Why the fleet or the key store fails.
+public struct AccountProblem: Sendable, Equatable {
+  /// The code of the error.
+  public var code: String
+  /// For the person, in English.
+  public var message: String
+  /// For your logs.
+  public var detail: String
+
+  public init(code: String, message: String, detail: String) {
+    self.code = code
+    self.message = message
+    self.detail = detail
+  }
+}
+
+/// The screen that fits the account on this device.
+public enum AccountScreen: String, Sendable, CaseIterable {
+  case loading
+  case unavailable
+  case off
+  case on
+  case needsUnlock = "needs-unlock"
+  case locked
+  case resetPending = "reset-pending"
+  case resetReady = "reset-ready"
+  case signedOut = "signed-out"
+}
+
+/// What to show. Times are milliseconds since 1970.
+public struct AccountState: Sendable, Equatable {
+  public var screen: AccountScreen
+  /// The most urgent first. Show them on every screen.
+  public var alerts: [AccountAlert]
+  /// What the person can do on this screen.
+  public var actions: [AccountAction]
+  /// Whether `prepareBackup` gives a key.
+  public var canBackUp: Bool
+  /// A locked passcode is not among them.
+  public var methods: [AccountMethod]
+  /// True while an action or `refresh` runs.
+  public var isBusy: Bool
+  /// Set exactly if `methods` has a passcode.
+  public var guessesLeft: Int?
+  /// Set while the next guess at the passcode must wait.
+  public var retryAtMs: Int?
+  /// On the two screens of a reset: from when it can be finished.
+  public var resetAtMs: Int?
+  /// When the fleet last answered.
+  public var checkedAtMs: Int?
+  /// If it is set, the rest is as of `checkedAtMs`.
+  public var problem: AccountProblem?
+
+  public init(
+    screen: AccountScreen,
+    alerts: [AccountAlert],
+    actions: [AccountAction],
+    canBackUp: Bool,
+    methods: [AccountMethod],
+    isBusy: Bool,
+    guessesLeft: Int? = nil,
+    retryAtMs: Int? = nil,
+    resetAtMs: Int? = nil,
+    checkedAtMs: Int? = nil,
+    problem: AccountProblem? = nil
+  ) {
+    self.screen = screen
+    self.alerts = alerts
+    self.actions = actions
+    self.canBackUp = canBackUp
+    self.methods = methods
+    self.isBusy = isBusy
+    self.guessesLeft = guessesLeft
+    self.retryAtMs = retryAtMs
+    self.resetAtMs = resetAtMs
+    self.checkedAtMs = checkedAtMs
+    self.problem = problem
+  }
+}
+
+/// The result of an action.
+public enum ActionResult: Sendable, Equatable {
+  /// It has succeeded.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  ///   - cancelled: How many requests an unlock or a cancellation has ended.
+  ///   - handle: Of `requestReset`: a secret that lets another device finish the reset.
+  ///   - ended: Of a rotation: the recovery methods that no longer work.
+  case done(message: String, cancelled: Int? = nil, handle: String? = nil, ended: [AccountItem]? = nil)
+  /// The passcode, code or passkey does not open the key.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case wrong(message: String, guessesLeft: Int? = nil)
+  /// No guess is left at the passcode.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case locked(message: String)
+  /// It is too early. Nothing goes on by itself.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  ///   - untilMs: When to call again, in milliseconds since 1970.
+  case wait(message: String, untilMs: Int)
+  /// The person must choose or enter something else.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case refused(message: String, reason: String)
+  /// Nothing was done. Ask the person, and call again with these as `accept`.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case confirm(message: String, losses: [Loss])
+  /// It is not the current key. The device keeps it to open earlier backups.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case earlierKey(message: String)
+  /// The account is not as the screen showed it. Show the new state.
+  ///
+  /// - Parameters:
+  ///   - message: For the person, in English.
+  case stateChanged(message: String)
+  /// The fleet or the device's storage fails. The action may have taken effect, and it is safe to repeat.
+  ///
+  /// - Parameters:
+  ///   - code: The code of the error.
+  ///   - message: For the person, in English.
+  ///   - detail: For your logs.
+  case unavailable(code: String, message: String, detail: String)
+
+  /// For the person, in English.
+  public var message: String {
+    switch self {
+    case .done(let message, _, _, _): message
+    case .wrong(let message, _): message
+    case .locked(let message): message
+    case .wait(let message, _): message
+    case .refused(let message, _): message
+    case .confirm(let message, _): message
+    case .earlierKey(let message): message
+    case .stateChanged(let message): message
+    case .unavailable(_, let message, _): message
+    }
+  }
+}
+
+/// What an alert is about. A later release may add values.
+public struct AlertKind: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let pendingChange = Self(rawValue: "pending-change")
+  public static let resetOrder = Self(rawValue: "reset-order")
+  public static let fleetRestored = Self(rawValue: "fleet-restored")
+  public static let keyReplaced = Self(rawValue: "key-replaced")
+  public static let keyDeleted = Self(rawValue: "key-deleted")
+  public static let unfinishedRotation = Self(rawValue: "unfinished-rotation")
+  public static let keyGivenOut = Self(rawValue: "key-given-out")
+  public static let passcodeLocked = Self(rawValue: "passcode-locked")
+  public static let noRecoveryMethod = Self(rawValue: "no-recovery-method")
+  public static let wrongGuesses = Self(rawValue: "wrong-guesses")
+  public static let interruptedChange = Self(rawValue: "interrupted-change")
+  public static let outdatedFleetKeys = Self(rawValue: "outdated-fleet-keys")
+  public static let fleetRetiring = Self(rawValue: "fleet-retiring")
+  public static let noSecondMethod = Self(rawValue: "no-second-method")
 }
 
 /// The result of a backup.
@@ -367,6 +650,21 @@ public struct LoginRequest: Sendable, Equatable {
   }
 }
 
+/// What an action would lose. A later release may add values.
+public struct Loss: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let backups = Self(rawValue: "backups")
+  public static let recoveryCode = Self(rawValue: "recovery-code")
+  public static let keysOnDevice = Self(rawValue: "keys-on-device")
+  public static let otherKey = Self(rawValue: "other-key")
+  public static let oldestKeys = Self(rawValue: "oldest-keys")
+}
+
 /// A recovery method, or other data of an account.
 public enum MethodKind: String, Sendable, CaseIterable {
   case passcode
@@ -534,6 +832,19 @@ public struct PendingRequest: Sendable, Equatable {
     self.announcedMs = announcedMs
     self.earliestMs = earliestMs
     self.methods = methods
+  }
+}
+
+/// What a scheduled backup needs.
+public struct PreparedBackup: Sendable, Equatable {
+  /// Show each as a system notification, also if there is a key.
+  public var urgentAlerts: [AccountAlert]
+  /// Without it, make no backup.
+  public var key: BackupKey?
+
+  public init(urgentAlerts: [AccountAlert], key: BackupKey? = nil) {
+    self.urgentAlerts = urgentAlerts
+    self.key = key
   }
 }
 

@@ -1,9 +1,9 @@
 package holdfast
 
-/** A vault or a history. It keeps its keys and the app's callbacks in memory until it is closed. */
+/** An account, a vault or a history. It keeps its keys and the app's callbacks in memory until it is closed. */
 public interface SuspendCloseable {
     /**
-     * Aborts the running calls, and returns once they have ended. A vault also closes its histories.
+     * Aborts the running calls, and returns once they have ended. It also closes the objects that came from this one.
      * It works in a cancelled coroutine, and may be repeated.
      */
     public suspend fun close()

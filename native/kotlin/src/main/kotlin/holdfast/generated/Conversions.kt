@@ -37,6 +37,26 @@ internal fun VaultPolicy.toMap(): Map<String, Any?> = mapOf(
     "pinDigits" to pinDigits,
 )
 
+internal fun JsonElement.asAccountAction() = AccountAction(asString())
+
+internal fun JsonElement.asAccountAlert() = AccountAlert(
+    id = this["id"].asString(),
+    kind = this["kind"].asAlertKind(),
+    isUrgent = this["isUrgent"].asBoolean(),
+    message = this["message"].asString(),
+    actions = this["actions"].asList { it.asAccountAction() },
+    change = this["change"].orNull()?.asPendingKind(),
+    methods = this["methods"].orNull()?.asList { it.asMethodKind() },
+    requestedAtMs = this["requestedAtMs"].orNull()?.asLong(),
+    effectiveAtMs = this["effectiveAtMs"].orNull()?.asLong(),
+    isOwn = this["isOwn"].orNull()?.asBoolean(),
+    conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
+    snapshot = this["snapshot"].orNull()?.asFromSnapshot(),
+    count = this["count"].orNull()?.asLong(),
+    lastGuessAtMs = this["lastGuessAtMs"].orNull()?.asLong(),
+    method = this["method"].orNull()?.asMethodKind(),
+)
+
 internal fun JsonElement.asAccountEvent() = AccountEvent(
     kind = this["kind"].asString(),
     method = this["method"].orNull()?.asMethodKind(),
@@ -58,6 +78,65 @@ internal fun JsonElement.asAccountItem() = AccountItem(
     name = this["name"].orNull()?.asString(),
     fleet = this["fleet"].asString(),
 )
+
+internal fun JsonElement.asAccountMethod() = AccountMethod(
+    id = this["id"].asString(),
+    kind = this["kind"].asMethodKind(),
+    name = this["name"].orNull()?.asString(),
+    relyingParty = this["relyingParty"].orNull()?.asString(),
+)
+
+internal fun JsonElement.asAccountProblem() = AccountProblem(
+    code = this["code"].asString(),
+    message = this["message"].asString(),
+    detail = this["detail"].asString(),
+)
+
+internal fun JsonElement.asAccountScreen() = AccountScreen.entries.first { it.value == asString() }
+
+internal fun JsonElement.asAccountState() = AccountState(
+    screen = this["screen"].asAccountScreen(),
+    alerts = this["alerts"].asList { it.asAccountAlert() },
+    actions = this["actions"].asList { it.asAccountAction() },
+    canBackUp = this["canBackUp"].asBoolean(),
+    methods = this["methods"].asList { it.asAccountMethod() },
+    isBusy = this["isBusy"].asBoolean(),
+    guessesLeft = this["guessesLeft"].orNull()?.asLong(),
+    retryAtMs = this["retryAtMs"].orNull()?.asLong(),
+    resetAtMs = this["resetAtMs"].orNull()?.asLong(),
+    checkedAtMs = this["checkedAtMs"].orNull()?.asLong(),
+    problem = this["problem"].orNull()?.asAccountProblem(),
+)
+
+internal fun JsonElement.asActionResult() = when (this["kind"].asString()) {
+    "done" -> ActionResult.Done(
+        message = this["message"].asString(),
+        cancelled = this["cancelled"].orNull()?.asLong(),
+        handle = this["handle"].orNull()?.asString(),
+        ended = this["ended"].orNull()?.asList { it.asAccountItem() },
+    )
+    "wrong" -> ActionResult.Wrong(
+        message = this["message"].asString(),
+        guessesLeft = this["guessesLeft"].orNull()?.asLong(),
+    )
+    "locked" -> ActionResult.Locked(message = this["message"].asString())
+    "wait" -> ActionResult.Wait(message = this["message"].asString(), untilMs = this["untilMs"].asLong())
+    "refused" -> ActionResult.Refused(message = this["message"].asString(), reason = this["reason"].asString())
+    "confirm" -> ActionResult.Confirm(
+        message = this["message"].asString(),
+        losses = this["losses"].asList { it.asLoss() },
+    )
+    "earlier-key" -> ActionResult.EarlierKey(message = this["message"].asString())
+    "state-changed" -> ActionResult.StateChanged(message = this["message"].asString())
+    "unavailable" -> ActionResult.Unavailable(
+        code = this["code"].asString(),
+        message = this["message"].asString(),
+        detail = this["detail"].asString(),
+    )
+    else -> error("unknown kind")
+}
+
+internal fun JsonElement.asAlertKind() = AlertKind(asString())
 
 internal fun JsonElement.asBackedUp() = BackedUp(
     id = this["id"].asString(),
@@ -172,6 +251,8 @@ internal fun JsonElement.asLoginRequest() = LoginRequest(
     isRenewal = this["isRenewal"].asBoolean(),
 )
 
+internal fun JsonElement.asLoss() = Loss(asString())
+
 internal fun JsonElement.asMethodKind() = MethodKind.entries.first { it.value == asString() }
 
 internal fun JsonElement.asMovePlan() = MovePlan(
@@ -219,6 +300,11 @@ internal fun JsonElement.asPendingRequest() = PendingRequest(
     announcedMs = this["announcedMs"].asLong(),
     earliestMs = this["earliestMs"].asLong(),
     methods = this["methods"].asList { it.asMethodKind() },
+)
+
+internal fun JsonElement.asPreparedBackup() = PreparedBackup(
+    urgentAlerts = this["urgentAlerts"].asList { it.asAccountAlert() },
+    key = this["key"].orNull()?.asBackupKey(),
 )
 
 internal fun JsonElement.asPruned() = Pruned(

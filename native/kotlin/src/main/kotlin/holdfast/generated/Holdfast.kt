@@ -10,6 +10,50 @@ public object Holdfast {
     private val remote = Remote.root
 
     /**
+     * Opens the account of the person who is signed in. It makes no request. Close it when they sign out.
+     *
+     * @param profile Which fleet to trust, as JSON.
+     * @param folder For this device's state. Keep it out of the system's cloud backup.
+     * @param userId Your app's id of the person. The device keeps their keys under it.
+     * @param keyStore Where the device keeps backup keys.
+     * @param about What an attacker knows of the person, such as the name.
+     * @param patienceMs How long a call waits for the nodes. By default 45 seconds.
+     * @param resetStorage Replaces damaged state. An unfinished guess may then count twice.
+     * @param login Gives the token of your app's login. It must not call this account.
+     * @param httpClient Gives the trust, pins, proxy and DNS. Its interceptors are not used.
+     */
+    public suspend fun openBackupAccount(
+        profile: String,
+        folder: File,
+        userId: String,
+        keyStore: BackupKeyStore,
+        about: List<String>? = null,
+        policy: VaultPolicy? = null,
+        patienceMs: Long? = null,
+        resetStorage: Boolean? = null,
+        httpClient: OkHttpClient? = null,
+        login: suspend (LoginRequest) -> String,
+    ): BackupAccount {
+        val states = StateSource { it.asAccountState() }
+        return remote.create(
+            "holdfast.openBackupAccount",
+            "profile" to profile,
+            "folder" to folder,
+            "userId" to userId,
+            "keyStore" to Callback.of(keyStore),
+            "about" to about,
+            "policy" to policy?.toMap(),
+            "patienceMs" to patienceMs,
+            "resetStorage" to resetStorage,
+            "onState" to states.callback,
+            "login" to Callback.of(login) { it.asLoginRequest() },
+            httpClient = httpClient,
+        ) { created, _ ->
+            BackupAccount(created, states.flowOf(created))
+        }
+    }
+
+    /**
      * Connects to the vault of the person who is logged in. Close it when they log out.
      *
      * @param profile Which fleet to trust, as JSON.

@@ -3,6 +3,39 @@ package holdfast
 
 import java.io.File
 
+/** Something that needs the person's attention. Times are milliseconds since 1970. */
+public data class AccountAlert(
+    /** The same for as long as the cause is. Use it to notify only once, and for `dismiss`. */
+    public val id: String,
+    public val kind: AlertKind,
+    /** Backups have stopped, or the key is at risk. Show it as a system notification too. */
+    public val isUrgent: Boolean,
+    /** For the person, in English. */
+    public val message: String,
+    /** Each of these resolves it. The best one comes first. */
+    public val actions: List<AccountAction>,
+    /** Of a pending change. */
+    public val change: PendingKind? = null,
+    /** What a pending change is about. */
+    public val methods: List<MethodKind>? = null,
+    /** Of a pending change, or an order to reset. */
+    public val requestedAtMs: Long? = null,
+    /** From when a pending change can take effect. */
+    public val effectiveAtMs: Long? = null,
+    /** Whether this device has requested the pending change. */
+    public val isOwn: Boolean? = null,
+    /** What a restored fleet lacks. */
+    public val conflicts: List<Conflict>? = null,
+    /** Of a restored fleet. */
+    public val snapshot: FromSnapshot? = null,
+    /** The number of wrong guesses on other devices. */
+    public val count: Long? = null,
+    /** When the last of them was made. */
+    public val lastGuessAtMs: Long? = null,
+    /** What an interrupted change was about. */
+    public val method: MethodKind? = null,
+)
+
 /** Something that happened to the account. */
 public data class AccountEvent(
     /** Such as `guess`, `success`, `replaced` or `locked`. */
@@ -33,6 +66,52 @@ public data class AccountItem(
     /** Of a passkey or a contact. Show it as text: a thief may have chosen it. */
     public val name: String? = null,
     public val fleet: String,
+)
+
+/** A recovery method that opens the current key. */
+public data class AccountMethod(
+    /** For `removeMethod`. */
+    public val id: String,
+    public val kind: MethodKind,
+    /** Of a passkey. Show it as text: a thief may have chosen it. */
+    public val name: String? = null,
+    /** Of a passkey: its domain. */
+    public val relyingParty: String? = null,
+)
+
+/** Why the fleet or the key store fails. */
+public data class AccountProblem(
+    /** The code of the error. */
+    public val code: String,
+    /** For the person, in English. */
+    public val message: String,
+    /** For your logs. */
+    public val detail: String,
+)
+
+/** What to show. Times are milliseconds since 1970. */
+public data class AccountState(
+    public val screen: AccountScreen,
+    /** The most urgent first. Show them on every screen. */
+    public val alerts: List<AccountAlert>,
+    /** What the person can do on this screen. */
+    public val actions: List<AccountAction>,
+    /** Whether `prepareBackup` gives a key. */
+    public val canBackUp: Boolean,
+    /** A locked passcode is not among them. */
+    public val methods: List<AccountMethod>,
+    /** True while an action or `refresh` runs. */
+    public val isBusy: Boolean,
+    /** Set exactly if `methods` has a passcode. */
+    public val guessesLeft: Long? = null,
+    /** Set while the next guess at the passcode must wait. */
+    public val retryAtMs: Long? = null,
+    /** On the two screens of a reset: from when it can be finished. */
+    public val resetAtMs: Long? = null,
+    /** When the fleet last answered. */
+    public val checkedAtMs: Long? = null,
+    /** If it is set, the rest is as of `checkedAtMs`. */
+    public val problem: AccountProblem? = null,
 )
 
 /** The result of a backup. */
@@ -219,6 +298,14 @@ public data class PendingRequest(
     public val earliestMs: Long,
     /** One for each of its announcements. */
     public val methods: List<MethodKind>,
+)
+
+/** What a scheduled backup needs. */
+public data class PreparedBackup(
+    /** Show each as a system notification, also if there is a key. */
+    public val urgentAlerts: List<AccountAlert>,
+    /** Without it, make no backup. */
+    public val key: BackupKey? = null,
 )
 
 /** The result of a prune or a deletion. */

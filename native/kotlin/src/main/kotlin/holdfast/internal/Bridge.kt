@@ -26,7 +26,7 @@ internal class Answer(val result: Any?, val payload: ByteArray? = null)
 internal class Bridge(private val script: () -> String) {
     val callbacks: MutableMap<Long, Callback> = ConcurrentHashMap()
 
-    /** By the handles of their vaults. */
+    /** By the handles of their accounts or vaults. */
     val httpClients: MutableMap<Long, Http> = ConcurrentHashMap()
 
     private val calls: MutableMap<Long, CompletableDeferred<Result<JsonElement>>> = ConcurrentHashMap()

@@ -1,5 +1,6 @@
 package holdfast.internal
 
+import holdfast.BackupKeyStore
 import kotlinx.coroutines.currentCoroutineContext
 import kotlinx.coroutines.isActive
 import kotlinx.serialization.json.JsonElement
@@ -27,5 +28,11 @@ internal class Callback private constructor(private val function: suspend (JsonE
 
         fun <A, R> of(function: suspend (A) -> R, decode: (JsonElement) -> A) =
             Callback { function(decodeSafely(it, decode)) }
+
+        fun of(store: BackupKeyStore) = Callback {
+            val name = it["name"].asString()
+            val text = it["text"].orNull()?.asString()
+            if (text == null) store.getItem(name) else store.setItem(name, text)
+        }
     }
 }

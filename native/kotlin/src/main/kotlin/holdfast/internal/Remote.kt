@@ -1,6 +1,8 @@
 package holdfast.internal
 
+import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.cancel
 import kotlinx.coroutines.withContext
 import kotlinx.serialization.json.JsonElement
 import okhttp3.OkHttpClient
@@ -8,7 +10,7 @@ import java.util.concurrent.ConcurrentLinkedQueue
 
 private typealias Argument = Pair<String, Any?>
 
-/** An object in the script: a vault, a history, or the root that makes vaults. It owns what that object needs here. */
+/** An object in the script: an account, a vault, a history, or the root. It owns what that object needs here. */
 internal class Remote(
     private val bridge: Bridge,
     private val parent: Remote? = null,
@@ -16,6 +18,9 @@ internal class Remote(
 ) {
     private val handle = nextId()
     private val children = ConcurrentLinkedQueue<Remote>()
+
+    /** For work that ends when the object is closed. */
+    val scope = CoroutineScope(ioThreads)
 
     suspend fun <T> call(method: String, vararg args: Argument, decode: (JsonElement) -> T): T = inBackground {
         val ofCall = callbacksIn(args)
@@ -38,7 +43,7 @@ internal class Remote(
             return inBackground {
                 children += child
                 bridge.callbacks += child.callbacks
-                // A history uses the client of its vault.
+                // Any other object uses the client of its parent.
                 if (parent == null) bridge.httpClients[child.handle] = Http(httpClient)
                 val params = mapOf("target" to handle, "handle" to child.handle, "args" to args.toMap())
                 decodeSafely(bridge.call(method, params)) { wrap(child, it) }
@@ -61,6 +66,7 @@ internal class Remote(
     }
 
     private fun release() {
+        scope.cancel()
         for (child in children) child.release()
         parent?.children?.remove(this)
         bridge.callbacks -= callbacks.keys

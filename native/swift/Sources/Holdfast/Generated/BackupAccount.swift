@@ -1,0 +1,301 @@
+// `npm run native` writes this file. Do not edit it.
+import Foundation
+
+extension BackupAccount {
+  /// Asks the fleet now. Call it when a settings screen opens, and after a push message.
+  public func refresh() async throws -> AccountState {
+    let call = Call(method: "backupAccount.refresh", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Asks the fleet only if the last answer is too old, or the last try failed.
+  public func refreshIfDue() async throws -> AccountState {
+    let call = Call(method: "backupAccount.refreshIfDue", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Refreshes if that is due, and gives the key for a new backup. Offline it goes by the last answer.
+  public func prepareBackup() async throws -> PreparedBackup {
+    let call = Call(method: "backupAccount.prepareBackup", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Lists the keys of this device, the current one first. It throws if the key store cannot be read.
+  public func keysForRestore() async throws -> [BackupKey] {
+    let call = Call(method: "backupAccount.keysForRestore", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Gives the current key, to print. It opens the backups without the fleet, so ask for the screen lock first.
+  public func exportKey() async throws -> BackupKey? {
+    let call = Call(method: "backupAccount.exportKey", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Makes a recovery code to show. It opens nothing until you pass it to an action.
+  public func newRecoveryCode() async throws -> String {
+    let call = Call(method: "backupAccount.newRecoveryCode", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Turns backups on with a new key, which this passcode opens.
+  ///
+  /// - Parameters:
+  ///   - passcode: At least 6 digits, or 8 characters.
+  public func turnOn(passcode: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.turnOn", target: self.handle)
+    call.arguments = ["passcode": passcode]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Turns backups on with only a recovery code, and no passcode to remember.
+  ///
+  /// - Parameters:
+  ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it.
+  public func turnOnWithRecoveryCode(recoveryCode: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.turnOnWithRecoveryCode", target: self.handle)
+    call.arguments = ["recoveryCode": recoveryCode]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Turns backups on with only a new passkey, and no passcode to remember.
+  ///
+  /// - Parameters:
+  ///   - name: The person's name for the passkey. Nodes can read it.
+  ///   - origins: Who may use it. By default this app, and the profile's origins.
+  ///   - createPasskey: Takes WebAuthn's creation options as JSON, and gives the response as JSON.
+  ///   - getPasskey: Takes WebAuthn's request options as JSON, and gives the response as JSON.
+  public func turnOnWithPasskey(
+    name: String,
+    relyingParty: RelyingParty,
+    user: PasskeyUser,
+    origins: [String]? = nil,
+    createPasskey: @escaping @Sendable (String) async throws -> String?,
+    getPasskey: @escaping @Sendable (String) async throws -> String?
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.turnOnWithPasskey", target: self.handle)
+    call.arguments = ["name": name, "relyingParty": relyingParty, "user": user, "origins": origins]
+    call.callbacks["createPasskey"] = { value in try await createPasskey(value.decoded()).json }
+    call.callbacks["getPasskey"] = { value in try await getPasskey(value.decoded()).json }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Gets the key onto this device, and cancels all pending changes. It uses one guess.
+  public func unlock(passcode: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.unlock", target: self.handle)
+    call.arguments = ["passcode": passcode]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Unlocks with the recovery code, also when the passcode is locked.
+  public func unlockWithRecoveryCode(recoveryCode: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.unlockWithRecoveryCode", target: self.handle)
+    call.arguments = ["recoveryCode": recoveryCode]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Unlocks with a passkey.
+  ///
+  /// - Parameters:
+  ///   - relyingParty: The domain. By default that of the first passkey.
+  ///   - getPasskey: Takes WebAuthn's request options as JSON, and gives the response as JSON.
+  public func unlockWithPasskey(
+    relyingParty: String? = nil,
+    getPasskey: @escaping @Sendable (String) async throws -> String?
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.unlockWithPasskey", target: self.handle)
+    call.arguments = ["relyingParty": relyingParty]
+    call.callbacks["getPasskey"] = { value in try await getPasskey(value.decoded()).json }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Unlocks with the key itself: typed, scanned, or saved by an earlier version of your app.
+  ///
+  /// - Parameters:
+  ///   - text: 64 hex digits. Spaces and dashes do not matter.
+  public func unlockWithKey(text: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.unlockWithKey", target: self.handle)
+    call.arguments = ["text": text]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Unlocks with the codes of recovery contacts. The first call begins a waiting time.
+  public func unlockWithContacts(codes: [String]) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.unlockWithContacts", target: self.handle)
+    call.arguments = ["codes": codes]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Sets a new passcode, also in place of a forgotten or locked one, or in an account that has none.
+  ///
+  /// - Parameters:
+  ///   - passcode: At least 6 digits, or 8 characters.
+  public func changePasscode(passcode: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.changePasscode", target: self.handle)
+    call.arguments = ["passcode": passcode]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Adds a recovery code. It asks to confirm if that replaces another.
+  ///
+  /// - Parameters:
+  ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func addRecoveryCode(recoveryCode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.addRecoveryCode", target: self.handle)
+    call.arguments = ["recoveryCode": recoveryCode, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Makes a passkey, and adds it as a recovery method.
+  ///
+  /// - Parameters:
+  ///   - name: The person's name for the passkey. Nodes can read it.
+  ///   - origins: Who may use it. By default this app, and the profile's origins.
+  ///   - createPasskey: Takes WebAuthn's creation options as JSON, and gives the response as JSON.
+  ///   - getPasskey: Takes WebAuthn's request options as JSON, and gives the response as JSON.
+  public func addPasskey(
+    name: String,
+    relyingParty: RelyingParty,
+    user: PasskeyUser,
+    origins: [String]? = nil,
+    createPasskey: @escaping @Sendable (String) async throws -> String?,
+    getPasskey: @escaping @Sendable (String) async throws -> String?
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.addPasskey", target: self.handle)
+    call.arguments = ["name": name, "relyingParty": relyingParty, "user": user, "origins": origins]
+    call.callbacks["createPasskey"] = { value in try await createPasskey(value.decoded()).json }
+    call.callbacks["getPasskey"] = { value in try await getPasskey(value.decoded()).json }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Removes a recovery code, a passkey or the contacts. It refuses the passcode, and the last method.
+  ///
+  /// - Parameters:
+  ///   - id: Of one of the state's `methods`.
+  public func removeMethod(id: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.removeMethod", target: self.handle)
+    call.arguments = ["id": id]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Cancels every reset, deletion, replacement and recovery that was requested without the key.
+  public func cancelPendingChanges() async throws -> ActionResult {
+    let call = Call(method: "backupAccount.cancelPendingChanges", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Requests a reset. It deletes nothing, and any device with the key can cancel it during the waiting time.
+  ///
+  /// - Parameters:
+  ///   - handle: Of another device's request, to continue that one here.
+  public func requestReset(handle: String? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.requestReset", target: self.handle)
+    call.arguments = ["handle": handle]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Deletes the old key after the waiting time, and turns backups on with a new one. It asks to confirm.
+  ///
+  /// - Parameters:
+  ///   - passcode: At least 6 digits, or 8 characters.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func finishReset(passcode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.finishReset", target: self.handle)
+    call.arguments = ["passcode": passcode, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Finishes a reset with only a recovery code for the new key.
+  ///
+  /// - Parameters:
+  ///   - recoveryCode: From `newRecoveryCode`, once the person has saved it.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func finishResetWithRecoveryCode(recoveryCode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.finishResetWithRecoveryCode", target: self.handle)
+    call.arguments = ["recoveryCode": recoveryCode, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Finishes a reset with only a new passkey for the new key.
+  ///
+  /// - Parameters:
+  ///   - name: The person's name for the passkey. Nodes can read it.
+  ///   - origins: Who may use it. By default this app, and the profile's origins.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  ///   - createPasskey: Takes WebAuthn's creation options as JSON, and gives the response as JSON.
+  ///   - getPasskey: Takes WebAuthn's request options as JSON, and gives the response as JSON.
+  public func finishResetWithPasskey(
+    name: String,
+    relyingParty: RelyingParty,
+    user: PasskeyUser,
+    origins: [String]? = nil,
+    accept: [Loss]? = nil,
+    createPasskey: @escaping @Sendable (String) async throws -> String?,
+    getPasskey: @escaping @Sendable (String) async throws -> String?
+  ) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.finishResetWithPasskey", target: self.handle)
+    call.arguments = ["name": name, "relyingParty": relyingParty, "user": user, "origins": origins, "accept": accept]
+    call.callbacks["createPasskey"] = { value in try await createPasskey(value.decoded()).json }
+    call.callbacks["getPasskey"] = { value in try await getPasskey(value.decoded()).json }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Replaces the key, and ends all other recovery methods. End the lost device's login first.
+  ///
+  /// - Parameters:
+  ///   - newPasscode: One that the account has never had.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func reportLostDevice(newPasscode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.reportLostDevice", target: self.handle)
+    call.arguments = ["newPasscode": newPasscode, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Resolves the alert of an unfinished rotation.
+  ///
+  /// - Parameters:
+  ///   - passcode: The one that was chosen for the rotation.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func finishRotation(passcode: String, accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.finishRotation", target: self.handle)
+    call.arguments = ["passcode": passcode, "accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Turns backups off on all devices: it deletes the key from the fleet. It asks to confirm.
+  ///
+  /// - Parameters:
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func turnOff(accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.turnOff", target: self.handle)
+    call.arguments = ["accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Hides an alert whose `actions` allow it.
+  ///
+  /// - Parameters:
+  ///   - id: Of one of the state's `alerts`.
+  public func dismiss(id: String) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.dismiss", target: self.handle)
+    call.arguments = ["id": id]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Removes this person's keys from the device. Call it before you end their login, and then close this object.
+  ///
+  /// - Parameters:
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  public func signOut(accept: [Loss]? = nil) async throws -> ActionResult {
+    var call = Call(method: "backupAccount.signOut", target: self.handle)
+    call.arguments = ["accept": accept]
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Connects to the lower layer, for histories, secrets and contacts. Ask again for each task, and close it after.
+  public func vault() async throws -> Vault {
+    let call = Call(method: "backupAccount.vault", target: self.handle)
+    return try await Vault(Bridge.shared.create(call))
+  }
+}

@@ -1,0 +1,64 @@
+/** A `BackupAccount` with the files, the key store and the passkeys of a host. */
+import type { BackupAccountOptions } from '../backup-account/options.ts';
+import type { AccountState } from '../backup-account/state/types.ts';
+import type { TextStorage } from '../device-state/versioned-json.ts';
+import { parseProfile } from '../fleet-keys/profile.ts';
+import {
+  type MobileAccountOptions,
+  type MobileBackupAccount,
+  openMobileAccount,
+} from '../mobile/backup-account.ts';
+import { type ClosableStorage, closable } from '../mobile/closable-storage.ts';
+import { connectMobile, vaultStorageIn } from '../mobile/connect.ts';
+import type { MobilePlatform } from '../mobile/platform.ts';
+import { inTurn } from '../vault/call-queue.ts';
+import { StateReporter } from './state-reporter.ts';
+
+export interface HostedAccountOptions extends Omit<MobileAccountOptions, 'passkeys'> {
+  readonly keyStore: TextStorage;
+  onState(state: AccountState): Promise<void>;
+}
+
+export type Passkeys = NonNullable<BackupAccountOptions['passkeys']>;
+
+export class HostedAccount {
+  readonly account: MobileBackupAccount;
+  readonly reporter: StateReporter<AccountState>;
+  readonly #options: MobileAccountOptions & { passkeys?: Passkeys };
+  readonly #stores: readonly ClosableStorage[];
+
+  /** @throws `configuration` and `path` now, where a subscription would only show them in the state */
+  constructor(platform: MobilePlatform, { onState, keyStore: given, ...options }: HostedAccountOptions) {
+    const { folder, profile } = options;
+    parseProfile(profile);
+    const storage = closable(vaultStorageIn(platform.files, folder));
+    const keyStore = closable(given);
+    this.#options = options;
+    this.#stores = [storage, keyStore];
+    this.account = openMobileAccount(options, {
+      primitives: platform.primitives,
+      storage,
+      keyStore,
+      connect: (connecting) => connectMobile(platform, { ...connecting, folder }, storage),
+    });
+    this.reporter = new StateReporter(this.account, onState, ({ screen }) => screen === 'signed-out');
+  }
+
+  /** Lends the account the passkeys of one action. An app's callbacks need a screen, which the account outlives. */
+  withPasskeys<T>(
+    passkeys: Passkeys,
+    signal: AbortSignal,
+    action: (account: MobileBackupAccount) => Promise<T>,
+  ): Promise<T> {
+    const turn = (): Promise<T> => {
+      this.#options.passkeys = passkeys;
+      return action(this.account);
+    };
+    return inTurn(`passkeys of ${this.#options.userId}`, turn, signal);
+  }
+
+  /** Refuses further use of the stores, and waits for what has begun. */
+  close(): Promise<unknown> {
+    return Promise.all(this.#stores.map((store) => store.close()));
+  }
+}

@@ -1,0 +1,238 @@
+/** A `BackupAccount` through the embedded interface: its state, its key store, its vaults and its end. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
+import { API } from '../../../src/client/embedded/api/index.ts';
+import { passkeyCallbacks, RELYING_PARTY } from '../../compat/embedded/passkeys.ts';
+import { newFolder } from '../history/samples.ts';
+import { fits } from './fits.ts';
+import { Phone } from './phone.ts';
+
+type Json = ReturnType<typeof JSON.parse>;
+
+const PATIENT = { timeout: 60_000 };
+const DAY_MS = 86_400_000;
+const codeOf = (call: Promise<unknown>) => call.catch((error) => error.code);
+
+async function open(phone: Phone, userId: string, folder = newFolder(), items = new Map<string, string>()) {
+  const { profile, login } = phone.fleet.optionsFor(userId);
+  const states: Json[] = [];
+  const keyStore = vi.fn(async ({ name, text }: Json): Promise<unknown> => {
+    if (text === undefined) return items.get(name) ?? null;
+    return void items.set(name, text);
+  });
+  const remote = await phone.host.root.create('holdfast.openBackupAccount', {
+    ...{ profile: JSON.stringify(profile), folder, userId, keyStore, patienceMs: 300_000 },
+    onState: (state: Json) => void states.push(state),
+    login: ({ nonce, clientKey }: Json) => login({ nonce, clientKey: JSON.parse(clientKey) }),
+  });
+  const called = new Set<string>();
+  async function call(name: string, args: object = {}): Promise<Json> {
+    const result = await remote.call(`backupAccount.${name}`, args);
+    expect(fits(API.backupAccount[name]!.result, result), `${name}: ${JSON.stringify(result)}`).toBe(true);
+    expect(fits(API.backupAccount['refresh']!.result, states.at(-1))).toBe(true);
+    called.add(name);
+    return result;
+  }
+  return { remote, call, called, states, keyStore, items, folder, state: () => states.at(-1) };
+}
+
+/** @returns the arguments that make a passkey */
+function newAuthenticator(): Json {
+  const callbacks = Object.entries(passkeyCallbacks()).map(([name, ask]) => [
+    name,
+    async (options: string) => JSON.stringify(await ask(JSON.parse(options) as never)),
+  ]);
+  const names = { name: 'phone', relyingParty: RELYING_PARTY, user: { name: 'a', displayName: 'A' } };
+  return { ...names, ...Object.fromEntries(callbacks) };
+}
+
+it('leads through every call', { timeout: 300_000 }, async () => {
+  const phone = new Phone();
+  const user = randomUUID();
+  const [one, two] = [await open(phone, user), await open(phone, user)];
+  const [lost, passkey] = [newAuthenticator(), newAuthenticator()];
+  const recoveryCode = await one.call('newRecoveryCode');
+  async function succeed(device: typeof one, name: string, args: object = {}): Promise<void> {
+    let result = await device.call(name, args);
+    if (result.kind === 'confirm') result = await device.call(name, { ...args, accept: result.losses });
+    expect(result, `${name}: ${result.message}`).toMatchObject({ kind: 'done' });
+  }
+
+  for (const [how, first, next = first, again = first] of [
+    ['WithPasskey', lost, passkey, { getPasskey: passkey.getPasskey }],
+    ['WithRecoveryCode', { recoveryCode }],
+    ['', { passcode: '83120465' }],
+  ] as const) {
+    await succeed(one, `turnOn${how}`, first);
+    await succeed(two, 'requestReset');
+    phone.fleet.advance(8 * DAY_MS);
+    await succeed(two, `finishReset${how}`, next);
+    expect((await one.call('refreshIfDue')).alerts[0]).toMatchObject({ kind: 'key-replaced' });
+    await succeed(one, `unlock${how}`, again);
+    expect((await one.call('prepareBackup')).key).toBe(await two.call('exportKey'));
+    if (how !== '') await succeed(one, 'turnOff');
+  }
+  await succeed(one, 'dismiss', { id: one.state().alerts[0].id });
+  await succeed(one, 'addRecoveryCode', { recoveryCode });
+  await succeed(one, 'addPasskey', passkey);
+  await succeed(one, 'removeMethod', { id: one.state().methods.find(({ name }: Json) => name).id });
+  await succeed(one, 'changePasscode', { passcode: '55190273' });
+  await succeed(one, 'reportLostDevice', { newPasscode: '90417736' });
+  await one.call('finishRotation', { passcode: '90417736' });
+  expect(await two.call('unlockWithContacts', { codes: ['none'] })).toMatchObject({ kind: 'wrong' });
+  await succeed(two, 'unlockWithKey', { text: (await one.call('keysForRestore'))[0] });
+  await succeed(two, 'cancelPendingChanges');
+  expect(await two.call('refresh')).toMatchObject({ screen: 'on', canBackUp: true });
+  await succeed(two, 'signOut');
+  expect(two.state().screen).toBe('signed-out');
+  expect([...new Set([...one.called, ...two.called, 'vault'])].sort()).toEqual(
+    Object.keys(API.backupAccount).sort(),
+  );
+});
+
+it('opens offline, and has a timer only while it is observed', async () => {
+  const phone = new Phone();
+  const user = randomUUID();
+  const before = await open(phone, user);
+  await before.call('turnOn', { passcode: '83120465' });
+  await before.remote.call('close');
+
+  phone.stalls = vi.fn(() => true);
+  const { remote, state } = await open(phone, user, before.folder, before.items);
+  expect([state().screen, phone.host.open.size]).toEqual(['loading', 0]);
+  const controller = new AbortController();
+  const observing = codeOf(remote.call('state.observe', {}, controller.signal));
+  await vi.waitUntil(() => state().screen === 'on' && phone.openRequests('sleep') === 1, PATIENT);
+  controller.abort();
+  expect(await observing).toBe('aborted');
+  await vi.waitUntil(() => phone.host.open.size === 0, { timeout: 5000 });
+  expect(phone.stalls).not.toHaveBeenCalled();
+});
+
+it("reports a thief's reset to an observer that makes no call, and ends with the sign-out", async () => {
+  const phone = new Phone();
+  const user = randomUUID();
+  const { remote, call, state } = await open(phone, user);
+  await call('turnOn', { passcode: '83120465' });
+  await (await phone.fleet.connect(user)).startOver();
+  phone.fleet.advance(3 * DAY_MS);
+  const observing = remote.call('state.observe');
+  await vi.waitUntil(() => state().alerts[0].isUrgent, PATIENT);
+  expect(state().alerts[0]).toMatchObject({ kind: 'pending-change', change: 'deletion', isOwn: false });
+  expect(await call('cancelPendingChanges')).toMatchObject({ cancelled: 1 });
+  await call('signOut');
+  await observing;
+  expect(state().screen).toBe('signed-out');
+});
+
+it.each([
+  ['a request is open', 0],
+  ['the second request is open', 1],
+  ['the fleet is down', undefined],
+])('does nothing after it is closed while %s', async (_, answered) => {
+  const phone = new Phone();
+  const user = randomUUID();
+  const { remote, call, keyStore, states, folder, items } = await open(phone, user);
+  await call('turnOn', { passcode: '83120465' });
+  phone.fleet.advance(3 * DAY_MS);
+  let count = 0;
+  phone.stalls = () => count++ >= (answered ?? Number.POSITIVE_INFINITY);
+  if (answered === undefined) phone.fleet.stop(1, 2, 3);
+  const observing = codeOf(remote.call('state.observe'));
+  await vi.waitUntil(() => count > (answered ?? 2), PATIENT);
+  await remote.call('close');
+  const seen = () => [count, states.length, keyStore.mock.calls.length];
+  const atClose = seen();
+  phone.fails = vi.fn(() => false as const);
+  await sleep(500);
+  expect([await observing, seen(), [...phone.host.open.values()]]).toEqual(['aborted', atClose, []]);
+  expect(phone.fails).not.toHaveBeenCalled();
+
+  phone.stalls = () => false;
+  phone.fleet.start(1, 2, 3);
+  expect(await (await open(phone, user, folder, items)).call('refresh')).toMatchObject({ screen: 'on' });
+});
+
+it('ends the refresh of an observer who leaves, and takes that for no failure', async () => {
+  const phone = new Phone();
+  const { remote, call, state } = await open(phone, randomUUID());
+  await call('turnOn', { passcode: '83120465' });
+  phone.fleet.advance(3 * DAY_MS);
+  phone.stalls = () => true;
+  const controller = new AbortController();
+  const observing = codeOf(remote.call('state.observe', {}, controller.signal));
+  await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
+  controller.abort();
+  expect(await observing).toBe('aborted');
+  await sleep(500);
+  expect(phone.host.open.size).toBe(0);
+  await call('exportKey');
+  expect(state()).not.toHaveProperty('problem');
+});
+
+it('never abandons a write to the key store', async () => {
+  const { remote, keyStore } = await open(new Phone(), randomUUID());
+  const write = Promise.withResolvers<null>();
+  keyStore.mockImplementation(async ({ text }) => (text === undefined ? null : write.promise));
+  const turningOn = codeOf(remote.call('backupAccount.turnOn', { passcode: '83120465' }));
+  await vi.waitUntil(() => keyStore.mock.lastCall?.[0].text, PATIENT);
+  const closing = remote.call('close');
+  expect(await Promise.race([closing, sleep(300, 'waits')])).toBe('waits');
+  write.resolve(null);
+  await closing;
+  expect(await turningOn).toBe('aborted');
+});
+
+it('shows a key store that is lost for good, and leads on by a sign-out', async () => {
+  const phone = new Phone();
+  const user = randomUUID();
+  const { call, keyStore, folder, items } = await open(phone, user);
+  await call('turnOn', { passcode: '83120465' });
+  keyStore.mockImplementation(async ({ name, text }) => {
+    if (text === undefined) throw new Error('the wrapping key is gone');
+    items.set(name, text);
+  });
+  expect(await call('refresh')).toMatchObject({ screen: 'unavailable', problem: { code: 'device-storage' } });
+  expect(await codeOf(call('keysForRestore'))).toBe('device-storage');
+  const { losses } = await call('signOut');
+  expect(await call('signOut', { accept: losses })).toMatchObject({ kind: 'done' });
+  const next = await open(phone, user, folder, items);
+  expect(await next.call('unlock', { passcode: '83120465' })).toMatchObject({ kind: 'done' });
+});
+
+it('takes over the key and the history of an app that used connect, and closes what came from it', async () => {
+  const phone = new Phone();
+  const person = await phone.signUp();
+  person.write('db');
+  const { id } = await person.backUp();
+  await person.vault.call('close');
+
+  const { remote, call } = await open(phone, person.user, phone.home);
+  expect(await call('unlockWithKey', { text: person.key })).toMatchObject({ kind: 'done' });
+  await (await remote.create('backupAccount.vault', {})).call('close');
+  person.vault = await remote.create('backupAccount.vault', {});
+  await person.openHistory({ key: (await call('prepareBackup')).key });
+  expect(await person.backUp()).toMatchObject({ isDefault: true, rivals: [] });
+  expect((await person.history.call('history.list')).at(-1)).toMatchObject({ id });
+
+  phone.stalls = () => true;
+  const listing = codeOf(person.history.call('history.list'));
+  await vi.waitUntil(() => phone.openRequests() > 0, PATIENT);
+  await remote.call('close');
+  expect([await listing, phone.openRequests()]).toEqual(['aborted', 0]);
+  for (const [closed, name] of [
+    [person.history, 'history.list'],
+    [person.vault, 'vault.status'],
+    [remote, 'backupAccount.refresh'],
+  ] as const)
+    expect(await codeOf(closed.call(name))).toBe('configuration');
+});
+
+it('refuses a wrong profile, folder or person when it opens', async () => {
+  const phone = new Phone();
+  expect(await codeOf(open(phone, 'alice', 'relative'))).toBe('path');
+  expect(await codeOf(open(phone, ''))).toBe('configuration');
+  const args = { profile: '{}', folder: phone.home, userId: 'a', keyStore() {}, onState() {}, login() {} };
+  expect(await codeOf(phone.host.root.create('holdfast.openBackupAccount', args))).toBe('configuration');
+});
