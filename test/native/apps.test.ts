@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Backend, type Command, runApp } from './backend.ts';
 import { buildKotlinApp } from './kotlin.ts';
-import { digestsOf, writeData } from './scenario.ts';
+import { ACCOUNT, digestsOf, writeData } from './scenario.ts';
 import { buildSwiftApp } from './swift.ts';
 
 let apps: Record<'kotlin' | 'swift', Command>;
@@ -28,3 +28,13 @@ it.each([
   expect(await runApp(apps[second], 'restore', newPhone)).toEqual({ key, failed: 0, damage: 0 });
   expect(digestsOf(newPhone)).toEqual(digestsOf(phone));
 });
+
+it.each(['kotlin', 'swift'] as const)(
+  "%s turns on, sees and cancels a thief's reset, unlocks a second device and signs out",
+  async (name) => {
+    const phone = backend.newDevice(`${name}-account`);
+    writeData(phone, 0);
+    expect(await runApp(apps[name], 'account', phone)).toEqual(ACCOUNT);
+    expect(digestsOf({ data: `${phone.data}-second` })).toEqual(digestsOf(phone));
+  },
+);

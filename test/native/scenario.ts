@@ -33,6 +33,22 @@ export const TOUR = {
 /** In JavaScript, a key is a string, and a vault needs no closing. */
 const NATIVE_TOUR = { ...TOUR, printsKey: false, afterClose: 'configuration', offlineLogin: true };
 
+/** What the step `account` reports. It runs the manual's samples. A second device plays the thief, and then the owner. */
+export const ACCOUNT = {
+  screens: ['loading', 'off', 'on', 'unavailable', 'on', 'signed-out'],
+  weakPasscode: 'date',
+  methods: ['passcode', 'passkey', 'recovery-code'],
+  secondScreens: ['reset-pending', 'needs-unlock', 'on'],
+  observedAlert: 'pending-change deletion cancelPendingChanges',
+  notified: ['pending-change'],
+  cancelled: 1,
+  hasSameKey: true,
+  lockedStore: 'device-storage',
+  keepsKey: false,
+  warnings: [],
+  afterClose: 'configuration',
+};
+
 export function writeData({ data }: Pick<Settings, 'data'>, videos: number): void {
   const files = {
     'messages.db': randomBytes(150_000).toString('hex'),

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { type Libraries, openBackupAccount } from '../../src/client/react-native/index.ts';
 import { writeAppProfile } from '../../src/operator/dev/fleet/apps.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
 import { importPage } from '../client/history/samples.ts';
@@ -61,19 +62,24 @@ it("React Native's samples back up and restore, if the system trusts the authori
 }, async () => {
   const app = await importPage('react-native');
   const { trialBackend } = await importPage('trial');
-  const unlock = async (phone: Settings, libraries = librariesFor(phone)) => {
-    const { login, url, token } = trialBackend(phone.server, phone.user);
-    const options = { profile: phone.profile, login, libraries, folder: phone.folder };
-    return (await app.unlock(options, phone.passcode, url, token, async () => null)).history;
-  };
-  const host = { restoring: async () => null, setRestoring: vi.fn(), tell: vi.fn() };
+  const open = ({ server, user: userId, profile, folder }: Settings, libraries: Libraries) =>
+    openBackupAccount({ profile, userId, login: trialBackend(server, userId).login, libraries, folder });
   const [phone, next] = [newPhone('dana'), newPhone('dana')];
-  await expect(unlock(phone, librariesWith(phone.folder, fetch))).rejects.toThrow(
+  const host = {
+    server: trialBackend(phone.server, phone.user).server,
+    copyDatabase: async () => ({ file: `${phone.data}/messages.db`, marks: [crypto.randomUUID()] }),
+    media: `${phone.data}/media`,
+    restoring: async () => null,
+    noteSkippedNight: (why: unknown) => Promise.reject(why),
+    ...{ setRestoring: vi.fn(), tell: vi.fn(), show: vi.fn() },
+  };
+  await expect(open(phone, librariesWith(phone.folder, fetch)).vault()).rejects.toThrow(
     'cannot use "ca" of the profile',
   );
   writeData(phone, 1);
-  const marks = [crypto.randomUUID()];
-  await app.backUp(await unlock(phone), `${phone.data}/messages.db`, `${phone.data}/media`, marks, host);
-  await app.restore(await unlock(next), next.data, host);
+  const account = open(phone, librariesFor(phone));
+  await account.turnOn({ passcode: phone.passcode });
+  await app.runNight(account, host);
+  await app.unlockAndRestore(open(next, librariesFor(next)), next.passcode, next.data, host);
   expect(digestsOf(next)).toEqual(digestsOf(phone));
 });

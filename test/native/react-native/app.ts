@@ -132,5 +132,5 @@ export async function openApp(
     return { wasCancelled, leftOpen, snapshots: (await history.list()).length };
   }
 
-  return { vault, openHistory, steps: { tour, backup, restore, cancel } };
+  return { options, vault, openHistory, steps: { tour, backup, restore, cancel } };
 }

@@ -6,11 +6,12 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { PASSCODE } from '../../../src/client/index.ts';
-import type { Libraries } from '../../../src/client/react-native/index.ts';
+import { type Libraries, openBackupAccount } from '../../../src/client/react-native/index.ts';
 import { native } from '../../client/react-native/globals.ts';
 import type { Settings } from '../backend.ts';
 import { openApp, ownerOfKey } from './app.ts';
 import { expoFileSystem } from './expo-file-system.ts';
+import { SecureStore } from './expo-secure-store.ts';
 import { memoryDisk } from './memory-disk.ts';
 import { quickCrypto } from './quick-crypto.ts';
 
@@ -95,6 +96,22 @@ async function otherCalls({ vault, openHistory }: Awaited<ReturnType<typeof open
   };
 }
 
+/** The account has no key before and afterwards. */
+async function accountScreens(
+  { options }: Awaited<ReturnType<typeof openApp>>,
+  { user, passcode }: Settings,
+) {
+  const withStore = { ...libraries, secureStore: new SecureStore() };
+  const account = openBackupAccount({ ...options, userId: user, libraries: withStore });
+  const screens = new Set<string>();
+  account.subscribe(({ screen }) => screens.add(screen));
+  await account.turnOn({ passcode });
+  await account.unlock({ key: (await account.prepareBackup()).key! });
+  await account.turnOff({ accept: ['backups'] });
+  await account.signOut({ accept: ['keys-on-device'] });
+  return [...screens];
+}
+
 async function main(): Promise<object> {
   const settings = await native<Settings>('settings');
   const app = await openApp(libraries, settings);
@@ -102,7 +119,12 @@ async function main(): Promise<object> {
   disk.write(`${settings.data}/media/new`, 0, new Uint8Array(9000).fill(7));
   await app.steps.backup();
   await native('backedUp');
-  return { restored, ...(await otherCalls(app, settings.passcode)), tour: await app.steps.tour() };
+  return {
+    restored,
+    ...(await otherCalls(app, settings.passcode)),
+    tour: await app.steps.tour(),
+    screens: await accountScreens(app, settings),
+  };
 }
 
 void main().then(

@@ -50,6 +50,7 @@ it.runIf(HAS_HERMES)(
       states: ['current', 'none', 'passcode'],
       areOne: [1, 1, 1, 1, 1],
       tour: TOUR,
+      screens: ['loading', 'off', 'on', 'signed-out'],
     });
     expect(digestsOf(after)).toEqual({
       ...digestsOf(before),

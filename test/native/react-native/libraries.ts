@@ -7,14 +7,18 @@ import type { Libraries } from '../../../src/client/react-native/index.ts';
 import { files, primitives } from '../../client/embedded/native.ts';
 import type { Settings } from '../backend.ts';
 import { expoFileSystem } from './expo-file-system.ts';
+import { SecureStore } from './expo-secure-store.ts';
 import { type Algorithms, quickCrypto } from './quick-crypto.ts';
 
-export function librariesFor({ caFile, folder }: Settings): Libraries {
+export function librariesFor({ caFile, folder }: Settings) {
   const fleetFetch = fetchWith(readFileSync(caFile, 'utf8')).fetch;
   return librariesWith(folder, (url, init) => (url.startsWith('https') ? fleetFetch : fetch)(url, init));
 }
 
-export function librariesWith(folder: string, fetch: Libraries['fetch']): Libraries {
+export function librariesWith(
+  folder: string,
+  fetch: Libraries['fetch'],
+): Libraries & { secureStore: SecureStore } {
   return {
     crypto: quickCrypto({
       ...(primitives as unknown as Algorithms),
@@ -23,6 +27,7 @@ export function librariesWith(folder: string, fetch: Libraries['fetch']): Librar
     }),
     files: expoFileSystem(files, 59),
     storage: fileStorage(`${folder}/key-value`),
+    secureStore: new SecureStore(),
     fetch,
   };
 }

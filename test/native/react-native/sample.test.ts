@@ -1,10 +1,10 @@
-/** The sample of docs/integrate/react-native.md, and what `connect` adds there. */
+/** The sample of docs/integrate/react-native.md, and what `openBackupAccount` and `connect` add there. */
 import '../../client/fast-signatures.ts';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { BackupOptions } from '../../../src/client/history/index.ts';
 import { generateKey } from '../../../src/client/index.ts';
-import { connect } from '../../../src/client/react-native/index.ts';
+import { connect, openBackupAccount } from '../../../src/client/react-native/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { startStore } from '../../backup/s3/object-store.ts';
 import { ALL, usedPhone } from '../../client/history/marked.ts';
@@ -25,7 +25,18 @@ function newPhone(fetch: (url: string, init: RequestInit) => Promise<unknown>) {
 function newHost() {
   const restoring = vi.fn(async (): Promise<string | null> => null);
   const setRestoring = async (id: string | null) => void restoring.mockResolvedValue(id);
-  return { restoring, setRestoring, tell: vi.fn(), mayDropDays: vi.fn(async () => false) };
+  const screen = { ask: vi.fn(async () => true), show: vi.fn(), notify: vi.fn(), tell: vi.fn() };
+  return { restoring, setRestoring, ...screen, mayDropDays: vi.fn(async () => false) };
+}
+
+/** The sample of release 0.7, whose app keeps the key itself. */
+async function unlockWithVault(options: Parameters<typeof connect>[0], savedKey?: string) {
+  const vault = await connect(options);
+  if ((await vault.status()).kind === 'nothing') await vault.store('830947', savedKey ?? generateKey());
+  const got = await vault.recover('830947');
+  if (got.kind !== 'opened') throw new Error(got.kind);
+  const headers = async () => ({ authorization: 'Bearer dana' });
+  return { ...got, history: vault.openHistory({ key: got.key, url: SERVER, headers }) };
 }
 
 it('restores on a new phone what the old one has backed up', async () => {
@@ -37,16 +48,7 @@ it('restores on a new phone what the old one has backed up', async () => {
     return (url.startsWith(store.settings.endpoint.origin) ? fetch : toFleet)(url, init);
   };
   const app = await importPage('react-native');
-  const unlock = async () =>
-    (
-      await app.unlock(
-        newPhone(route),
-        '830947',
-        SERVER,
-        async () => 'dana',
-        async () => null,
-      )
-    ).history;
+  const unlock = async () => (await unlockWithVault(newPhone(route))).history;
   const before = { data: newFolder() };
   const after = { data: newFolder() };
   writeData(before, 1);
@@ -59,7 +61,7 @@ it('restores on a new phone what the old one has backed up', async () => {
   await backUp(await unlock(), `${before.data}/media`);
 
   const history = await unlock();
-  const [{ id }] = await history.list();
+  const { id } = (await history.list())[0]!;
   const setRestoring = (noted: string) =>
     host.setRestoring(noted).then(() => Promise.reject(new Error('cut')));
   await expect(app.restore(history, after.data, { ...host, setRestoring })).rejects.toThrow('cut');
@@ -146,36 +148,81 @@ it('stores the key that the phone has, if the vault has none', async () => {
   const { login, profile, fetch } = new MemoryFleet().optionsFor('dana');
   const options = { ...newPhone(fetch), login, profile };
   const key = generateKey();
-  const saved = new Map<string, string>([[(await connect(options)).account.id, key]]);
-  const savedKey = async (accountId: string) => saved.get(accountId) ?? null;
-  const app = await importPage('react-native');
-  expect(await app.unlock(options, '830947', SERVER, async () => 'dana', savedKey)).toMatchObject({ key });
+  expect(await unlockWithVault(options, key)).toMatchObject({ key });
 });
 
-it('tells the app why a night was skipped', async () => {
+function accountsInMemory() {
   const bucket = new MemoryBucket();
   const { login, profile, fetch, argon2id } = new MemoryFleet().optionsFor('dana');
   const route = (url: string, init: RequestInit) =>
     (url.includes('.holdfast.') ? fetch : bucket.fetch)(url, init);
-  const options = { ...newPhone(route), login, profile, argon2id: argon2id! };
-  const data = newFolder();
-  writeData({ data }, 0);
-  const copyDatabase = async () => ({ file: `${data}/messages.db`, marks: [crypto.randomUUID()] });
-  const host = { ...newHost(), copyDatabase, media: `${data}/media`, noteSkippedNight: vi.fn() };
-  const key = generateKey();
-  await (await connect(options)).store('830947', key);
-  const { runNight } = await importPage('react-native');
-  async function night(savedKey: () => Promise<unknown>, { signal } = new AbortController()) {
-    const isFinished = await runNight(options, HISTORY_URL, async () => 'dana', savedKey, host, signal);
-    return [isFinished, host.noteSkippedNight.mock.calls.splice(0)[0]?.[0]];
+  function newDevice() {
+    const options = { ...newPhone(route), login, profile, argon2id: argon2id!, userId: 'dana' };
+    const data = newFolder();
+    const host = {
+      ...newHost(),
+      server: { url: HISTORY_URL },
+      copyDatabase: async () => ({ file: `${data}/messages.db`, marks: [crypto.randomUUID()] }),
+      media: `${data}/media`,
+      noteSkippedNight: vi.fn(),
+    };
+    return { options, account: openBackupAccount(options), data, host };
   }
-  const locked = new Error('the phone is locked');
-  expect(await night(() => Promise.reject(locked))).toEqual([false, locked]);
-  expect(await night(async () => null)).toMatchObject([false, { message: expect.stringMatching('no key') }]);
+  return { bucket, newDevice };
+}
+
+it("turns on, sees and cancels a thief's reset, unlocks a second device and signs out", async () => {
+  const { newDevice } = accountsInMemory();
+  const [phone, second] = [newDevice(), newDevice()];
+  const { account, host } = phone;
+  const { perform, runNight, unlockAndRestore } = await importPage('react-native');
+  const screens = new Set<string>();
+  onTestFinished(account.subscribe(({ screen }) => screens.add(screen)));
+  expect(await perform(host, () => account.turnOn({ passcode: '240685' }))).toBe(false);
+  expect(await perform(host, () => account.turnOn({ passcode: '830947' }))).toBe(true);
+  const key = (await account.exportKey())!;
+  const { secureStore } = phone.options.libraries;
+  expect([...secureStore.disk.values()].join('')).toContain(key);
+
+  await second.account.requestReset();
+  await account.refresh();
+  writeData(phone, 0);
+  expect(await runNight(openBackupAccount(phone.options), host, new AbortController().signal)).toBe(true);
+  expect(host.notify.mock.calls).toMatchObject([[{ kind: 'pending-change', change: 'deletion' }]]);
+  expect(await account.cancelPendingChanges()).toMatchObject({ cancelled: 1 });
+  expect(await unlockAndRestore(second.account, '830947', second.data, second.host)).toMatchObject({
+    failed: [],
+  });
+  expect(digestsOf(second)).toEqual(digestsOf(phone));
+
+  secureStore.spoil();
+  expect(await account.refresh()).toMatchObject({ canBackUp: false, problem: { code: 'device-storage' } });
+  host.ask.mockResolvedValueOnce(false);
+  for (const isDone of [false, true])
+    expect(await perform(host, (options: object) => account.signOut(options))).toBe(isDone);
+  expect([...screens]).toEqual(['loading', 'off', 'on', 'unavailable', 'signed-out']);
+  expect(await openBackupAccount(phone.options).unlock({ key })).toMatchObject({ kind: 'done' });
+});
+
+it('tells the app why a night was skipped', async () => {
+  const { bucket, newDevice } = accountsInMemory();
+  const { account, host, data, options } = newDevice();
+  writeData({ data }, 0);
+  const { runNight } = await importPage('react-native');
+  async function night({ signal } = new AbortController()) {
+    return [await runNight(account, host, signal), host.noteSkippedNight.mock.calls.splice(0)[0]?.[0]];
+  }
+  expect(await night()).toMatchObject([false, { message: expect.stringMatching('screen off') }]);
+  await account.turnOn({ passcode: '830947' });
+  const locked = vi
+    .spyOn(options.libraries.secureStore, 'getItemAsync')
+    .mockRejectedValue(new Error('locked'));
+  expect(await night()).toMatchObject([false, { message: expect.stringMatching('screen unavailable') }]);
+  locked.mockRestore();
   const expiring = new AbortController();
   bucket.fault = () => void expiring.abort();
-  expect(await night(async () => key, expiring)).toMatchObject([false, { code: 'aborted' }]);
-  expect(await night(async () => key)).toEqual([true, undefined]);
+  expect(await night(expiring)).toMatchObject([false, { code: 'aborted' }]);
+  expect(await night()).toEqual([true, undefined]);
 });
 
 it('aborts the requests of an aborted connect, and names a missing library', async () => {
@@ -191,6 +238,8 @@ it('aborts the requests of an aborted connect, and names a missing library', asy
   await expect(connect(options)).rejects.toMatchObject({ code: 'aborted' });
   expect(fetch.mock.calls[0]![1].signal?.aborted).toBe(true);
   await expect(connect({ ...options, libraries: {} as never })).rejects.toThrow('lacks "crypto"');
+  const { secureStore: _, ...libraries } = options.libraries;
+  expect(() => openBackupAccount({ ...options, userId: 'dana', libraries })).toThrow('lacks "secureStore"');
 });
 
 it.each(['getItem', 'setItem'])('gives a failure of %s a code, and does not quote it', async (name) => {

@@ -43,9 +43,9 @@ struct Device: Decodable {
     return try await String(decoding: URLSession.shared.data(for: request).0, as: UTF8.self)
   }
 
-  func connect(at path: String? = nil) async throws -> Vault {
+  func connect(at path: String? = nil, keptKeys: Bool? = nil) async throws -> Vault {
     let state = URL(fileURLWithPath: path ?? folder)
-    return try await Holdfast.connect(profile: profile, folder: state, patienceMs: Self.patienceMs) {
+    return try await Holdfast.connect(profile: profile, folder: state, patienceMs: Self.patienceMs, keptKeys: keptKeys) {
       try await post("/login", $0.clientKey)
     }
   }
@@ -58,7 +58,7 @@ struct Device: Decodable {
   }
 
   func openHistory() async throws -> (key: BackupKey, history: History) {
-    let vault = try await connect()
+    let vault = try await connect(keptKeys: true)
     let key = try await recoverOrStore(in: vault)
     let history = try await vault.openHistory(key: key, url: "\(server)/history") {
       ["authorization": "Bearer \(user)"]

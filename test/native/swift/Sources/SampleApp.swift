@@ -1,21 +1,44 @@
 import Foundation
 import Holdfast
 
-/// Runs the manual's samples against a trial fleet: a restore on a phone without data, and otherwise a first backup.
-/// Its calls come one after another.
-final class SampleApp: TrialMessenger, @unchecked Sendable {
-  private let device: Device
-  private var keys: [String: BackupKey] = [:]
-  private var warnings: [String] = []
+actor MemoryKeyStore: BackupKeyStore {
+  struct Locked: Error {}
 
-  init(_ device: Device) {
+  private(set) var items: [String: String] = [:]
+  private var isLocked = false
+
+  func setLocked(_ isLocked: Bool) { self.isLocked = isLocked }
+
+  func getItem(name: String) throws -> String? {
+    if isLocked { throw Locked() }
+    return items[name]
+  }
+
+  func setItem(name: String, text: String) throws {
+    if isLocked { throw Locked() }
+    items[name] = text
+  }
+}
+
+/// What the manual's samples need of an app. Its calls come one after another.
+final class SampleApp: TrialMessenger, @unchecked Sendable {
+  let store = MemoryKeyStore()
+  let data: URL
+  private let device: Device
+  private(set) var warnings: [String] = []
+  private(set) var told: [String] = []
+  private(set) var notified: [AccountAlert] = []
+
+  init(_ device: Device, suffix: String = "") {
     self.device = device
+    data = URL(fileURLWithPath: device.data + suffix)
   }
 
   var server: String { device.server }
   var user: String { device.user }
+  var userId: String { device.user }
+  var keyStore: any BackupKeyStore { store }
   var profile: String { device.profile }
-  var data: URL { URL(fileURLWithPath: device.data) }
   var media: URL { data.appendingPathComponent("media") }
   var restoring: URL { data.appendingPathComponent("restoring") }
 
@@ -25,20 +48,24 @@ final class SampleApp: TrialMessenger, @unchecked Sendable {
 
   func warnUnlessDeleted(_ gone: [GoneItem]) { warnings += gone.map { "\($0)" } }
   func mayDropDays() -> Bool { false }
-  func savedKey(named name: String) -> BackupKey? { keys[name] }
-  func save(_ key: BackupKey, named name: String) { keys[name] = key }
-  func tell(_ text: String) { warnings.append(text) }
+  func ask(_ question: String) -> Bool { true }
+  func notify(_ alert: AccountAlert) { notified.append(alert) }
+  func tell(_ text: String) { told.append(text) }
   func askAbout(_ rivals: [SnapshotInfo]) { warnings.append("\(rivals)") }
   func noteSkippedNight(_ why: any Error) { warnings.append("\(why)") }
 
+  /// Runs the samples against a trial fleet: a restore on a phone without data, and otherwise a first backup.
   func run() async throws -> Report {
-    let vault = try await connect()
-    if !FileManager.default.fileExists(atPath: data.path) {
-      try FileManager.default.createDirectory(at: data, withIntermediateDirectories: true)
-      try await restore(vault, passcode: device.passcode, into: data)
-    } else if try await turnOnBackups(vault, passcode: device.passcode) {
-      try await backUp(history(vault, key: savedOrNewKey(named: vault.accountId)))
+    let account = try await openAccount()
+    if FileManager.default.fileExists(atPath: data.path) {
+      try await setUp(account, passcode: device.passcode)
+      told = []
+      try await backUp(account)
+      return ["warnings": warnings + told]
     }
-    return ["warnings": warnings]
+    try FileManager.default.createDirectory(at: data, withIntermediateDirectories: true)
+    try await unlockAndRestore(account, passcode: device.passcode, into: data)
+    // The first is the result of the unlock.
+    return ["warnings": warnings + told.dropFirst()]
   }
 }

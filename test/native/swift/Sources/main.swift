@@ -7,6 +7,7 @@ case "backup": try await show(device.backup())
 case "nights": try await show(device.nights())
 case "restore": try await show(device.restore())
 case "cancel": try await show(device.cancel())
+case "account": try await show(device.account())
 case "samples": try await show(SampleApp(device).run())
 default: fatalError("there is no such step")
 }

@@ -11,7 +11,7 @@ import kotlinx.coroutines.launch
 import java.util.UUID
 
 private suspend fun Phone.openHistory(): Pair<BackupKey, History> {
-    val vault = connect()
+    val vault = connect(keptKeys = true)
     val key = (vault.recover(passcode) as? Recovered.Opened)?.key
         ?: BackupKey.generate().also { vault.store(passcode, it) }
     return key to vault.openHistory(key, historyUrl) { headers }

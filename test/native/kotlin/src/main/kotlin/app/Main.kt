@@ -2,6 +2,6 @@ package app
 
 /** The app of scenario.ts. */
 fun main(args: Array<String>) {
-    val steps = mapOf<String, suspend Phone.() -> Report>("samples" to Phone::samples)
+    val steps = mapOf<String, suspend Phone.() -> Report>("samples" to Phone::samples, "account" to Phone::account)
     runStep(scenarioSteps + steps, args)
 }

@@ -44,8 +44,8 @@ class Phone(settingsFile: File) {
         client.newCall(request.post(body.toRequestBody()).build()).execute().use { it.body.string() }
     }
 
-    suspend fun connect(folder: File = File(setting("folder"))): Vault =
-        Holdfast.connect(setting("profile"), folder, patienceMs = PATIENCE_MS, httpClient = client) {
+    suspend fun connect(folder: File = File(setting("folder")), keptKeys: Boolean? = null): Vault =
+        Holdfast.connect(setting("profile"), folder, patienceMs = PATIENCE_MS, httpClient = client, keptKeys = keptKeys) {
             post("/login", it.clientKey)
         }
 }

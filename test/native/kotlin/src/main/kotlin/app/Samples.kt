@@ -1,39 +1,44 @@
 package app
 
 import android.app.Application
-import holdfast.BackupKey
+import holdfast.AccountAlert
+import holdfast.BackupKeyStore
 import holdfast.GoneItem
 import holdfast.use
 import samples.App
 import samples.TrialApp
-import samples.backUp
-import samples.connect
-import samples.restore
+import samples.openAccount
+import samples.runNight
 import samples.setUp
+import samples.unlockAndRestore
 import java.io.File
+import java.util.concurrent.ConcurrentHashMap
 
 /** The manual's worker casts the `Application` to `App`, so this must compile. It is never loaded. */
 class Chat(app: App) :
     Application(),
     App by app
 
-private class SampleApp(phone: Phone) : TrialApp(phone.setting("server"), phone.user) {
-    private var key: BackupKey? = null
+class MemoryKeyStore : BackupKeyStore {
+    val items = ConcurrentHashMap<String, String>()
+
+    @Volatile
+    var isLocked = false
+
+    override suspend fun getItem(name: String) = if (isLocked) error("locked") else items[name]
+
+    override suspend fun setItem(name: String, text: String) = if (isLocked) error("locked") else items.set(name, text)
+}
+
+class SampleApp(phone: Phone, suffix: String = "") : TrialApp(phone.setting("server"), phone.user) {
     val warnings = mutableListOf<String>()
+    val notified = mutableListOf<AccountAlert>()
 
     override val profile = phone.setting("profile")
-    override val localFolder = File(phone.setting("folder")).apply { mkdirs() }
-    override val data = phone.data
-
-    override suspend fun savedKey(accountId: String) = key
-
-    override suspend fun saveKey(accountId: String, key: BackupKey) {
-        this.key = key
-    }
-
-    override suspend fun savedSuccessor(oldKey: BackupKey) = error("no step rotates")
-
-    override suspend fun saveSuccessor(oldKey: BackupKey, newKey: BackupKey) = error("no step rotates")
+    override val userId = phone.user
+    override val keyStore = MemoryKeyStore()
+    override val localFolder = File(phone.setting("folder") + suffix).apply { mkdirs() }
+    override val data = File(phone.setting("data") + suffix)
 
     override suspend fun copyDatabase(copy: File): List<String> {
         File(data, "messages.db").copyTo(copy)
@@ -43,6 +48,12 @@ private class SampleApp(phone: Phone) : TrialApp(phone.setting("server"), phone.
     override suspend fun warnUnlessDeleted(gone: List<GoneItem>) = gone.forEach { warn(it) }
 
     override suspend fun mayDropDays() = false
+
+    override suspend fun ask(question: String) = true
+
+    override fun notify(alert: AccountAlert) {
+        notified += alert
+    }
 
     override suspend fun show(text: String) = System.err.println(text)
 
@@ -58,12 +69,12 @@ private class SampleApp(phone: Phone) : TrialApp(phone.setting("server"), phone.
 /** Runs the manual's samples against a trial fleet: a restore on a phone without data, and otherwise a first backup. */
 suspend fun Phone.samples(): Report {
     val app = SampleApp(this)
-    app.connect().use { vault ->
+    app.openAccount().use { account ->
         if (data.exists()) {
-            app.setUp(vault, passcode)
-            app.backUp(vault, app.savedKey(vault.accountId)!!)
+            app.setUp(account, passcode)
+            app.runNight(account)
         } else {
-            app.restore(vault, passcode)
+            app.unlockAndRestore(account, passcode)
         }
     }
     return mapOf("warnings" to app.warnings)

@@ -1,0 +1,82 @@
+package app
+
+import holdfast.AccountScreen
+import holdfast.AccountState
+import holdfast.ActionResult
+import holdfast.AlertKind
+import holdfast.BackupAccount
+import holdfast.Holdfast
+import holdfast.HoldfastException
+import holdfast.PasskeyUser
+import holdfast.RelyingParty
+import kotlinx.coroutines.CoroutineStart
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.async
+import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.flow.first
+import samples.runNight
+import samples.setUp
+import samples.signOut
+import samples.unlockAndRestore
+
+private suspend fun Phone.open(app: SampleApp): BackupAccount = Holdfast.openBackupAccount(
+    app.profile,
+    app.localFolder,
+    user,
+    app.keyStore,
+    patienceMs = PATIENCE_MS,
+    httpClient = client,
+) { post("/login", it.clientKey) }
+
+/** See `ACCOUNT` in scenario.ts. */
+suspend fun Phone.account(): Report = coroutineScope {
+    val seen = mutableMapOf<String, Any?>()
+    val (app, secondApp) = listOf(SampleApp(this@account), SampleApp(this@account, "-second"))
+    val account = open(app)
+    val states = mutableListOf<AccountState>()
+    // Unconfined, so that it misses no state.
+    val observer = async(Dispatchers.Unconfined, CoroutineStart.UNDISPATCHED) {
+        account.state.first { states.add(it) && it.screen == AccountScreen.SIGNED_OUT }
+    }
+    account.state.first { it.screen == AccountScreen.OFF }
+    seen["weakPasscode"] = (account.turnOn("240685") as ActionResult.Refused).reason
+    app.setUp(account, passcode)
+    account.addPasskey(
+        "phone",
+        RelyingParty("vault.example", "Example"),
+        PasskeyUser(user, user),
+        createPasskey = { post("/createPasskey", it) },
+        getPasskey = { post("/getPasskey", it) },
+    )
+    seen["methods"] = account.state.value.methods.map { it.kind.value }.sorted()
+
+    val second = open(secondApp)
+    val secondScreens = mutableListOf<String>()
+    second.requestReset()
+    secondScreens += second.state.value.screen.value
+    account.refresh()
+    app.runNight(account)
+    seen["cancelled"] = (account.cancelPendingChanges() as ActionResult.Done).cancelled
+    secondScreens += second.refresh().screen.value
+    secondApp.unlockAndRestore(second, passcode)
+    seen["secondScreens"] = secondScreens + second.state.value.screen.value
+    seen["hasSameKey"] = second.keysForRestore() == listOf(account.exportKey())
+    second.close()
+
+    app.keyStore.isLocked = true
+    seen["lockedStore"] = account.refresh().problem?.code
+    app.keyStore.isLocked = false
+    val key = account.refresh().let { account.exportKey()!! }
+    app.signOut(account)
+    observer.await()
+
+    val alert = states.flatMap { it.alerts }.first { it.kind == AlertKind.PENDING_CHANGE }
+    seen + mapOf(
+        "screens" to states.map { it.screen.value }.let { it.filterIndexed { at, one -> one != it.getOrNull(at - 1) } },
+        "observedAlert" to "${alert.kind.value} ${alert.change?.value} ${alert.actions.first().value}",
+        "notified" to app.notified.map { it.kind.value },
+        "keepsKey" to app.keyStore.items.values.any { key.toHex() in it },
+        "warnings" to app.warnings + secondApp.warnings,
+        "afterClose" to (runCatching { second.refresh() }.exceptionOrNull() as HoldfastException).code.value,
+    )
+}

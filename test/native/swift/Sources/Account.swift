@@ -1,0 +1,81 @@
+import Foundation
+import Holdfast
+
+/// Keeps all that a stream gives.
+private actor Observer {
+  private(set) var states: [AccountState] = []
+
+  func read(_ stream: AsyncStream<AccountState>) async {
+    for await state in stream { states.append(state) }
+  }
+
+  /// A stream may skip a state, so the step waits for each that it expects.
+  func wait(for isExpected: @Sendable (AccountState) -> Bool) async throws {
+    while states.last.map(isExpected) != true { try await Task.sleep(for: .milliseconds(10)) }
+  }
+}
+
+extension Device {
+  private func open(_ app: SampleApp, suffix: String = "") async throws -> BackupAccount {
+    try await Holdfast.openBackupAccount(
+      profile: profile, folder: URL(fileURLWithPath: folder + suffix), userId: user, keyStore: app.keyStore,
+      patienceMs: Self.patienceMs
+    ) { try await post("/login", $0.clientKey) }
+  }
+
+  /// See `ACCOUNT` in scenario.ts.
+  func account() async throws -> Report {
+    var seen = Report()
+    let (app, secondApp) = (SampleApp(self), SampleApp(self, suffix: "-second"))
+    let account = try await open(app)
+    let first = account.state
+    let observer = Observer()
+    let observation = Task { await observer.read(account.states) }
+    try await observer.wait { $0.screen == .off }
+    if case .refused(_, let reason) = try await account.turnOn(passcode: "240685") { seen["weakPasscode"] = reason }
+    try await app.setUp(account, passcode: passcode)
+    _ = try await account.addPasskey(
+      name: "phone",
+      relyingParty: RelyingParty(id: "vault.example", name: "Example"),
+      user: PasskeyUser(name: user, displayName: user),
+      createPasskey: { try await post("/createPasskey", $0) },
+      getPasskey: { try await post("/getPasskey", $0) })
+    seen["methods"] = account.state.methods.map(\.kind.rawValue).sorted()
+
+    let second = try await open(secondApp, suffix: "-second")
+    _ = try await second.requestReset()
+    var secondScreens = [second.state.screen]
+    _ = try await account.refresh()
+    try await observer.wait { $0.alerts.first?.kind == .pendingChange }
+    let alert = await observer.states.last!.alerts[0]
+    seen["observedAlert"] = "\(alert.kind.rawValue) \(alert.change!.rawValue) \(alert.actions[0].rawValue)"
+    try await app.backUp(account)
+    if case .done(_, let cancelled?, _, _) = try await account.cancelPendingChanges() { seen["cancelled"] = cancelled }
+    try await secondScreens.append(second.refresh().screen)
+    try FileManager.default.createDirectory(at: secondApp.data, withIntermediateDirectories: true)
+    try await secondApp.unlockAndRestore(second, passcode: passcode, into: secondApp.data)
+    seen["secondScreens"] = (secondScreens + [second.state.screen]).map(\.rawValue)
+    let key = try await account.exportKey()!
+    seen["hasSameKey"] = try await second.keysForRestore() == [key]
+    let untilClosed = Task { await Observer().read(second.states) }
+    await second.close()
+    await untilClosed.value
+
+    await app.store.setLocked(true)
+    seen["lockedStore"] = try await account.refresh().problem?.code
+    try await observer.wait { $0.problem != nil }
+    await app.store.setLocked(false)
+    _ = try await account.refresh()
+    try await observer.wait { $0.problem == nil }
+    try await app.signOut(account)
+    await observation.value
+
+    let screens = await ([first] + observer.states).map(\.screen.rawValue)
+    seen["screens"] = zip(screens, [""] + screens).filter { $0 != $1 }.map(\.0)
+    seen["notified"] = app.notified.map(\.kind.rawValue)
+    seen["keepsKey"] = await app.store.items.values.contains { $0.contains(key.hex) }
+    seen["warnings"] = app.warnings + secondApp.warnings
+    do { _ = try await second.refresh() } catch let error as HoldfastError { seen["afterClose"] = error.code.rawValue }
+    return seen
+  }
+}
