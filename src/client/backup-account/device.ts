@@ -93,9 +93,13 @@ export class Device {
 
   /** Saves notes that must survive a crash of the change that follows. @throws `device-storage` */
   async noteBeforeChange(change: Notes): Promise<void> {
-    const before = this.#notes;
-    const error = await this.context.notes.save({ ...before, ...change, isDue: true });
-    await this.note(error ? before : { ...change, isDue: true });
-    if (error) throw error;
+    const notes = { ...this.#notes, ...change, isDue: true };
+    const error = await this.context.notes.save(notes);
+    if (error !== undefined) {
+      // The change is not made, so memory must not keep these notes either.
+      await this.context.notes.save(this.#notes);
+      throw error;
+    }
+    this.#notes = notes;
   }
 }

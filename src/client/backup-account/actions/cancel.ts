@@ -23,7 +23,6 @@ export async function cancelWith({ device, vault, reading, signal }: Look, key: 
   const onSkipped = (): void => {
     isSkipped = true;
   };
-  await device.note({ isDue: true });
   await vault.cancel(key, { onSkipped, signal }).catch(async (error: unknown) => {
     if (!(error instanceof HoldfastError && error.evidence['keyGivenOut'])) throw error;
     if (requests.every(({ isOwn, methods }) => isOwn || !methods.includes('contacts'))) return;
