@@ -1,0 +1,324 @@
+/** The rules of a `BackupAccount`'s actions that generated scenarios do not pin down. */
+import './world.ts';
+import { describe, expect, test } from 'vitest';
+import {
+  type AccountState,
+  type BackupAccount,
+  generateKey,
+  memoryTexts,
+  PASSCODE,
+} from '../../../src/client/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
+import { USER } from './phone.ts';
+import { DAY_MS, type Kind, World, withLongTimeouts } from './world.ts';
+
+withLongTimeouts();
+
+const kindsOf = ({ alerts }: Pick<AccountState, 'alerts'>) => alerts.map(({ kind }) => kind);
+
+/** Two phones that have the key, and a new one. */
+async function turnedOn(kind: Kind = 'passcode') {
+  const world = new World();
+  const [phone, second, fresh] = world.phones;
+  await phone.account.turnOn(world.choose(kind));
+  const key = (await phone.account.exportKey()) as string;
+  await second.account.unlock({ key });
+  return {
+    world,
+    phone,
+    second,
+    fresh,
+    key,
+    memory: world.fleet.memory,
+    passcode: world.passcodes[0] as string,
+  };
+}
+
+describe('unlock', () => {
+  test('cancels a reset and says so, but an earlier key cancels nothing', async () => {
+    const { world, phone, fresh, key } = await turnedOn();
+    const passcode = world.newPasscode();
+    await phone.account.reportLostDevice(passcode);
+    await (await world.stranger()).startOver();
+    expect((await fresh.account.unlock({ key })).kind).toBe('earlier-key');
+    expect(await fresh.account.prepareBackup()).toMatchObject({
+      key: undefined,
+      urgentAlerts: [{ kind: 'pending-change' }],
+    });
+    expect(await fresh.account.keysForRestore()).toEqual([key]);
+    expect(await fresh.account.unlock({ passcode })).toMatchObject({
+      kind: 'done',
+      cancelled: 1,
+      message: expect.stringContaining('cancelled'),
+    });
+    expect(await fresh.account.keysForRestore()).toEqual([await phone.account.exportKey(), key]);
+  });
+
+  test('takes a printed key as people type it, without a guess, and keeps it while the fleet is down', async () => {
+    const { fresh, key } = await turnedOn();
+    const typed = `\ufeff ${key.toUpperCase().replace(/.{4}/g, '$&-').replace(/.{20}/g, '$&\r\n')}`;
+    expect(await fresh.account.unlock({ key: key.slice(1) })).toMatchObject({ kind: 'refused' });
+    fresh.break('offline');
+    expect((await fresh.account.unlock({ key: typed })).kind).toBe('unavailable');
+    expect(await fresh.account.keysForRestore()).toEqual([key]);
+    fresh.repair();
+    await fresh.account.unlock({ key: typed });
+    expect(fresh.account.state).toMatchObject({ screen: 'on', guessesLeft: 10 });
+  });
+
+  test("counts a double click once, and shows a person's own wrong guesses only on other devices", async () => {
+    const { phone, fresh } = await turnedOn();
+    await Promise.all([1, 2].map(() => fresh.account.unlock({ passcode: '00000001' })));
+    expect(fresh.account.state).toMatchObject({ guessesLeft: 9, alerts: [] });
+    const [alert] = (await phone.account.refresh()).alerts;
+    expect(alert).toMatchObject({ kind: 'wrong-guesses', count: 1, isUrgent: false });
+    await phone.account.dismiss(String(alert?.id));
+    expect(kindsOf(await phone.account.refresh())).toEqual(['no-second-method']);
+    for (const digit of '2345') await fresh.account.unlock({ passcode: `0000000${digit}` });
+    expect((await phone.account.refresh()).alerts[0]).toMatchObject({
+      kind: 'wrong-guesses',
+      count: 5,
+      isUrgent: true,
+    });
+    for (const digit of '6789') await fresh.account.unlock({ passcode: `0000000${digit}` });
+    expect((await fresh.account.unlock({ passcode: '00000010' })).kind).toBe('locked');
+    expect(fresh.account.state.screen).toBe('locked');
+    expect(await phone.account.refresh()).toMatchObject({
+      canBackUp: true,
+      alerts: [{ kind: 'passcode-locked' }],
+    });
+  });
+
+  test("waits for a recovery by contacts, and tells this device's request from a stranger's", async () => {
+    const { phone, fresh, key, memory } = await turnedOn();
+    const contactCodes: string[] = [];
+    await (await phone.account.vault()).addContact(key, 'Bob', { show: (code) => contactCodes.push(code) });
+    expect((await fresh.account.unlock({ contactCodes })).kind).toBe('wait');
+    expect(fresh.account.state.alerts).toMatchObject([{ change: 'recovery', isOwn: true }]);
+    expect((await phone.account.refresh()).alerts).toMatchObject([{ change: 'recovery', isOwn: false }]);
+    memory.advance(8 * DAY_MS);
+    expect((await fresh.account.unlock({ contactCodes })).kind).toBe('done');
+    expect(fresh.account.state).toMatchObject({ screen: 'on', alerts: [] });
+  });
+
+  test('a recovery by contacts that is cancelled too late leaves an urgent alert', async () => {
+    const { world, phone, key, memory } = await turnedOn();
+    const codes: string[] = [];
+    await (await phone.account.vault()).addContact(key, 'Bob', { show: (code) => codes.push(code) });
+    const thief = await world.stranger();
+    await thief.recoverWithContacts(codes);
+    memory.advance(8 * DAY_MS);
+    await thief.recoverWithContacts(codes);
+    expect(await phone.account.cancelPendingChanges()).toMatchObject({ kind: 'refused', reason: 'too-late' });
+    expect(phone.account.state.alerts[0]).toMatchObject({ kind: 'key-given-out', isUrgent: true });
+  });
+});
+
+describe('an account without a passcode', () => {
+  test.for(['recovery-code', 'passkey'] as const)(
+    'opens with its %s, and hides what happens to the stand-in',
+    async (kind) => {
+      const { world, phone, fresh, key, memory } = await turnedOn(kind);
+      const thief = await world.stranger();
+      for (let guess = 0; guess < 10; guess += 1) await thief.recover(`guess number ${guess}`);
+      memory.advance(40 * DAY_MS);
+      expect(kindsOf(await phone.account.refresh())).toEqual(['no-second-method']);
+      expect(await fresh.account.unlock({ passcode: '83120465' })).toMatchObject({ reason: 'no-passcode' });
+      expect(fresh.account.state).toMatchObject({ screen: 'needs-unlock', methods: [{ kind }], alerts: [] });
+      await fresh.account.unlock((await world.wayTo(key)) as never);
+      expect(await fresh.account.removeMethod(String(fresh.account.state.methods[0]?.id))).toMatchObject({
+        reason: 'last-method',
+      });
+      expect((await fresh.account.addMethod({ passkeyName: 'another' })).kind).toBe('done');
+    },
+  );
+
+  test('is not begun if the person dismisses the prompt, or mistypes the code', async () => {
+    const world = new World();
+    const [{ account }] = world.phones;
+    world.keyring.dismisses = true;
+    expect(await account.turnOn({ passkeyName: 'blue' })).toMatchObject({
+      kind: 'refused',
+      reason: 'passkey-refused',
+    });
+    expect((await account.turnOn({ recoveryCode: account.newRecoveryCode().slice(1) })).kind).toBe('refused');
+    expect((await account.turnOn({ passcode: '111111' })).kind).toBe('refused');
+    expect((await (await world.stranger()).status()).kind).toBe('nothing');
+    expect(await account.keysForRestore()).toEqual([]);
+  });
+
+  test('keeps a method when two phones each remove one of the last two', async () => {
+    for (let at = 0, isReached = true; isReached; at += 1) {
+      const { world, phone, second, key } = await turnedOn('recovery-code');
+      await phone.account.addMethod({ passkeyName: 'blue' });
+      const [first, other] = phone.account.state.methods.map(({ id }) => id) as [string, string];
+      const meanwhile = () => second.account.removeMethod(other);
+      ({ isReached } = await phone.call((account) => account.removeMethod(first), {
+        kind: 'pause',
+        at,
+        meanwhile,
+      }));
+      expect(await world.wayTo(key)).toBeDefined();
+    }
+  });
+
+  test('pauses backups if a client of the lower layer removes its last method', async () => {
+    const { world, phone, key } = await turnedOn('recovery-code');
+    const { account } = await world.stranger();
+    for (const found of await account.methods())
+      if (found.method !== PASSCODE) await account.remove(found, key);
+    await phone.account.refresh();
+    expect(await phone.account.prepareBackup()).toMatchObject({
+      key: undefined,
+      urgentAlerts: [{ kind: 'no-recovery-method' }],
+    });
+  });
+});
+
+describe('a lost device', () => {
+  test('always leads to a new key, also if the person first types the current passcode', async () => {
+    const { world, phone } = await turnedOn();
+    const current = world.newPasscode();
+    await phone.account.reportLostDevice(current);
+    const stolen = await phone.account.exportKey();
+    expect(await phone.account.reportLostDevice(current)).toMatchObject({ reason: 'old-passcode' });
+    expect(await phone.account.exportKey()).toBe(stolen);
+
+    await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at: 7 });
+    expect(await phone.account.prepareBackup()).toMatchObject({
+      key: undefined,
+      urgentAlerts: [{ kind: 'unfinished-rotation' }],
+    });
+    expect(await phone.account.finishRotation(current)).toMatchObject({ reason: 'old-passcode' });
+    expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+    expect([stolen, undefined]).not.toContain(await phone.account.exportKey());
+  });
+
+  test('stops backups under the old key although the fleet is down afterwards', async () => {
+    const { world, phone, key } = await turnedOn();
+    for (let at = 6; (await (await world.stranger()).checkKey(key)) === 'current'; at += 1)
+      await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at });
+    phone.break('offline');
+    expect((await phone.account.prepareBackup()).key).toBeUndefined();
+    expect(phone.account.state.screen).toBe('unavailable');
+  });
+
+  test('a key that was replaced once is not used again without an unlock', async () => {
+    const { world, second, key } = await turnedOn();
+    const [vault, other] = [await world.stranger(), generateKey()];
+    await vault.store('55190273', other, { replace: key });
+    expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
+    await vault.store('55190273', key, { replace: other });
+    expect((await second.account.refresh()).screen).toBe('needs-unlock');
+  });
+
+  test('asks before it deletes a method of a key that the phone lacks, and keeps one that the phone has', async () => {
+    const { world, phone, fresh, key } = await turnedOn('recovery-code');
+    const other = generateKey();
+    await (await world.stranger()).store('55190273', other, { replace: key });
+    await fresh.account.unlock({ key: other });
+    expect(fresh.account.state).toMatchObject({
+      methods: [{ kind: 'passcode' }],
+      alerts: [{ kind: 'unfinished-rotation' }, {}],
+    });
+    expect(await fresh.account.finishRotation(world.newPasscode())).toMatchObject({
+      kind: 'confirm',
+      losses: ['other-key'],
+    });
+    await phone.account.unlock({ key: other });
+    expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+    await fresh.account.unlock({ passcode: world.passcodes[0] as string });
+    expect(await fresh.account.keysForRestore()).toContain(key);
+  });
+});
+
+describe('what loses something', () => {
+  test('a reset, turning off and a new recovery code each need a confirmation', async () => {
+    const { world, phone, fresh, key, memory } = await turnedOn('recovery-code');
+    expect(await phone.account.addMethod(world.choose('recovery-code') as never)).toMatchObject({
+      losses: ['recovery-code'],
+    });
+    expect(await phone.account.turnOff()).toMatchObject({ losses: ['backups'] });
+    expect((await phone.account.requestReset()).kind).toBe('state-changed');
+    await fresh.account.requestReset();
+    expect(await fresh.account.finishReset({ passcode: '55190273' }, { accept: ['backups'] })).toMatchObject({
+      kind: 'wait',
+    });
+    memory.advance(8 * DAY_MS);
+    expect((await fresh.account.turnOn({ passcode: '55190273' })).kind).toBe('state-changed');
+    expect(await fresh.account.finishReset({ passcode: '55190273' })).toMatchObject({ losses: ['backups'] });
+    expect(await world.wayTo(key)).toEqual({ recoveryCode: world.codes[1] });
+  });
+
+  test("a reset goes on with its handle on another device, and never covers up a stranger's", async () => {
+    const { world, fresh, memory } = await turnedOn();
+    const { handle } = (await memory.openBackupAccount(USER).requestReset()) as { handle: string };
+    await fresh.account.requestReset({ handle });
+    await (await world.stranger()).startOver();
+    expect(await fresh.account.refresh()).toMatchObject({
+      screen: 'reset-pending',
+      alerts: [{ isOwn: false }, { isOwn: true }],
+    });
+    memory.advance(8 * DAY_MS);
+    expect((await fresh.account.finishReset({ passcode: '55190273' }, { accept: ['backups'] })).kind).toBe(
+      'done',
+    );
+    expect(await memory.openBackupAccount(USER).requestReset({ handle })).toMatchObject({
+      reason: 'reset-ended',
+    });
+  });
+
+  test('turning on again makes a new key, and keeps the old one', async () => {
+    const { phone, second, key } = await turnedOn();
+    await phone.account.turnOff({ accept: ['backups'] });
+    expect(kindsOf(phone.account.state)).toEqual([]);
+    expect(kindsOf(await second.account.refresh())).toEqual(['key-deleted']);
+    await phone.account.turnOn({ passcode: '55190273' });
+    expect(await phone.account.keysForRestore()).toEqual([expect.not.stringContaining(key), key]);
+    expect((await phone.account.signOut()).kind).toBe('confirm');
+  });
+
+  test('signing out asks unless the fleet shows that the key comes back', async () => {
+    const { world, phone } = await turnedOn();
+    await phone.account.reportLostDevice(world.newPasscode());
+    phone.break('offline');
+    expect((await phone.account.signOut()).kind).toBe('confirm');
+    phone.repair();
+    const thief = await world.stranger();
+    await thief.startOver();
+    expect((await phone.account.signOut()).kind).toBe('confirm');
+    for (let guess = 0; guess < 10; guess += 1) await thief.recover(`guess number ${guess}`);
+    await phone.account.cancelPendingChanges();
+    expect((await phone.account.signOut()).kind).toBe('confirm');
+    await phone.account.changePasscode(world.newPasscode());
+    expect((await phone.account.signOut()).kind).toBe('done');
+    expect(phone.account.state.screen).toBe('signed-out');
+    await expect(phone.account.prepareBackup()).rejects.toThrow(/signed out/);
+    phone.restart();
+    expect(await phone.account.keysForRestore()).toEqual([]);
+  });
+
+  test('two people on one device have their own keys, and two objects of one person share them', async () => {
+    const fleet = new MemoryFleet();
+    const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
+    const [dana, tab, erik] = ['dana', 'dana', 'erik'].map((user) =>
+      fleet.openBackupAccount(user, stores),
+    ) as never as BackupAccount[];
+    const results = await Promise.all(
+      [dana, tab, erik].map((account, i) => account?.turnOn({ passcode: `8312046${i}` })),
+    );
+    expect(results.map((result) => result?.kind)).toEqual(['done', 'state-changed', 'done']);
+    await erik?.signOut();
+    expect(await tab?.keysForRestore()).toEqual([await dana?.exportKey()]);
+  });
+});
+
+test('an interrupted change of the passcode leaves an alert until it is repeated', async () => {
+  const { world, phone } = await turnedOn();
+  await phone.account.changePasscode('111111');
+  expect(kindsOf(phone.account.state)).toEqual(['no-second-method']);
+  await phone.call((account) => account.changePasscode(world.newPasscode()), { kind: 'kill', at: 8 });
+  expect(kindsOf(await phone.account.refresh())).toEqual(['interrupted-change', 'no-second-method']);
+  await phone.account.changePasscode(world.newPasscode());
+  expect(kindsOf(phone.account.state)).toEqual(['no-second-method']);
+});
