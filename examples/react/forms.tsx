@@ -1,0 +1,144 @@
+/** The forms of the backup settings. They only collect what the person enters. */
+import type {
+  AccountState,
+  BackupAccount,
+  ExtraMethod as Extra,
+  FirstMethod,
+  UnlockMethod,
+} from '@holdfast/client';
+import encodeQR from 'qr';
+import { useState } from 'react';
+
+export function SecretForm({
+  label,
+  action,
+  onEntered,
+}: {
+  label: string;
+  action: string;
+  onEntered: (typed: string) => unknown;
+}) {
+  return (
+    <form action={(data) => void onEntered(String(data.get('secret')))}>
+      <label>
+        {label}
+        <input
+          name="secret"
+          type={label.includes('asscode') ? 'password' : 'text'}
+          autoComplete="off"
+          required
+        />
+      </label>
+      <button type="submit">{action}</button>
+    </form>
+  );
+}
+
+export function ChooseMethod({
+  account,
+  onChosen,
+}: {
+  account: BackupAccount;
+  onChosen: (method: FirstMethod) => unknown;
+}) {
+  return (
+    <>
+      <SecretForm label="New passcode" action="Turn on" onEntered={(passcode) => onChosen({ passcode })} />
+      <h2>Or without a passcode</h2>
+      <ExtraMethod account={account} onChosen={onChosen} />
+    </>
+  );
+}
+
+export function ExtraMethod({
+  account,
+  onChosen,
+}: {
+  account: BackupAccount;
+  onChosen: (method: Extra) => unknown;
+}) {
+  const [recoveryCode, setCode] = useState<string>();
+  if (recoveryCode !== undefined)
+    return (
+      <section>
+        <p>Write this recovery code down, and keep it safe.</p>
+        <code>{recoveryCode}</code>
+        <button type="button" onClick={() => onChosen({ recoveryCode })}>
+          I have saved it
+        </button>
+      </section>
+    );
+  return (
+    <section>
+      <button
+        type="button"
+        onClick={() => onChosen({ passkeyName: `Passkey of ${new Date().toLocaleString()}` })}
+      >
+        Create a passkey
+      </button>
+      <button type="button" onClick={() => setCode(account.newRecoveryCode())}>
+        Create a recovery code
+      </button>
+    </section>
+  );
+}
+
+export function Unlock({
+  state,
+  onEntered,
+}: {
+  state: AccountState;
+  onEntered: (method: UnlockMethod) => unknown;
+}) {
+  const { methods, guessesLeft, retryAtMs } = state;
+  const has = (kind: string) => methods.some((method) => method.kind === kind);
+  return (
+    <>
+      {has('passcode') && (
+        <>
+          <SecretForm label="Passcode" action="Unlock" onEntered={(passcode) => onEntered({ passcode })} />
+          <p className="hint">
+            Guesses left: {guessesLeft}.{' '}
+            {retryAtMs && `Try again at ${new Date(retryAtMs).toLocaleTimeString()}.`}
+          </p>
+        </>
+      )}
+      {has('passkey') && (
+        <button type="button" onClick={() => onEntered({ passkey: true })}>
+          Use a passkey
+        </button>
+      )}
+      {has('recovery-code') && (
+        <SecretForm
+          label="Recovery code"
+          action="Use the code"
+          onEntered={(recoveryCode) => onEntered({ recoveryCode })}
+        />
+      )}
+      <SecretForm label="Printed key" action="Use the key" onEntered={(key) => onEntered({ key })} />
+    </>
+  );
+}
+
+export function PrintedKey({ account }: { account: BackupAccount }) {
+  const [key, setKey] = useState<string>();
+  if (key === undefined)
+    return (
+      <button type="button" onClick={() => account.exportKey().then(setKey)}>
+        Show my key
+      </button>
+    );
+  return (
+    <figure>
+      <img
+        alt="Your key as a QR code"
+        src={`data:image/svg+xml,${encodeURIComponent(encodeQR(key, 'svg'))}`}
+      />
+      <code>{key.replace(/.{4}(?!$)/g, '$& ')}</code>
+      <figcaption>
+        Anybody with this key can open your backups, even without our service. Print it again after you have
+        reported a lost device.
+      </figcaption>
+    </figure>
+  );
+}

@@ -1,0 +1,26 @@
+/** Opens the account against a trial fleet. Your app has its own profile and login, and needs no relay. */
+import { openBackupAccount } from '@holdfast/client';
+import { createRoot } from 'react-dom/client';
+import { BackupSettings } from './backup-settings.tsx';
+
+declare const PROFILE: object;
+declare const LOGIN_SERVER: string;
+
+const user = new URLSearchParams(location.search).get('user') ?? 'dana';
+const relayed = (url: string, init?: RequestInit) => fetch(url.replace(/^https?:\//, ''), init);
+
+const account = openBackupAccount({
+  profile: PROFILE,
+  userId: user,
+  login: async ({ nonce }) =>
+    (await relayed(`${LOGIN_SERVER}/login?${new URLSearchParams({ user, nonce })}`)).text(),
+  passkeys: {
+    relyingParty: { id: location.hostname, name: 'Example' },
+    user: { name: user, displayName: user },
+  },
+  fetch: relayed,
+  // So that you can try a reset. The default is a week.
+  policy: { coolingOffSeconds: 15 },
+});
+
+createRoot(document.getElementById('root') as HTMLElement).render(<BackupSettings account={account} />);
