@@ -20,9 +20,11 @@ import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
 import {
+  accountDocument,
   clientDocument,
   extrasDocument,
   firstSample,
+  firstVaultSample,
   historyDocument,
   lostDeviceDocument,
   vaultDocument,
@@ -42,6 +44,8 @@ beforeAll(async () => {
   for (const name of ['@types/node', 'undici-types'])
     cpSync(join(types, name), join(project, 'node_modules', name), { recursive: true });
   writeFileSync(join(project, 'sample.ts'), firstSample());
+  writeFileSync(join(project, 'account.ts'), accountDocument());
+  writeFileSync(join(project, 'vault-sample.ts'), firstVaultSample());
   writeFileSync(join(project, 'vault.ts'), vaultDocument());
   cpSync(join(PROJECT, 'examples/message-history.ts'), join(project, 'example.ts'));
   for (const name of ['wallet.ts', 'messenger.ts'])
@@ -115,7 +119,17 @@ describe('a program that uses the client package', () => {
     compile(
       'nodenext',
       ['node'],
-      ['sample.ts', 'verify.ts', 'vault.ts', 'example.ts', 'extras.ts', 'lost-device.ts', 'history.ts'],
+      [
+        'sample.ts',
+        'account.ts',
+        'vault-sample.ts',
+        'verify.ts',
+        'vault.ts',
+        'example.ts',
+        'extras.ts',
+        'lost-device.ts',
+        'history.ts',
+      ],
     ),
   );
 
@@ -181,7 +195,11 @@ describe('a program that uses the client package', () => {
     ['22', NODE_22],
   ])("runs the manual's first sample on Node %s", async (version, node) => {
     const { stdout } = await run(node, ['nodenext/sample.js'], deviceOf(`on-${version}`));
-    expect(stdout).toBe('opened\n');
+    expect(stdout).toBe('Backups are on.\n');
+    expect((await run(node, ['nodenext/sample.js'], deviceOf(`on-${version}`))).stdout).toBe('Unlocked.\n');
+    expect((await run(node, ['nodenext/vault-sample.js'], deviceOf(`vault-on-${version}`))).stdout).toBe(
+      'opened\n',
+    );
     expect(execFileSync(node, [join(project, 'nodenext/verify.js')], { encoding: 'utf8' })).toMatch(
       /^bad [1-9]/,
     );
@@ -189,13 +207,19 @@ describe('a program that uses the client package', () => {
 
   it("runs the README's sample as it stands, and again on another device", async () => {
     writeFileSync(join(project, 'readme.mts'), codeBlocks('README.md', 'ts').join(''));
-    for (const device of ['phone', 'new-phone'])
-      expect((await run(process.execPath, ['readme.mts'], deviceOf(device))).stdout).toBe('opened\n');
+    const on = async (device: string) =>
+      (await run(process.execPath, ['readme.mts'], deviceOf(device))).stdout;
+    const backsUp = 'Back up with this key.\n';
+    expect([await on('phone'), await on('phone'), await on('new-phone')]).toEqual([
+      `Backups are on.\n${backsUp}`,
+      backsUp,
+      `Unlocked.\n${backsUp}`,
+    ]);
   });
 
   it("runs the manual's first sample on Deno", async () => {
     const args = ['run', '--allow-all', '--no-prompt', 'nodenext/sample.js'];
-    expect((await run(DENO, args, deviceOf('on-deno'))).stdout).toBe('opened\n');
+    expect((await run(DENO, args, deviceOf('on-deno'))).stdout).toBe('Backups are on.\n');
   });
 
   it("runs the manual's first sample in a Vite page, with the manual's settings", async () => {
@@ -206,7 +230,7 @@ describe('a program that uses the client package', () => {
       .replace(/(?<=const profile = ).*/, `PROFILE;\n${relayed}`)
       .replace("process.env['NAME']", "'in-vite'")
       .replace('await fetch(', 'await relayed(')
-      .replace('{ profile, login }', '{ profile, login, fetch: relayed }')
+      .replace('{ profile, login, userId }', '{ profile, login, userId, fetch: relayed }')
       .replace('console.log', 'document.title = ');
     writeFileSync(join(project, 'vite.config.js'), config);
     writeFileSync(join(project, 'page.ts'), sample);
@@ -222,14 +246,19 @@ describe('a program that uses the client package', () => {
       const errors: string[] = [];
       page.on('pageerror', ({ message }) => errors.push(message));
       await page.goto(url, { timeout: 240_000 });
-      await expect.poll(async () => errors[0] ?? page.title(), { timeout: 240_000 }).toBe('opened');
+      await expect.poll(async () => errors[0] ?? page.title(), { timeout: 240_000 }).toBe('Backups are on.');
     } finally {
       await browser.close();
       vite.kill();
     }
   });
 
-  it('does the tasks of docs/integrate/sdk.md as the document says', async () => {
+  it('runs the other samples of docs/integrate/sdk.md', async () => {
+    const { stdout } = await run(NODE_22, ['nodenext/account.js'], { cwd: project });
+    expect(JSON.parse(stdout)).toEqual(['pending-change', 64, 'confirm', 'done']);
+  });
+
+  it('does the tasks of docs/integrate/vault.md as the document says', async () => {
     const { stdout } = await run(process.execPath, ['nodenext/vault.js'], deviceOf('carol'));
     const left = '9 guesses are left.';
     expect(JSON.parse(stdout)).toEqual([

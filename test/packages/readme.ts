@@ -1,15 +1,36 @@
 /**
- * Turns the samples of docs/integrate/sdk.md and sdk-client.md into programs. What the samples leave open,
+ * Turns the samples of docs/integrate into programs. What the samples leave open,
  * such as the login, comes from the environment. They need the types of Node.
  */
 import { codeBlocks } from '../docs/pages.ts';
 
-const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/sdk.md', 'ts');
+const [FIRST_OF_ACCOUNT = '', ...TASKS_OF_ACCOUNT] = codeBlocks('docs/integrate/sdk.md', 'ts');
+const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/vault.md', 'ts');
 
-/** The first sample, for the person that the environment names. */
-export const firstSample = (): string => FIRST.replace("'alice'", "process.env['NAME']");
+/** The first sample of sdk.md, for the person that the environment names. */
+export const firstSample = (): string => FIRST_OF_ACCOUNT.replace("'alice'", "String(process.env['NAME'])");
 
-/** The other samples, and a program that does each task with them. */
+/** The first sample of vault.md, likewise. */
+export const firstVaultSample = (): string => FIRST.replace("'alice'", "process.env['NAME']");
+
+/** The other samples of sdk.md, and a program that uses them with the fleet in memory. */
+export const accountDocument = (): string => `${TASKS_OF_ACCOUNT.join('\n')}
+import { MemoryFleet } from '@holdfast/client/testing';
+
+const fleet = new MemoryFleet();
+const [phone, thief] = [fleet.openBackupAccount('alice'), fleet.openBackupAccount('alice')];
+const told: unknown[] = [];
+const backUpDaily = () => scheduledBackup(phone, async (key) => void told.push(key.length), ({ kind }) => told.push(kind));
+await phone.turnOn({ passcode: '83120465' });
+await thief.requestReset();
+fleet.advance(2 * 86_400_000);
+await backUpDaily();
+for (const answer of [false, true]) told.push((await run((options) => phone.turnOff(options), async () => answer)).kind);
+await backUpDaily();
+console.log(JSON.stringify(told));
+`;
+
+/** The other samples of vault.md, and a program that does each task with them. */
 export const vaultDocument = (): string => `${TASKS.join('\n')}
 ${FIRST.slice(0, FIRST.indexOf('if (')).replace('generateKey, ', '').replace("'alice'", "'carol'")}
 const told: unknown[] = [await describe(vault), await setUp(vault, 'carol1234', 'carol')];
