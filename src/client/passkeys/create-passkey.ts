@@ -26,7 +26,12 @@ const ALGORITHMS = [-7, -8, -257];
 
 const clientDataSchema: v.Schema<{ readonly origin: string }> = v.looseObject({ origin: v.string() });
 
-interface Wanted extends Pick<PublicKeyCredentialCreationOptions, 'user'> {
+interface Wanted {
+  readonly user: {
+    readonly id: Uint8Array<ArrayBuffer>;
+    readonly name: string;
+    readonly displayName: string;
+  };
   readonly rp: { readonly id: string; readonly name: string };
   readonly name: string;
   /** Returns the origins that may use it, given the one that made it. */
