@@ -11,6 +11,8 @@ import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { launchBrowsers } from '../../scripts/pages/browser.ts';
+import { writeAppProfile } from '../../src/operator/dev/fleet/apps.ts';
+import { requireLayout } from '../../src/operator/local/layout.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { SecurityKey } from '../e2e/security-key.ts';
@@ -34,6 +36,7 @@ beforeAll(async () => {
     verbatimSymlinks: true,
   });
   fleet = await TestFleet.up(3);
+  writeAppProfile(requireLayout(fleet.folder));
   const [port] = await freePorts(1);
   // A passkey needs a name, and no address.
   url = `http://localhost:${port}`;
