@@ -33,7 +33,7 @@ export class AccountContext {
   /** Why the last try to read the account failed. */
   problem: AccountProblem | undefined;
   readonly #platform: AccountPlatform;
-  #connection: { readonly vault: Vault; readonly sinceMs: number } | undefined;
+  #connection: { readonly vault: Vault; readonly sinceMs: number; readonly hasKeptKeys: boolean } | undefined;
   #account: Id | undefined;
 
   /** @throws `configuration` */
@@ -50,19 +50,32 @@ export class AccountContext {
     this.#platform = platform;
   }
 
-  /** Connects, unless the last connection still serves. */
-  async vault(signal: AbortSignal | undefined): Promise<Vault> {
-    const ageMs = this.clock() - (this.#connection?.sinceMs ?? 0);
-    if (this.#connection && ageMs >= 0 && ageMs < CONNECTION_LIFETIME_MS) return this.#connection.vault;
+  /**
+   * Connects, unless the last connection still serves.
+   * @param mayKeepKeys saves a refresh the requests for the fleet's keys. A change compares those of several nodes first.
+   */
+  async vault(signal: AbortSignal | undefined, mayKeepKeys = false): Promise<Vault> {
+    const last = this.#connection;
+    const ageMs = this.clock() - (last?.sinceMs ?? 0);
+    const isRecent = ageMs >= 0 && ageMs < CONNECTION_LIFETIME_MS;
+    if (last && isRecent && (mayKeepKeys || !last.hasKeptKeys)) return last.vault;
     const { userId: _, keyStore: __, about: ___, passkeys: ____, ...options } = this.options;
-    const vault = await this.#platform.connect({ ...options, keptKeys: true, ...(signal && { signal }) });
+    const vault = await this.#platform.connect({
+      ...options,
+      keptKeys: mayKeepKeys,
+      ...(signal && { signal }),
+    });
     this.#account ??= vault.account.id;
     if (vault.account.id !== this.#account)
       fail(
         'configuration',
         '"login" gave the token of another person: open a new account object for each person',
       );
-    this.#connection = { vault, sinceMs: this.clock() };
+    this.#connection = {
+      vault,
+      sinceMs: this.clock(),
+      hasKeptKeys: mayKeepKeys && vault.learned !== undefined,
+    };
     return vault;
   }
 

@@ -12,12 +12,16 @@ export interface Look {
   readonly device: Device;
   readonly vault: Vault;
   readonly reading: AccountReading;
+  /** The reading before it, from which the person has chosen the action. */
+  readonly shown: AccountReading | undefined;
   readonly signal: AbortSignal | undefined;
 }
 
 interface RefreshOptions {
   readonly signal: AbortSignal | undefined;
   readonly isThorough?: boolean;
+  /** Set if no change follows. */
+  readonly mayKeepKeys?: boolean;
 }
 
 /** @throws what keeps it from reading. That is then the state's problem, unless the app has aborted the call. */
@@ -57,7 +61,7 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
 
 /** An answer may bring newer fleet keys, and the account may be in a fleet that only those list. */
 async function readWithCurrentFleets(device: Device, options: RefreshOptions): Promise<Look> {
-  const vault = await device.context.vault(options.signal);
+  const vault = await device.context.vault(options.signal, options.mayKeepKeys);
   try {
     const look = await readThrough(vault, device, options);
     if (!vault.learned?.isOutdated) return look;
@@ -83,7 +87,7 @@ async function readThrough(
     isThorough,
     signal,
   });
-  return { device, vault, reading, signal };
+  return { device, vault, reading, shown: last, signal };
 }
 
 /** Copies them once, so that they outlive a reset, and open backups without the fleet. @returns false if it must be tried again */

@@ -62,7 +62,8 @@ export class Runner {
     const work = async (device: Device): Promise<Device> => {
       const { clock, problem } = device.context;
       const isDue = device.isRefreshDue && (when === 'if due' || problem === undefined);
-      if (when === 'always' || isDue) await refresh(device, { signal }).catch(unlessForDeveloper);
+      if (when === 'always' || isDue)
+        await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
       else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
       return device;
     };

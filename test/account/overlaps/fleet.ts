@@ -52,6 +52,12 @@ export class LaggingFleet {
     }
   }
 
+  /** Makes all nodes lose the records of one kind of slot. Their counters stay. */
+  loseRecords(kind: string): void {
+    for (const { records } of this.#fleets.flat())
+      for (const [slot, { place }] of records) if (place.method.kind === kind) records.delete(slot);
+  }
+
   /** Cuts the node with this URL off from its peers during `serve`, which must reach the node synchronously. */
   isolate<T>(url: string, serve: () => T): T {
     const peers = this.#fleets.flat().filter(({ id, isUp }) => isUp && !url.includes(id.slice(0, 16)));

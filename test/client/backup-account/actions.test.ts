@@ -322,3 +322,18 @@ test('an interrupted change of the passcode leaves an alert until it is repeated
   await phone.account.changePasscode(world.newPasscode());
   expect(kindsOf(phone.account.state)).toEqual(['no-second-method']);
 });
+
+test('a passcode whose record is lost looks locked, and another method leads to a new one', async () => {
+  const { world, phone, fresh, key } = await turnedOn();
+  await phone.account.addMethod(world.choose('recovery-code') as never);
+  world.fleet.loseRecords('passcode');
+  expect(await fresh.account.refresh()).toMatchObject({
+    screen: 'locked',
+    methods: [{ kind: 'recovery-code' }],
+  });
+  expect((await fresh.account.unlock({ passcode: world.passcodes[0] as string })).kind).toBe('locked');
+  expect((await fresh.account.unlock({ recoveryCode: world.codes[0] as string })).kind).toBe('done');
+  expect(kindsOf(fresh.account.state)).toEqual(['passcode-locked']);
+  expect((await fresh.account.changePasscode(world.newPasscode())).kind).toBe('done');
+  expect(await world.wayTo(key)).toEqual({ passcode: world.passcodes[0] });
+});

@@ -1,6 +1,11 @@
 /** Devices with the real SDK. Their requests reach the operations of a node's server without a socket. */
-import type { TextStorage } from '../../../src/client/index.ts';
-import { connect, type Fetch, type Vault } from '../../../src/client/index.ts';
+import {
+  type ConnectOptions,
+  connect,
+  type Fetch,
+  type TextStorage,
+  type Vault,
+} from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { performerOf } from '../../../src/node/server/http/public-routes.ts';
 import { fastVerify } from '../../../src/platform/openssl/verify.ts';
@@ -109,16 +114,25 @@ export async function newDevice(
   storage = defaults.optionsFor(user).storage,
 ): Promise<Device> {
   const network: Network = { requestsLeft: Infinity };
+  const vault = await connect({ ...optionsFor(fleet, user, network, firstSite), storage });
+  return { vault, network, storage };
+}
+
+/** The options of a new device. */
+export function optionsFor(
+  fleet: Fleets,
+  user: string,
+  network: Network = { requestsLeft: Infinity },
+  firstSite = 0,
+): ConnectOptions {
   const exp = Math.floor(Date.now() / 1000) + YEAR_SECONDS;
-  const vault = await connect({
+  return {
     ...defaults.optionsFor(user),
-    storage,
     profile: { tenant: NAME, entry: fleet.entry.line, allowSimulated: true },
     login: ({ nonce }) =>
       `e30.${toBase64url(utf8(JSON.stringify({ iss: NAME, sub: user, exp, cnf: { jkt: nonce } })))}.`,
     fetch: fetchFrom(fleet, user, network, firstSite),
     clock: () => Date.now() + fleet.first.laterMs,
     verify,
-  });
-  return { vault, network, storage };
+  };
 }

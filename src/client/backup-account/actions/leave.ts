@@ -1,6 +1,6 @@
 /** Turns backups off for all devices, or signs this one out. `BackupAccount` documents these actions. */
 import type { Device } from '../device.ts';
-import { activate, isUnused } from '../key-list.ts';
+import { activate, isUnused, withKey } from '../key-list.ts';
 import type { ConfirmOptions } from '../options.ts';
 import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, isForDeveloper, requireAccepted } from '../results.ts';
@@ -14,7 +14,7 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
     await device.noteBeforeChange({ isInDoubt: true });
     await vault.delete(key, { signal });
     // The key may never have been active, and must not be taken for a later `turnOn`.
-    await device.updateKeys((keys) => activate(keys, key));
+    await device.updateKeys((keys) => withKey(keys, key, { status: 'earlier' }));
   }
   await device.updateKeys((keys) => activate(keys, undefined));
   await device.note({ interrupted: [] });

@@ -11,11 +11,16 @@ import { cancelWith, describeCancelled } from './cancel.ts';
 
 const LOCKED: ActionResult = {
   kind: 'locked',
-  message: 'No guess is left at your passcode. Use another recovery method, or request a reset.',
+  message: 'Your passcode is locked. Use another recovery method, or request a reset.',
 };
 const EARLIER_KEY: ActionResult = {
   kind: 'earlier-key',
   message: 'This is not the current key of your account. It can open only backups that were made with it.',
+};
+
+const RESTORED: ActionResult = {
+  kind: 'state-changed',
+  message: 'The service was restored, so an earlier passcode may apply. Nothing was tried yet.',
 };
 
 const wrong = (what: string): ActionResult => ({ kind: 'wrong', message: `${what} not open your backups.` });
@@ -103,7 +108,7 @@ async function recover(look: Look, method: UnlockMethod): Promise<string> {
   throw new Outcome(wrong('recoveryCode' in method ? 'This recovery code does' : 'This passkey does'));
 }
 
-async function guess({ device, vault, reading, signal }: Look, passcode: string): Promise<string> {
+async function guess({ device, vault, reading, shown, signal }: Look, passcode: string): Promise<string> {
   const { state, guessRun: run } = reading.passcode ?? {};
   if (state === undefined || state === 'stand-in' || run === undefined)
     throw new Outcome(
@@ -115,6 +120,9 @@ async function guess({ device, vault, reading, signal }: Look, passcode: string)
             message: 'Your account has no passcode. Use another recovery method.',
           },
     );
+  if (state === 'lost') throw new Outcome(LOCKED);
+  // A restore leaves few guesses, and may have brought an earlier passcode back.
+  if (reading.passcode?.fromSnapshot && !shown?.passcode?.fromSnapshot) throw new Outcome(RESTORED);
   const got = await vault.recover(passcode, { signal });
   switch (got.kind) {
     case 'opened':
