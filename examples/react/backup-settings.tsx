@@ -50,7 +50,10 @@ export function BackupSettings({ account }: { account: BackupAccount }) {
   const state = useSyncExternalStore(account.subscribe, () => account.state);
   const [opened, open] = useState<AccountAction>();
   const [result, setResult] = useState<ActionResult>();
-  useEffect(() => void account.refresh(), [account]);
+  useEffect(() => {
+    const handle = location.hash.slice(1);
+    void (handle === '' ? account.refresh() : account.requestReset({ handle }).then(setResult));
+  }, [account]);
 
   /** Runs an action, and asks the person before anything is lost. */
   async function run(action: (options: ConfirmOptions) => Promise<ActionResult>) {
@@ -102,7 +105,7 @@ export function BackupSettings({ account }: { account: BackupAccount }) {
         ))}
         <Problem state={state} />
         <p role="status" className={result?.kind}>
-          {state.isBusy ? 'One moment…' : result?.message}
+          {state.isBusy ? 'One moment…' : <Result result={result} />}
         </p>
         {(form === 'turnOn' || form === 'finishReset') && (
           <ChooseMethod
@@ -150,6 +153,11 @@ export function BackupSettings({ account }: { account: BackupAccount }) {
       </fieldset>
     </main>
   );
+}
+
+function Result({ result }: { result: ActionResult | undefined }) {
+  if (result?.kind !== 'done' || result.handle === undefined) return result?.message;
+  return <a href={`#${result.handle}`}>Keep this secret link, in case this browser forgets your reset.</a>;
 }
 
 function Problem({ state: { problem, checkedAtMs } }: { state: AccountState }) {

@@ -167,7 +167,10 @@ test('a person with a locked passcode resets the account to a passkey, and turns
   }
   await enter(page, 'Passcode', '00000000');
   await sees(page, 'Your backups are locked', 'locked');
-  await click(page, 'Request a reset');
+  const forgetful = await newDevice('erik');
+  await click(forgetful, 'Request a reset');
+  await page.goto(page.url() + (await forgetful.getByRole('link').getAttribute('href')));
+  await page.reload();
   await sees(page, 'Finish it to get a new key', 'reset-ready');
   await expect
     .poll(
