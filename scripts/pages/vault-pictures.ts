@@ -83,15 +83,39 @@ export function vaultPictures(fleet: string): Readonly<Record<string, (page: Pag
       await page.goto(`${address()}/#change/code`);
       for (let left = 9; left >= 0; left -= 1) {
         await type(page, `wrong ${left}`);
-        await page.getByText(left === 0 ? texts.open.locked : texts.open.wrong(left)).waitFor();
+        await page
+          .getByText(left === 0 ? /locked for good/ : new RegExp(`Wrong passcode. ${left} guess`))
+          .waitFor();
       }
       await page.goto(`${address()}/#overview`);
       await heading(page, texts.overview.locked);
     },
     'vault-anew': at('anew', texts.anew.title),
-    'vault-keys': async (page) => {
-      await at('overview', texts.overview.title)(page);
-      await page.locator('.keys > summary').click();
+    'vault-security': at('security', texts.keys.title),
+    'vault-no-passcode': async (page) => {
+      await signIn(page, address(), userOf('erin'));
+      await press(page, texts.protect.noPasscode.title);
+    },
+    'vault-printed-key': async (page) => {
+      await at('change/print', texts.change.print.title)(page);
+      await type(page, PASSCODE);
+      await heading(page, texts.printedKey.title);
+    },
+    'vault-alert': async (page) => {
+      const user = userOf('fay');
+      await signIn(page, address(), user);
+      await protect(page, PASSCODE);
+      await press(page, texts.home);
+      await heading(page, texts.overview.title);
+      await page.goto(`${address()}/#anew`);
+      await press(page, texts.anew.request);
+      await page.getByText(texts.anew.keepLink).waitFor();
+      // Without its storage, this browser takes the request for a stranger's.
+      const browser = await page.context().newCDPSession(page);
+      await browser.send('Storage.clearDataForOrigin', { origin: address(), storageTypes: 'all' });
+      await page.evaluate(() => sessionStorage.clear());
+      await signIn(page, address(), user);
+      await page.getByText('A reset was requested on').waitFor();
     },
     'vault-store': async (page) => {
       await at('restore', texts.restore.title)(page);

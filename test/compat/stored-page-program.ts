@@ -1,6 +1,6 @@
 /** Writes and reads all that the web client keeps in a browser, through the web client's own functions. */
 import { parseVersionName } from '../../src/backup/storage/version-name.ts';
-import type { Account } from '../../src/backup/web/account.ts';
+import type { AccountDetails } from '../../src/backup/web/details.ts';
 import { lastStore, parseStore } from '../../src/backup/web/files/store.ts';
 import { newVersion } from '../../src/backup/web/files/version.ts';
 import {
@@ -9,9 +9,8 @@ import {
   rememberedBackup,
   rememberLastBackup,
 } from '../../src/backup/web/remembered.ts';
-import type { Vault } from '../../src/backup/web/session.ts';
 import { openBrowserStores } from '../../src/client/browser/index.ts';
-import { parseKnown, parseMemo } from '../../src/client/index.ts';
+import { parseKnown, parseMemo, type Vault } from '../../src/client/index.ts';
 import { type Id, toHex } from '../../src/protocol/base/bytes.ts';
 import { Secret } from '../../src/protocol/base/secret.ts';
 import { ownerOf } from '../../src/protocol/device/open-secret.ts';
@@ -19,7 +18,7 @@ import { verifyP256 } from '../../src/protocol/registration/unlock.ts';
 
 const [FLEET, ENTRY, SLOT] = ['a', 'b', 'c'].map((digit) => digit.repeat(64)) as [Id, Id, Id];
 const KEY = new Secret(new Uint8Array(32).fill(7));
-const ACCOUNT = { registration: { core: { ownerKey: ownerOf(KEY).publicKey } } } as unknown as Account;
+const ACCOUNT = { registration: { core: { ownerKey: ownerOf(KEY).publicKey } } } as unknown as AccountDetails;
 
 /** @param records the texts of a memo, and of what is known of a fleet */
 export async function write(records: { readonly memo: string; readonly known: string }) {

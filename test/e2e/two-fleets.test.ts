@@ -92,7 +92,7 @@ it('the web client does the same', async () => {
   const change = async (user: string, action: string): Promise<Page> => {
     const page = await devices.new();
     await signIn(page, url, user);
-    await press(page, action);
+    await page.getByRole('button', { name: action }).first().click();
     await type(page, PIN, action);
     return page;
   };
@@ -105,6 +105,8 @@ it('the web client does the same', async () => {
   await heading(page, texts.saved);
   expect(await moving.laptop.run(['key'], moving.code)).toMatchObject({ code: 3 });
 
-  await (await change('dan', texts.change.object.action)).getByText(texts.failed.skipped).waitFor();
+  await (await change('dan', texts.change.object.action))
+    .getByText('concerns another key on older servers')
+    .waitFor();
   expect(await objecting.laptop.json(['status'])).toMatchObject({ waiting: { length: 1 } });
 });

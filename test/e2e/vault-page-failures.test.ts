@@ -29,6 +29,8 @@ import { giveOtherValues, SecurityKey } from './security-key.ts';
 const PROJECT = join(import.meta.dirname, '../..');
 const BUSY_MS = 300_000;
 const PIN = '830947';
+const RESET_READY = 'Your reset is ready';
+const RETIRING = 'Your key is on servers that will be shut down';
 const KEY = new Secret(new Uint8Array(randomBytes(32)));
 
 let fleets: TwoFleets;
@@ -100,7 +102,7 @@ describe('a passkey', () => {
       await heading(page, texts.overview.title);
       await restore(page);
       await type(page, '000001');
-      await expectAlert(page, texts.open.locked);
+      await expectAlert(page, /locked for good/);
       await press(page, texts.passkey.use);
       await heading(page, texts.restore.ready);
 
@@ -183,11 +185,11 @@ async function finishStartOver(page: Page): Promise<void> {
   const isDue = async (): Promise<boolean> => {
     await page.reload();
     await page.getByText(texts.overview.settings).waitFor();
-    return page.getByText(texts.anew.due).isVisible();
+    return page.getByText(RESET_READY).isVisible();
   };
   await expect.poll(isDue, { timeout: 240_000, interval: 5000 }).toBe(true);
   await press(page, texts.next);
-  await press(page, texts.anew.empty);
+  await press(page, texts.anew.finish);
   await choosePasscode(page, '592716');
   await heading(page, texts.overview.title);
 }
@@ -206,7 +208,7 @@ it(
     await page.getByText(texts.overview.cannotOpen).waitFor();
     await press(page, texts.anew.title);
     await heading(page, texts.anew.title);
-    await press(page, texts.anew.announce);
+    await press(page, texts.anew.request);
     await page.getByText(/Reset requested/).waitFor();
     const link = await page.getByRole('link', { name: texts.anew.link }).getAttribute('href');
     // Another browser has the sign-in and the link, and none of the first one's storage.
@@ -214,13 +216,17 @@ it(
     await signIn(later, url, 'carol');
     await heading(later, texts.overview.locked);
     await later.goto(`${link}`);
+    // The link alone must not make a stranger's reset look like one's own.
+    await later.getByText(texts.anew.linkLead).waitFor();
+    await press(later, texts.anew.takeOver);
+    await later.getByText(/Reset requested|Your reset is ready/).waitFor();
     const isDue = async (): Promise<boolean> => {
       await later.reload();
-      await later.getByText(/Reset requested|The waiting time is over/).waitFor();
-      return later.getByText(texts.anew.due).isVisible();
+      await later.getByText(/Reset requested|Your reset is ready/).waitFor();
+      return later.getByText(RESET_READY).isVisible();
     };
     await expect.poll(isDue, { timeout: 240_000, interval: 5000 }).toBe(true);
-    await press(later, texts.anew.empty);
+    await press(later, texts.anew.finish);
     await choosePasscode(later, '592716');
     await heading(later, texts.overview.title);
     expect(
@@ -243,7 +249,8 @@ it(
     await signIn(page, url, 'ivan');
     await press(page, texts.change.object.action);
     await type(page, PIN, texts.change.object.action);
-    await heading(page, texts.saved);
+    await heading(page, texts.cancelled);
+    await expectAlert(page, 'change your account’s password');
     await page.goto(`${url}/#overview`);
     await page.getByText(texts.overview.noCode).waitFor();
     expect(await page.getByText('was requested on').count()).toBe(0);
@@ -290,7 +297,7 @@ it(
     await heading(page, texts.overview.recordLost);
     await press(page, texts.change.object.action);
     await type(page, code, texts.change.object.action);
-    await heading(page, texts.saved);
+    await heading(page, texts.cancelled);
     expect(await stranger.remove(RECOVERY_CODE)).toMatchObject({ agreed: { code: 'cancelled' } });
   },
   BUSY_MS,
@@ -397,7 +404,7 @@ it(
     fleets.publishToPage();
     const page = await devices.new();
     await signIn(page, url, 'grace');
-    await page.getByText(texts.overview.retiring).waitFor();
+    await page.getByText(RETIRING).waitFor();
     const move = async () => {
       await press(page, texts.change.move.action);
       await type(page, PIN, texts.change.move.action);
@@ -417,12 +424,12 @@ it(
     await page.goto('about:blank');
     await page.unroute('**/v1/activate');
     await page.goto(url);
-    await page.getByText(texts.overview.halfMoved).waitFor();
+    await page.getByText(RETIRING).waitFor();
     await move();
     await heading(page, texts.saved);
     await page.goto(`${url}/#overview`);
     await heading(page, texts.overview.title);
-    expect(await page.getByText(texts.overview.halfMoved).count()).toBe(0);
+    expect(await page.getByText(RETIRING).count()).toBe(0);
     expect(await held('grace')).toEqual([
       ['nothing', 'nothing'],
       ['registration', 'registration'],
@@ -443,19 +450,32 @@ it(
     fleets.publishToPage();
     const page = await devices.new();
     await signIn(page, url, 'heidi');
-    await page.getByText(texts.overview.retiring).waitFor();
-    // There is nothing to change in a vault that takes nothing new.
-    await page.goto(`${url}/#account`);
-    await heading(page, texts.account.methods);
-    expect(await page.getByRole('button', { name: texts.account.change }).count()).toBe(0);
+    await page.getByText(RETIRING).waitFor();
     await page.goto(`${url}/#anew`);
-    await press(page, texts.anew.announce);
+    await press(page, texts.anew.request);
     await page.waitForURL(`${url}/#overview`);
     await finishStartOver(page);
     expect(await held('heidi')).toEqual([
       ['nothing', 'nothing'],
       ['registration', 'nothing'],
     ]);
+  },
+  BUSY_MS,
+);
+
+it(
+  'a change in a retiring fleet moves the account first',
+  async () => {
+    await protectedKey('iris');
+    fleets.publishToPage();
+    const page = await devices.new();
+    await signIn(page, url, 'iris');
+    await page.getByText(RETIRING).waitFor();
+    await page.goto(`${url}/#change/passcode`);
+    await type(page, PIN);
+    await choosePasscode(page, '592716');
+    await heading(page, texts.saved);
+    expect((await held('iris')).map(([passcode]) => passcode)).toEqual(['nothing', 'registration']);
   },
   BUSY_MS,
 );

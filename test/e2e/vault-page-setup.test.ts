@@ -3,14 +3,16 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import type { Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { buildVaultPage } from '../../scripts/pages/vault.ts';
-import { choosePasscode, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
+import { choosePasscode, protect, signIn, writeDown } from '../../scripts/pages/vault-steps.ts';
 import { texts } from '../../src/backup/web/texts.ts';
-import { RECOVERY_CODE, readRecoveryCode } from '../../src/client/index.ts';
+import { PASSCODE, RECOVERY_CODE, readRecoveryCode } from '../../src/client/index.ts';
 import { Device } from '../cli/person.ts';
 import { cutActivation, Devices, heading, press, type } from './devices.ts';
 import { TestFleet } from './fleet.ts';
+import { guessWrongly } from './guess.ts';
 import { countPrompts, SecurityKey } from './security-key.ts';
 import { faultsOf } from './web/axe.ts';
 
@@ -214,15 +216,15 @@ it(
     await page.getByText('A recovery with the help of your contacts was requested on').waitFor();
     await press(page, texts.change.object.action);
     await type(page, PIN, texts.change.object.action);
-    await heading(page, texts.saved);
+    await heading(page, texts.cancelled);
     expect(await recover(`${link},${code}`)).toContain('cancelled');
     await page.goto(`${url}/#ask-contacts`);
     await type(page, link);
-    await page.getByText(words.more(1)).waitFor();
+    await page.getByText('You need the codes of 2 contacts, and have 1.').waitFor();
     await type(page, code);
     await page.getByText(/^Asked/).waitFor();
     await page.goto(`${url}/#overview`);
-    await page.getByText(/^You asked your contacts for help. Come back/).waitFor();
+    await page.getByText(/^You asked your contacts for help. You can continue on/).waitFor();
     expect(await page.getByText('A recovery with the help of your contacts was requested on').count()).toBe(
       0,
     );
@@ -235,7 +237,7 @@ it(
     await press(page, words.ask);
     await heading(page, words.ask);
     await type(page, code);
-    await page.getByText(words.unknown).waitFor();
+    await page.getByText(/and have 0|do not open your backups/).waitFor();
     await type(page, link);
     // On a slow machine the waiting time is over before the first call is.
     const asked = page.getByText(/^Asked/);
@@ -250,6 +252,133 @@ it(
     await page.getByText(words.rule(1, 1, 1)).waitFor();
     expect(await terminal.json(['contact', 'list'], { passcode: PIN })).toMatchObject({ names: ['Bob'] });
     expect(faults).toEqual([]);
+  },
+  BUSY_MS,
+);
+
+/** All that the page has stored in the browser, as text. */
+const storedBy = async (page: Page): Promise<string> =>
+  JSON.stringify([
+    await page.context().storageState({ indexedDB: true }),
+    await page.evaluate(() => ({ ...sessionStorage })),
+  ]);
+
+it(
+  'sets up with only a recovery code, and then never asks for a passcode or counts its guesses',
+  async () => {
+    const page = await devices.new();
+    await signIn(page, url, 'fred');
+    await press(page, texts.protect.noPasscode.title);
+    expect(await faultsOf(page)).toEqual([]);
+    await press(page, texts.protect.noPasscode.code);
+    const code = await writeDown(page);
+    await heading(page, texts.protect.done.title);
+    await guessWrongly(await fleet.device('fred'), 10);
+
+    const next = await devices.new();
+    await signIn(next, url, 'fred');
+    await heading(next, texts.overview.title);
+    await next.getByText('With your recovery code', { exact: true }).waitFor();
+    expect(await next.locator('.notice').count()).toBe(0);
+    await next.goto(`${url}/#change/passcode`);
+    await next.getByLabel(texts.open.label.recoveryCode).waitFor();
+    expect(await next.locator('main').textContent()).not.toMatch(/guess|locked|Use passcode/);
+    await type(next, code);
+    await choosePasscode(next, PIN);
+    await press(next, texts.done);
+    await next.getByText(texts.open.left(10)).waitFor();
+  },
+  BUSY_MS,
+);
+
+it(
+  'sets up with only a passkey, which cannot be removed, and stores nothing if the prompt is dismissed',
+  async () => {
+    const page = await devices.new();
+    await signIn(page, url, 'gail');
+    const dismissed = await SecurityKey.plugIn(page);
+    await dismissed.cancel();
+    await press(page, texts.protect.noPasscode.title);
+    await press(page, texts.protect.noPasscode.passkey);
+    await press(page, texts.passkey.add);
+    await page.getByText(texts.passkey.unused).waitFor();
+    expect(await (await fleet.device('gail')).holds(PASSCODE)).toBe('nothing');
+    await dismissed.unplug();
+    await SecurityKey.plugIn(page);
+    await press(page, texts.passkey.add);
+    await press(page, texts.home);
+    await page.getByText('With your passkey', { exact: true }).waitFor();
+    await page.goto(`${url}/#account`);
+    await press(page, `${texts.passkey.defaultName(1)}: ${texts.account.removeOne}`);
+    await press(page, texts.passkey.use);
+    await page.getByRole('alert').filter({ hasText: 'No other recovery method' }).waitFor();
+  },
+  BUSY_MS,
+);
+
+it(
+  'a setup without a passcode that is reloaded during its first write leaves no key that nobody can open',
+  async () => {
+    const page = await devices.new();
+    page.on('dialog', (dialog) => void dialog.accept());
+    await signIn(page, url, 'hugo');
+    const begin = async () => {
+      await press(page, texts.protect.noPasscode.title);
+      await press(page, texts.protect.noPasscode.code);
+      return writeDown(page);
+    };
+    await cutActivation(page, begin);
+    await page.goto('about:blank');
+    await page.unroute('**/v1/activate');
+    await page.goto(url);
+    await begin();
+    // The nodes keep their votes for the lost key for a while, but the account needs no reset.
+    await page.getByText('Try again on').waitFor();
+    expect(await (await fleet.device('hugo')).registration(PASSCODE)).toBeUndefined();
+  },
+  BUSY_MS,
+);
+
+it(
+  'the printed key unlocks a new device without a guess, is stored nowhere, and is asked for again at each change',
+  async () => {
+    const page = await devices.new();
+    await signIn(page, url, 'ines');
+    await protect(page, PIN);
+    await press(page, texts.home);
+    await heading(page, texts.overview.title);
+    await page.goto(`${url}/#change/print`);
+    await type(page, '000001');
+    await page.getByText('Wrong passcode.').waitFor();
+    await page.goto(`${url}/#overview`);
+    await page.getByText(texts.overview.canOpen).waitFor();
+    await page.reload();
+    await page.getByText(texts.overview.canOpen).waitFor();
+    expect(await page.getByText('wrong passcode').count(), 'after my own typo').toBe(0);
+    await page.goto(`${url}/#change/print`);
+    await type(page, PIN);
+    await page.getByRole('img', { name: texts.printedKey.qr }).waitFor();
+    const printed = String(await page.locator('.key-digits').textContent());
+    expect(await faultsOf(page)).toEqual([]);
+    await guessWrongly(await fleet.device('ines'), 1);
+
+    const next = await devices.new();
+    await signIn(next, url, 'ines');
+    await next.getByText(/1 wrong passcode was entered on another device, most recently on/).waitFor();
+    await next.goto(`${url}/#change/passkey`);
+    await press(next, texts.open.use.key);
+    await type(next, '0'.repeat(64));
+    await next.getByText('This is not the current key').waitFor();
+    await type(next, printed);
+    await next.getByLabel(texts.passkey.name).waitFor();
+    const key = Buffer.from(printed.replace(/\s/g, ''), 'hex');
+    for (const device of [page, next]) {
+      const stored = await storedBy(device);
+      expect(stored).toContain('holdfast.notes');
+      for (const form of ['hex', 'base64url'] as const) expect(stored).not.toContain(key.toString(form));
+    }
+    await next.goto(`${url}/#change/delete`);
+    await next.getByText(texts.open.left(9)).waitFor();
   },
   BUSY_MS,
 );

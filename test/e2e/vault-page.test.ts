@@ -134,7 +134,7 @@ describe('a person', () => {
       await press(page, texts.overview.restore);
       await page.getByLabel(texts.restore.choose).setInputFiles(backup);
       await open(page, '000001');
-      await page.getByText(texts.open.wrong(9)).waitFor();
+      await page.getByText('Wrong passcode. 9 guesses are left.').waitFor();
       await open(page, PIN);
       await page.getByText(texts.restore.vouched).waitFor();
       const restored = await download(page, texts.restore.start);
@@ -173,7 +173,7 @@ describe('a person', () => {
       await signIn(page, url, 'alice');
       await press(page, texts.overview.restore);
       await page.getByLabel(texts.restore.chooseFolder).setInputFiles(join(root, 'backup'));
-      await press(page, texts.open.useCode);
+      await press(page, texts.open.use.recoveryCode);
       await open(page, code.toLowerCase());
       await page.getByText(texts.restore.skipped(1)).waitFor();
       await press(page, texts.restore.start);
@@ -431,7 +431,7 @@ it(
     await chooseBackup(page, archive);
     await heading(page, texts.restore.unlock);
     await open(page, '000001');
-    await page.getByText(texts.open.wrong(9)).waitFor();
+    await page.getByText('Wrong passcode. 9 guesses are left.').waitFor();
   },
   BUSY_MS,
 );
@@ -478,8 +478,7 @@ it('axe finds no accessibility violations on the pages', { tags: 'long', timeout
   await protectedKey('lena');
   await signIn(page, url, 'lena');
   await heading(page, texts.overview.title);
-  await page.locator('.keys > summary').click();
-  for (const place of ['overview', 'back-up', 'account', 'anew', 'restore']) {
+  for (const place of ['overview', 'back-up', 'account', 'anew', 'security', 'restore']) {
     await page.goto(`${url}/#${place}`);
     expect(await faultsOf(page), place).toEqual([]);
   }

@@ -22,7 +22,7 @@ export function nameRequest({ kind, changes }: Pick<PendingRequest, 'kind' | 'ch
   }
 }
 
-/** Says it for the CLI, without a full stop. */
+/** Says it without a full stop. */
 export function describeRequest(request: PendingRequest, nowMs: number): string {
   const when = request.earliestMs > nowMs ? `on ${formatDate(request.earliestMs)}` : 'at any moment';
   return `${nameRequest(request)} was requested on ${formatDate(request.announcedMs)}, and can take effect ${when}`;

@@ -1,4 +1,4 @@
-/** What the command and the web client say after the fleet was restored from a snapshot. */
+/** What the CLI says after the fleet was restored from a snapshot. */
 import type { Conflict, FromSnapshot } from '#client';
 
 const time = (ms: number): string => `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
@@ -21,6 +21,5 @@ export function describeConflicts(conflicts: readonly Conflict[]): string {
   return `the service was restored from a snapshot, and lacks changes that this device knows of (${[...names].join(', ')}). Keep your keys, open the account on your other devices, and repeat here what is still missing`;
 }
 
-/** For the command. */
 export const conflictWarning = (conflicts: readonly Conflict[]): string =>
   `${describeConflicts(conflicts)}. To accept the account as it is: holdfast key --adopt`;

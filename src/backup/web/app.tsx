@@ -1,28 +1,27 @@
 /**
- * The frame of the web client. It shows who is signed in, the chosen page, and whose keys the vault has.
+ * The frame of the web client. It shows who is signed in, and the page that the address and the account's screen choose.
  * scripts/pages/vault.ts builds it.
  */
 import { type JSX, render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { openBrowserStores } from '#client/browser';
 import { contactCardIn } from '../device/contacts/link.ts';
-import { type Account as AccountState, readAccount } from './account.ts';
-import { Conflicts } from './components/conflicts.tsx';
 import { ForContact } from './components/contact-card.tsx';
 import { AppContext, type Place } from './components/context.ts';
-import { FleetKeys } from './components/fleet-keys.tsx';
 import { Icon } from './components/icon.tsx';
+import { Alerts, hasConflicts } from './components/notices.tsx';
 import { Busy, Button, Notice } from './components/page.tsx';
 import { Failure, UserError } from './components/task.tsx';
+import { type AccountDetails, readDetails } from './details.ts';
 import { clearDownloads } from './files/downloads.ts';
 import { Account } from './pages/account.tsx';
 import { AskContacts } from './pages/ask-contacts.tsx';
 import { BackUp } from './pages/back-up.tsx';
 import { LinkedChange } from './pages/change.tsx';
 import { LostDevice } from './pages/lost-device.tsx';
-import { Overview } from './pages/overview.tsx';
-import { RecordLost } from './pages/record-lost.tsx';
+import { Overview, RecordLost } from './pages/overview.tsx';
 import { Restore } from './pages/restore.tsx';
+import { Security } from './pages/security.tsx';
 import { Setup } from './pages/setup.tsx';
 import { StartOver } from './pages/start-over.tsx';
 import { Terminal } from './pages/terminal.tsx';
@@ -41,6 +40,7 @@ const PAGES = {
   restore: Restore,
   account: Account,
   change: LinkedChange,
+  security: Security,
   terminal: Terminal,
 } as const;
 
@@ -49,10 +49,11 @@ function pageAt(hash: string): keyof typeof PAGES {
   return Object.hasOwn(PAGES, name) ? (name as keyof typeof PAGES) : 'overview';
 }
 
-function pageFor({ status, isRecordLost }: AccountState, hash: string): () => JSX.Element {
+function pageFor({ screen, isRecordLost }: AccountDetails, hash: string): () => JSX.Element {
+  if (pageAt(hash) === 'security') return Security;
   if (isRecordLost) return hash === '#change/object' ? LinkedChange : RecordLost;
   // Whoever has no key yet can do nothing else.
-  return status.registered ? PAGES[pageAt(hash)] : Setup;
+  return screen === 'off' ? Setup : PAGES[pageAt(hash)];
 }
 
 interface Startup {
@@ -119,14 +120,17 @@ interface SignedInProps {
 }
 
 function SignedIn({ session, onEnded }: SignedInProps) {
-  const [account, setAccount] = useState<AccountState>();
+  const { account } = session;
+  const [state, setState] = useState(account.state);
+  const [details, setDetails] = useState<AccountDetails>();
+  const [news, announce] = useState<string>();
   const [failed, setFailed] = useState<unknown>();
   const [hash, setHash] = useState(location.hash);
   const [isPartial, setPartial] = useState(false);
   const reload = async () => {
     setFailed(undefined);
     setPartial(false);
-    await readAccount(session).then(setAccount, (error: unknown) =>
+    await readDetails(session).then(setDetails, (error: unknown) =>
       isSignedOut(error) ? onEnded(error) : setFailed(error),
     );
   };
@@ -134,6 +138,8 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     const turned = () => {
       const to = pageAt(location.hash);
       setHash(location.hash);
+      announce(undefined);
+      session.forgetKeys();
       // They show the account's status, and guesses elsewhere on the page change that.
       if (to === 'overview' || to === 'account') void reload();
     };
@@ -144,13 +150,19 @@ function SignedIn({ session, onEnded }: SignedInProps) {
     void reload();
     return () => window.removeEventListener('hashchange', turned);
   }, []);
-  if (account === undefined) return <Loading failed={failed} again={reload} />;
+  // Not before the first reading, which first finishes what a closed tab began.
+  useEffect(() => details && account.subscribe(setState), [details !== undefined]);
+  if (details === undefined || state.checkedAtMs === undefined)
+    return <Loading failed={failed} again={reload} />;
   const go = (to: Place) => {
+    // Here too, because the page may have this address already.
+    session.forgetKeys();
     location.hash = to;
   };
-  const Shown = pageFor(account, hash);
+  const Shown = pageFor(details, hash);
+  const conflicts = state.alerts.filter(hasConflicts);
   return (
-    <AppContext.Provider value={{ session, account, reload, go }}>
+    <AppContext.Provider value={{ session, account, state, details, reload, go, announce }}>
       <div>
         <header class="top">
           {Shown === Setup || Shown === Overview ? (
@@ -166,7 +178,17 @@ function SignedIn({ session, onEnded }: SignedInProps) {
             {texts.signOut}
           </Button>
         </header>
-        <Conflicts />
+        {/* Here, because after a restore the account may look empty. */}
+        {conflicts.length > 0 && (
+          <div class="page" role="alert">
+            <Alerts alerts={conflicts} />
+          </div>
+        )}
+        {news && (
+          <div class="page unprinted" role="alert">
+            <Notice tone="warn">{news}</Notice>
+          </div>
+        )}
         {isPartial && (
           <div class="page" role="alert">
             <Notice tone="warn">{texts.overview.unreached}</Notice>
@@ -176,7 +198,11 @@ function SignedIn({ session, onEnded }: SignedInProps) {
       <Shown key={Shown === Setup ? '' : hash} />
       <footer class="bottom">
         {session.settings.allowSimulated && <p class="small muted">{texts.development}</p>}
-        {(Shown === Overview || Shown === Account) && <FleetKeys vault={account.vault} />}
+        {(Shown === Overview || Shown === Account) && (
+          <p class="small">
+            <a href="#security">{texts.keys.title}</a>
+          </p>
+        )}
       </footer>
     </AppContext.Provider>
   );

@@ -1,27 +1,31 @@
 /** What a person began in this browser and has not finished. None of it opens anything without a passcode. */
 
-import type { OwnRequest } from '../device/contacts/request.ts';
 import type { PendingKey, PendingKeyStore } from '../device/rotation/pending-keys.ts';
-import type { Session } from './session.ts';
+
+/** Who is signed in. */
+interface Person {
+  readonly name: string;
+}
 
 function note<T>(name: string) {
-  const itemOf = (session: Session): string => `${name}-${session.name}`;
+  const itemOf = (person: Person): string => `${name}-${person.name}`;
   return {
-    read: (session: Session): T | undefined =>
-      JSON.parse(localStorage.getItem(itemOf(session)) ?? 'null') ?? undefined,
-    save: (session: Session, value: T): void => localStorage.setItem(itemOf(session), JSON.stringify(value)),
-    clear: (session: Session): void => localStorage.removeItem(itemOf(session)),
+    read: (person: Person): T | undefined =>
+      JSON.parse(localStorage.getItem(itemOf(person)) ?? 'null') ?? undefined,
+    save: (person: Person, value: T): void => localStorage.setItem(itemOf(person), JSON.stringify(value)),
+    clear: (person: Person): void => localStorage.removeItem(itemOf(person)),
   };
 }
 
 export const unfinishedRotation = note<true>('rotation');
 /** The name of a contact whose code was shown and not stored. */
 export const unsavedContact = note<string>('invitation');
-export const ownRequest = note<OwnRequest>('contact-request');
+/** A setup with only a recovery code or a passkey has begun, and may lack its second write. */
+export const setupWithoutPasscode = note<true>('setup-without-passcode');
 
 const pendingKeys = note<readonly PendingKey[]>('rotation-keys');
 
-export const pendingKeysOf = (session: Session): PendingKeyStore => ({
-  load: async () => pendingKeys.read(session) ?? [],
-  update: async (change) => pendingKeys.save(session, change(pendingKeys.read(session) ?? [])),
+export const pendingKeysOf = (person: Person): PendingKeyStore => ({
+  load: async () => pendingKeys.read(person) ?? [],
+  update: async (change) => pendingKeys.save(person, change(pendingKeys.read(person) ?? [])),
 });

@@ -1,23 +1,30 @@
 /**
- * A person who is signed in, and the fleets that the page talks to for them. The access token and what
+ * A person who is signed in, and their account. The access token and what
  * belongs to an unfinished sign-in stay in the tab's own storage; the client key, and unfinished operations,
- * in the browser's database. None of it opens a backup.
+ * in the browser's database. None of it opens a backup. Backup keys are only in memory, until the person
+ * leaves the page that needed them.
  */
 
-import type { Vault } from '#client';
-import { type BrowserStores, connect, openBrowserStores } from '#client/browser';
-import type { Id } from '#protocol/base';
+import { type Authenticators, type BackupAccount, memoryTexts } from '#client';
+import { type BrowserStores, openBackupAccount, openBrowserStores } from '#client/browser';
 import * as v from '#protocol/schema';
 import { loginJson } from '../device/login/login-json.ts';
 import { type Login, needsRefresh, refreshLogin } from '../device/login/openid.ts';
 import { now } from './clock.ts';
+import { setupWithoutPasscode } from './notes.ts';
 import type { Settings } from './settings.ts';
 import { beginSignIn, finishSignIn, type Pending } from './sign-in.ts';
+import { texts } from './texts.ts';
 
 const LOGIN = 'login';
 const PENDING = 'sign-in';
 
-export type { Vault };
+/** How one call uses passkeys. */
+interface PasskeyUse {
+  /** The domain of the account's passkeys. An app may have made them for a parent of this page's. */
+  readonly relyingParty?: string | undefined;
+  readonly authenticators?: Authenticators;
+}
 
 class SignedOut extends Error {}
 
@@ -54,10 +61,12 @@ export async function resume(settings: Settings): Promise<Session | undefined> {
 
 export class Session {
   readonly settings: Settings;
+  readonly account: BackupAccount;
   /** Called when a call goes on without a fleet that may have a part of the account. */
   onUnreached: (() => void) | undefined;
   readonly #key: CryptoKeyPair;
-  readonly #vaults = new Map<Id | 'active', Promise<Vault>>();
+  #backupKeys = memoryTexts();
+  #passkeyUse: PasskeyUse = {};
   #login: Login;
   #refreshing: Promise<Login | undefined> | undefined;
 
@@ -65,6 +74,27 @@ export class Session {
     this.settings = settings;
     this.#login = login;
     this.#key = key;
+    const passkeys = () => {
+      const { relyingParty: id = location.hostname, authenticators } = this.#passkeyUse;
+      const user = { name: login.name, displayName: login.name };
+      return { relyingParty: { id, name: texts.brand }, user, ...(authenticators && { authenticators }) };
+    };
+    this.account = openBackupAccount({
+      profile: settings,
+      userId: login.name,
+      about: [login.name],
+      login: ({ refused }) => this.#accessToken(refused),
+      keyStore: {
+        getItem: (name) => this.#backupKeys.getItem(name),
+        setItem: (name, text) => this.#backupKeys.setItem(name, text),
+      },
+      get passkeys() {
+        return passkeys();
+      },
+      fetch: this.#fetch,
+      clock: now,
+      onUnreached: () => this.onUnreached?.(),
+    });
   }
 
   /** What to call the person. */
@@ -72,31 +102,25 @@ export class Session {
     return this.#login.name;
   }
 
-  /**
-   * The fleet with this id, or the one that takes this person's registrations.
-   * @throws SignedOut; `untrusted-bundle`, `no-quorum`
-   */
-  vault(fleet: Id | 'active' = 'active'): Promise<Vault> {
-    const vault =
-      this.#vaults.get(fleet) ??
-      connect({
-        profile: this.settings,
-        login: ({ refused }) => this.#accessToken(refused),
-        fleet,
-        fetch: this.#fetch,
-        clock: now,
-        onUnreached: () => this.onUnreached?.(),
-      });
-    this.#vaults.set(fleet, vault);
-    // What failed is tried again the next time.
-    vault.catch(() => this.#vaults.delete(fleet));
-    return vault;
+  withPasskeys<T>(use: PasskeyUse, call: () => Promise<T>): Promise<T> {
+    this.#passkeyUse = use;
+    return call().finally(() => {
+      this.#passkeyUse = {};
+    });
+  }
+
+  /** Drops the backup keys, unless an action uses them, or nothing else would open the account. */
+  forgetKeys(): void {
+    const { isBusy, screen, methods } = this.account.state;
+    const mayBeOnlyCopy = methods.length === 0 && (screen === 'on' || setupWithoutPasscode.read(this));
+    if (!isBusy && !mayBeOnlyCopy) this.#backupKeys = memoryTexts();
   }
 
   /** Here, and at the provider. The page that is loaded then knows no keys and no restored files. */
   signOut(): void {
     const { endAt } = this.#login;
     sessionStorage.clear();
+    this.#backupKeys = memoryTexts();
     if (endAt === undefined) location.reload();
     else location.assign(endAt);
   }

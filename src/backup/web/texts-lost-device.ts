@@ -15,7 +15,6 @@ export const lostDeviceTexts = {
   unlock: 'First, unlock',
   newest: 'If you were interrupted, try the new passcode that you chose then.',
   choose: 'Take one that you have never used: the lost device can reveal the old ones.',
-  otherPasscode: 'Your key was replaced already, under another passcode. Type that one.',
   saved: {
     title: 'Finish replacing your key',
     lead: 'Type the new passcode that you chose. It works in this browser, even if it is locked.',
@@ -24,9 +23,7 @@ export const lostDeviceTexts = {
   },
   consent: {
     title: 'Keep your oldest backups',
-    lead: (names: readonly string[]) =>
-      `Older backups, or an app’s secrets, may open only with your earlier ${names.join(' and ')}, which this would delete.`,
-    full: 'Your account has no room for more keys. The backups of the oldest would no longer open.',
+    code: 'Your earlier recovery code',
     keep: 'Keep them',
     lose: 'Lose them for good',
   },
@@ -35,8 +32,8 @@ export const lostDeviceTexts = {
   resumed: 'An earlier replacement is finished',
   resumedLead: 'No further key was made. If you have lost another device since then, replace it again.',
   again: 'Replace my key again',
-  notDone: 'Not finished yet',
-  unreached: 'The old key may still work in an earlier vault, which could not be emptied. Come back later.',
+  unreached:
+    'An earlier vault does not answer, and a key that you replaced may still work there. Come back later.',
   ended: 'These no longer work',
   remains: 'Whoever has the lost device may still read the backups made so far.',
   unfinished: 'Replacing your key is not finished. The lost device may still control your account.',

@@ -1,5 +1,5 @@
 /**
- * Every text of the web client, in English. Another language is another object of this type. A person meets
+ * The texts of the web client, in English. Alerts and results come with their own, from `BackupAccount`. A person meets
  * four things: the passcode, the recovery code, passkeys and recovery contacts. Each has one name.
  */
 
@@ -8,9 +8,7 @@ import { type HoldfastError, sentence } from '#protocol/base';
 import { describeItem, describeSeconds, describeThreshold, methodName } from '../device/format.ts';
 import { describeEvent, TIME_UNKNOWN } from '../device/format-events.ts';
 import { lostDeviceTexts } from './texts-lost-device.ts';
-import { announcedText } from './texts-requests.ts';
 import { resetTexts } from './texts-reset.ts';
-import { restoredTexts } from './texts-restored.ts';
 
 const number = new Intl.NumberFormat('en');
 const day = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short' });
@@ -44,6 +42,7 @@ export const texts = {
   next: 'Continue',
   done: 'Done',
   saved: 'Change saved',
+  cancelled: 'Request cancelled',
   later: 'Not now',
   home: 'Home',
   signOut: 'Sign out',
@@ -77,6 +76,15 @@ export const texts = {
       strength: 'Strength',
       rating: (guessesNeeded: number) => (guessesNeeded >= 1e10 ? 'Very strong' : 'Good'),
     },
+    noPasscode: {
+      title: 'No passcode to remember',
+      lead: 'One thing will open your backups. If you lose it, nobody can.',
+      keepOpen:
+        'Keep this tab open until you are all set. If it closes while saving, you may have to wait up to a week.',
+      passkey: 'Use only a passkey',
+      code: 'Use only a recovery code',
+      codeLead: 'Nothing else opens your backups. You see it only now, and it works after the next step.',
+    },
     code: {
       title: 'Write down your recovery code',
       lead: 'It opens your backups if you forget your passcode. You see it only now.',
@@ -109,8 +117,6 @@ export const texts = {
     canOpen: 'You can get back in',
     cannotOpen: 'You cannot get back in here',
     methods: (names: readonly string[]) => `With your ${either.format(names).toLowerCase()}`,
-    guessesUsed: (used: number, left: number) =>
-      `${counted(used, 'wrong passcode')}, ${guesses(left)} left. Not you? Secure your sign-in.`,
     fewer: (left: number) => `After a repair, you have ${guesses(left)} until you next type your passcode.`,
     locked: 'Your passcode is locked for good',
     usedUp: 'All guesses are used',
@@ -118,7 +124,6 @@ export const texts = {
     unsettled: (missing: number | undefined) =>
       `${missing === undefined ? 'Still checking' : `With ${counted(missing, 'server')} offline, we cannot tell`} whether the last guess was right. If not, your passcode is locked for good.`,
     lockedOut: 'Keep your backups: a device where you ran “holdfast key --keep” still opens them.',
-    begun: (seconds: number) => `You started over. Come back in this browser in ${describeSeconds(seconds)}.`,
     backUp: 'Back up',
     restore: 'Restore',
     settings: 'Passcode, passkeys, history',
@@ -127,33 +132,40 @@ export const texts = {
     haveIt: 'I have it',
     makeCode: 'Make a recovery code',
     choose: 'Choose a new passcode',
-    announced: announcedText,
-    retiring: 'This vault is closing. Move your key to the new one.',
+    dismiss: 'Dismiss',
+    acceptConflicts: 'Accept the account as it is',
     unreached:
       'An earlier vault does not answer. What you remove or cancel now may go on there, so check again later.',
-    halfMoved: 'Your move is not finished.',
   },
 
   anew: resetTexts,
 
   lost: lostDeviceTexts,
 
-  restored: restoredTexts,
+  printedKey: {
+    title: 'Your backup key',
+    lead: 'Print it and lock it away. It unlocks a new device without a guess.',
+    qr: 'The key as a QR code',
+    warnings: [
+      'Whoever has it opens your backups without the vault, and without your sign-in.',
+      'A thief with one of your devices cannot void it for the backups made so far. But they can delete those backups, or replace your key. Later backups then need a new printout.',
+    ],
+  },
 
   open: {
-    passcode: 'Your passcode',
-    code: 'Your recovery code',
-    useCode: 'Use recovery code',
-    usePasscode: 'Use passcode',
+    label: {
+      passcode: 'Your passcode',
+      recoveryCode: 'Your recovery code',
+      key: 'The 64 characters of your key',
+    },
+    use: { passcode: 'Use passcode', recoveryCode: 'Use recovery code', key: 'Use printed key' },
     left: (left: number) => `${guesses(left)} left`,
     working: 'Checking',
-    wrong: (left: number) => `Wrong passcode. ${guesses(left)} left.`,
-    wrongCode: 'Wrong recovery code.',
-    unsure: 'We could not check this. Try the same again: it counts only once.',
     wait: (ms: number) => `Try again in ${describeSeconds(ms / 1000)}.`,
     locked: 'Your passcode is locked for good.',
-    nothing: 'This account has no key.',
-    none: 'I cannot get in',
+    notTried: 'Nothing was tried yet. Read the notice above, and then continue.',
+    forgot: 'Forgot passcode?',
+    none: 'Have none of these?',
   },
 
   backUp: {
@@ -175,7 +187,6 @@ export const texts = {
     stale: 'Backups are paused: the vault could not be confirmed. Try again tomorrow.',
     replaced: 'Your key was replaced on another device. Unlock with your new passcode.',
     notSaved: 'Nothing was saved under the old key. Save again.',
-    earlier: 'This opens only an earlier key. Use your newest passcode.',
     again: 'Back up more',
   },
 
@@ -241,13 +252,14 @@ export const texts = {
     title: 'Settings',
     methods: 'Ways to get back in',
     passcode: 'Passcode',
-    passcodeLocked: 'Locked for good',
     change: 'Change',
     code: 'Recovery code',
     codeSet: 'On paper',
     contactsSet: 'They can help you back in',
     codeMissing: 'None',
     replace: 'Replace',
+    printedKey: 'Printed key',
+    printedKeyAbout: 'Digits and a QR code',
     history: 'History',
     passkey: 'Passkey',
     passkeyNone: 'Fingerprint, face or security key',
@@ -268,26 +280,22 @@ export const texts = {
     browser: 'This browser is too old, or blocks site data. Try another.',
     full: 'Your browser ran out of space. Try a normal window, or fewer files.',
     unfinished: 'The connection broke. Try again to finish.',
-    waiting: (seconds: number) =>
-      `This account has a key already. Yours replaces it in ${describeSeconds(seconds)}: come back then.`,
     onHold: (seconds: number) => `Changes are on hold. Try again in ${describeSeconds(seconds)}.`,
-    superseded: 'A passcode was just set elsewhere. Use that one.',
-    changed: 'Your last change was saved after all. Type the new one.',
-    keyGivenOut:
-      'Too late: whoever asked may have your key already. If that was not you, replace the key: choose “I lost a device”.',
-    skipped:
-      'A change still waits in an earlier vault, which has another key of yours. To stop it, unlock with that key’s recovery code. All else is stopped.',
-    late: 'Too late to stop it. Contact support.',
+    superseded: 'Backups were just turned on elsewhere. Unlock as you chose there.',
+    changed: 'Your account has changed meanwhile. Reload this page.',
+    late: 'Nothing is pending any more. It was cancelled already, or has taken effect: see the history in your settings.',
     /** What is wrong with something that the person typed. Another language tells it from code and evidence. */
     problem: ({ message }: HoldfastError) => sentence(message),
     framed: 'Open this page in a window of its own.',
   },
 
   keys: {
-    line: (operators: number) => `Your key is guarded by ${counted(operators, 'organisation')}`,
-    oneOrganisation: 'One organisation seems to run enough servers to open your key',
-    needed: (operators: readonly string[], threshold: number, nodes: number) =>
-      `They are ${list.format(operators)}. Of their ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
+    title: 'Security',
+    lead: (operators: readonly string[]) =>
+      `${list.format(operators)} ${operators.length === 1 ? 'runs' : 'run'} the servers that guard your key.`,
+    oneOrganisation: 'One organisation seems to run enough of them to open your key.',
+    needed: (threshold: number, nodes: number) =>
+      `Of the ${nodes} servers, ${threshold} together could guess your passcode without limit. Fewer learn nothing.`,
     pinned: 'Whoever runs this page chose them.',
     checked: 'What was checked',
     check: ({ name, result, message }: Check) => (result === 'passed' ? CHECK_SUMMARIES[name] : message),
@@ -307,11 +315,12 @@ export const texts = {
     passcode: { title: 'Change your passcode', lead: 'First, unlock.', action: 'Continue' },
     code: { title: 'Make a recovery code', lead: 'First, unlock.', action: 'Continue' },
     passkey: { title: 'Add a passkey', lead: 'First, unlock.', action: 'Continue' },
+    print: { title: 'Print your key', lead: 'First, unlock.', action: 'Continue' },
     contacts: { title: 'Recovery contacts', lead: 'First, unlock.', action: 'Continue' },
     object: {
-      title: 'Was this not you?',
-      lead: 'Somebody else can sign in as you. Stop the change, then secure your sign-in.',
-      action: 'Stop the change',
+      title: 'Cancel the request',
+      lead: 'Unlock to cancel it. If it was not yours, somebody else can sign in as you.',
+      action: 'Cancel request',
     },
     move: { title: 'Move to the new vault', lead: 'Your passcode stays the same.', action: 'Move my key' },
     unkey: { title: 'Remove a passkey', lead: 'It will open nothing any more.', action: 'Remove it' },
@@ -346,8 +355,6 @@ export const texts = {
     intact: 'The code is complete, with no typing errors.',
     damaged: 'This link is damaged',
     damagedLead: 'Its code is incomplete or mistyped. Ask the person who gave it to you for a new one.',
-    asked: (seconds: number) =>
-      `You asked your contacts for help. ${seconds > 0 ? `Come back in this browser in ${describeSeconds(seconds)}` : 'The wait is over: go on'}, with the same codes.`,
     qr: 'The link as a QR code',
     copy: 'Copy link',
     keep: 'You are a recovery contact',
@@ -356,12 +363,8 @@ export const texts = {
     ask: 'Ask my contacts',
     askLead: 'Ask them for the code or link that you gave them.',
     code: 'A contact’s code or link',
-    more: (count: number) => `That one is right. ${counted(count, 'more contact')} must help.`,
-    unknown: 'This is not from one of your contacts, or you gave it already.',
-    waiting: (seconds: number) =>
-      `Asked. Come back in this browser in ${describeSeconds(seconds)}, with the same codes.`,
-    cancelled: 'The owner of this account stopped the recovery.',
-    nothing: 'This account has no recovery contacts.',
+    waiting: (untilMs: number) =>
+      `Asked. Continue in this browser on ${day.format(untilMs)}, with the same codes.`,
   },
   terminal: {
     title: 'A command asks for your key',
@@ -375,13 +378,11 @@ export const texts = {
     defaultName: (count: number) => (count === 1 ? 'My passkey' : `My passkey ${count}`),
     add: 'Add passkey',
     use: 'Use passkey',
-    gone: 'This account has no passkey any more.',
     working: 'Follow your browser’s prompts',
     made: 'One more step: confirm your new passkey.',
     check: 'Confirm passkey',
     unused: 'No passkey was used.',
     unsuitable: 'This passkey cannot protect your backups. Try another device or browser.',
-    other: 'This passkey does not work in this browser.',
   },
 
   /** The command says these in the same words. */

@@ -1,7 +1,6 @@
-/** The CLI and the web client name a pending request, give its dates, and leave out none of its methods. */
+/** `holdfast cancel` names a pending request, gives its dates, and leaves out none of its methods. */
 import { expect, test } from 'vitest';
 import { describeRequest } from '../../../src/backup/device/format-requests.ts';
-import { announcedText } from '../../../src/backup/web/texts-requests.ts';
 import {
   CONTACTS,
   PASSCODE,
@@ -33,11 +32,7 @@ test.each([
   );
 });
 
-test('the web client gives the deadline, and both say when it has passed', () => {
+test('it says when the deadline has passed', () => {
   const reset = request('deletion', PASSCODE);
-  expect(announcedText(reset, january(5))).toMatch(
-    /^A reset .* on Jan 4, 2027\. .* cancel it by Jan 11, 2027/,
-  );
-  expect(announcedText(reset, january(11))).toContain('cancel it now');
   expect(describeRequest(reset, january(11))).toContain('can take effect at any moment');
 });

@@ -292,7 +292,7 @@ it(
     expect((await backUpOn(home)).risks).toEqual([]);
     const { out } = await laptop.run(['status']);
     expect(out).toContain('no passcode to remember');
-    expect(out).not.toMatch(/URGENT|LOCKED|guesses (left|used)/);
+    expect(out).not.toMatch(/URGENT|LOCKED|guesses (left|used)|wrong passcode/);
     await laptop.json(['passcode', 'change'], { 'recovery-code': code, 'new-passcode': PIN });
     expect((await laptop.run(['key'], { passcode: code })).err).toMatch(/again with --recovery-code$/m);
   },

@@ -6,6 +6,7 @@
 import {
   type ActiveMethod,
   type GuessCounts,
+  isStandIn,
   medianTimeMs,
   type Overview,
   type Passkey,
@@ -30,6 +31,8 @@ export interface AccountStatus extends GuessCounts, Pick<VaultStatus, 'fromSnaps
   /** When the next guess at the passcode is allowed, after wrong ones. */
   readonly nextGuess?: { readonly secondsLeft: number; readonly allowedAt: string };
   readonly locked: boolean;
+  /** Set if nobody knows the passcode. Its guesses and its lock then mean nothing, and the history leaves them out. */
+  readonly standIn?: true;
   /** Whether a recovery code opens the key too. */
   readonly recoveryCode: boolean;
   /** Set if recovery contacts can open it. */
@@ -56,18 +59,26 @@ export const passkeysOf = (methods: readonly ActiveMethod[]): readonly Passkey[]
 
 export function describeAccount(session: AccountSession, overview: Overview): AccountStatus {
   const { methods, waiting, events, conflicts } = overview;
-  const { fromSnapshot } = overview.passcode;
+  const { fromSnapshot, registration } = overview.passcode;
+  const standIn = registration !== undefined && isStandIn(registration);
+  const isOfStandIn = ({ kind, digest }: Overview['events'][number]): boolean =>
+    standIn && digest === registration.digest && ['registered', 'guess', 'locked', 'erased'].includes(kind);
   const has = (kind: RecoveryMethodId['kind']): boolean => methods.some(({ method }) => method.kind === kind);
   const passkeys = passkeysOf(methods);
   return {
     ...describePasscode(session, overview),
     ...(has('contacts') && { contacts: true }),
+    ...(standIn && { standIn }),
     recoveryCode: has('recovery-code'),
     passkeys: passkeys.map(({ name }) => name),
     ...(fromSnapshot && { fromSnapshot }),
     ...(conflicts && { conflicts }),
     waiting,
-    history: toAccountEvents(session, events, passkeys),
+    history: toAccountEvents(
+      session,
+      events.filter((event) => !isOfStandIn(event)),
+      passkeys,
+    ),
   };
 }
 

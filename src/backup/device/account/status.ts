@@ -1,5 +1,4 @@
 /** Reports the state of this device's account: its screen and alerts, and what each node says (account.ts). */
-import { isStandIn } from '#client';
 import { requireRecord } from '#protocol/base';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { withSession } from '../fleet/connect.ts';
@@ -10,10 +9,7 @@ import { type DeviceState, readDeviceState } from './alerts.ts';
 
 export type { AccountStatus };
 
-export interface DeviceStatus extends AccountStatus, Pick<DeviceState, 'screen' | 'alerts' | 'methods'> {
-  /** Set if nobody knows the passcode. Its guesses and its lock then mean nothing. */
-  readonly standIn?: true;
-}
+export type DeviceStatus = AccountStatus & Pick<DeviceState, 'screen' | 'alerts' | 'methods'>;
 
 const ANNOUNCED =
   'warning: somebody has announced a change of this account. To see and stop it: holdfast cancel';
@@ -43,7 +39,6 @@ export function readStatus(home: DeviceHome, log: Log): Promise<DeviceStatus> {
       if (waiting.length > 0) log(ANNOUNCED);
       return { screen: 'unavailable', alerts: [], methods: [] } as const;
     });
-    const standIn = passcode.registration && isStandIn(passcode.registration);
-    return { ...describeAccount(session, overview), screen, alerts, methods, ...(standIn && { standIn }) };
+    return { ...describeAccount(session, overview), screen, alerts, methods };
   });
 }

@@ -1,13 +1,10 @@
-/**
- * Lets a device tell its own recovery by contacts from somebody else's, of which it must warn. The web client
- * runs this file too.
- */
-import type { PendingChange, Vault } from '#client';
+/** Lets a device tell its own recovery by contacts from somebody else's, of which it must warn. */
+import type { Vault } from '#client';
 import * as v from '#protocol/schema';
 import { isTolerable } from '../fleet/candidate-fleets.ts';
 
 export const requestSchema = v.object({ digest: v.string(), untilMs: v.number() });
-export type OwnRequest = v.Output<typeof requestSchema>;
+type OwnRequest = v.Output<typeof requestSchema>;
 
 /** As `Vault.recoverWithContacts`. @param remember called if this call has announced the recovery */
 export async function askContacts(
@@ -35,15 +32,4 @@ async function announcedDigests(vault: Vault): Promise<readonly string[] | undef
     if (isTolerable(error)) return undefined;
     throw error;
   }
-}
-
-/** @returns what others have announced, and the time that this device's request still waits, if it stands */
-export function splitAnnounced(
-  waiting: readonly PendingChange[],
-  own: OwnRequest | undefined,
-  nowMs: number,
-): { readonly others: readonly PendingChange[]; readonly secondsLeft?: number } {
-  const others = waiting.filter(({ digest }) => digest !== own?.digest);
-  if (own === undefined || others.length === waiting.length) return { others };
-  return { others, secondsLeft: Math.max(0, own.untilMs - nowMs) / 1000 };
 }

@@ -59,12 +59,19 @@ async function forget(store: PendingKeyStore, keys: readonly PendingKey[]): Prom
   );
 }
 
-/** Calls `Vault.rotate`, and keeps the new key for as long as nothing else may open it. */
-export async function rotateWithSavedKey(
+/** What to do with a saved key once its rotation has ended. */
+export interface KeySaving {
+  /** Forgets it, and the keys of earlier tries. */
+  finished(): Promise<void>;
+  /** Forgets it, because it was never sent. */
+  refused(): Promise<void>;
+}
+
+export async function savePendingKey(
   store: PendingKeyStore,
   vault: Vault,
-  { old, newKey, passcode, options }: RotationCall,
-): Promise<Rotated> {
+  { old, newKey, passcode }: RotationCall,
+): Promise<KeySaving> {
   const { encryptKey } = await loadCipher();
   const encrypted = toBase64url(await encryptKey(newKey.reveal(), passcode));
   const pending = {
@@ -77,12 +84,23 @@ export async function rotateWithSavedKey(
   };
   const earlier = await loadOwn(store, vault);
   await store.update((all) => [...all, pending]);
+  return { finished: () => forget(store, [...earlier, pending]), refused: () => forget(store, [pending]) };
+}
+
+/** Calls `Vault.rotate`, and keeps the new key for as long as nothing else may open it. */
+export async function rotateWithSavedKey(
+  store: PendingKeyStore,
+  vault: Vault,
+  call: RotationCall,
+): Promise<Rotated> {
+  const { old, newKey, passcode, options } = call;
+  const saved = await savePendingKey(store, vault, call);
   try {
     const done = await vault.rotate(old.reveal(), passcode, { ...options, newKey: newKey.reveal() });
-    await forget(store, [...earlier, pending]);
+    await saved.finished();
     return done;
   } catch (error) {
-    if (error instanceof HoldfastError && !error.evidence['mayBeInForce']) await forget(store, [pending]);
+    if (error instanceof HoldfastError && !error.evidence['mayBeInForce']) await saved.refused();
     throw error;
   }
 }

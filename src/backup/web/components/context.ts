@@ -1,7 +1,8 @@
 /** What every page of a person who is signed in has at hand. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
-import type { Account } from '../account.ts';
+import type { AccountState, BackupAccount } from '#client';
+import type { AccountDetails } from '../details.ts';
 import type { Session } from '../session.ts';
 
 /** What follows # in the page's address. */
@@ -17,10 +18,14 @@ export type Place =
 
 export interface AppState {
   readonly session: Session;
-  readonly account: Account;
-  /** Reloads the account's status. */
+  readonly account: BackupAccount;
+  readonly state: AccountState;
+  readonly details: AccountDetails;
+  /** Refreshes the state, and reads the details again. */
   reload(): Promise<void>;
   go(place: Place): void;
+  /** Shows a message above the page, until the person leaves that. */
+  announce(message: string): void;
 }
 
 export const AppContext = createContext<AppState | undefined>(undefined);

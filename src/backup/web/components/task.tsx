@@ -1,7 +1,6 @@
 /** Something that takes a while and may fail: one at a time, and what went wrong in plain words. */
 
 import { useEffect, useState } from 'preact/hooks';
-import type { Refusals } from '#client';
 import { HoldfastError } from '#protocol/base';
 import { isSignedOut } from '../session.ts';
 import { texts } from '../texts.ts';
@@ -40,27 +39,15 @@ export function useWarningOnLeave(warns: boolean): void {
 }
 
 /** An expected end of what the person wanted, in words for them. */
-export class UserError extends Error {
-  /** The reason that the nodes agree on, for whoever helps the person. */
-  readonly details: string | undefined;
-  readonly code: string | undefined;
-
-  constructor(message: string, { agreed, cause }: Pick<Refusals, 'agreed'> & ErrorOptions = {}) {
-    super(message, { cause });
-    this.code = agreed?.code;
-    this.details = agreed && `${agreed.code}: ${agreed.message}`;
-  }
-}
+export class UserError extends Error {}
 
 function messageOf(error: unknown): string {
-  if (error instanceof UserError)
-    return error.code === 'request-expired' ? texts.failed.clock : error.message;
+  if (error instanceof UserError) return error.message;
   if (isSignedOut(error)) return texts.welcome.again;
   if (error instanceof DOMException && error.name === 'QuotaExceededError') return texts.failed.full;
   if (error instanceof DOMException && error.name === 'AbortError') return texts.failed.cancelled;
   if (!(error instanceof HoldfastError)) return texts.failed.title;
-  const isAnswer = error.code === 'cooling-off' || error.code === 'cancelled';
-  if (error.evidence['mayBeInForce'] && !isAnswer) return texts.failed.unfinished;
+  const unfinished = error.evidence['mayBeInForce'] ? texts.failed.unfinished : undefined;
   switch (error.code) {
     case 'no-quorum':
     case 'unreachable':
@@ -68,11 +55,9 @@ function messageOf(error: unknown): string {
     case 'overloaded':
     case 'quarantined':
     case 'token-unavailable':
-      return texts.failed.noQuorum;
+      return unfinished ?? texts.failed.noQuorum;
     case 'device-storage':
       return messageOf(error.cause);
-    case 'superseded':
-      return texts.failed.changed;
     case 'record-lost':
       return texts.failed.recordLost;
     case 'untrusted-bundle':
@@ -80,34 +65,29 @@ function messageOf(error: unknown): string {
     case 'alarm':
       return texts.failed.untrusted;
     case 'stale-generation':
-      return texts.failed.superseded;
+      return texts.failed.changed;
     case 'cooling-off':
-      return texts.failed[error.evidence['onHold'] ? 'onHold' : 'waiting'](
-        Number(error.evidence['secondsLeft']),
-      );
+      return texts.failed.onHold(Number(error.evidence['secondsLeft']));
     case 'request-expired':
       return texts.failed.clock;
     case 'passkey-unsuitable':
       return texts.passkey.unsuitable;
     case 'passkey-refused':
       // Of WebAuthn: the person cancelled, nobody came, or the passkey is gone. Browsers do not say which.
-      return error.cause instanceof DOMException && error.cause.name === 'NotAllowedError'
-        ? texts.passkey.unused
-        : texts.failed.problem(error);
+      return texts.passkey.unused;
     case 'malformed':
     case 'weak-passcode':
     case 'too-large':
     case 'not-allowed':
       return texts.failed.problem(error);
     default:
-      return texts.failed.title;
+      return unfinished ?? texts.failed.title;
   }
 }
 
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === undefined) return null;
-  const details =
-    error instanceof UserError ? error.details : error instanceof Error ? error.message : undefined;
+  const details = error instanceof Error ? error.message : undefined;
   const message = messageOf(error);
   return (
     <div role="alert">

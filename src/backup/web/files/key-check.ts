@@ -7,7 +7,7 @@ import { isSignedOut, type Session } from '../session.ts';
  */
 export async function isKeyReplaced(session: Session, ownerKey: Uint8Array): Promise<boolean> {
   try {
-    const { account } = await session.vault();
+    const { account } = await session.account.vault();
     return (await account.checkOwner({ publicKey: ownerKey })) === 'replaced';
   } catch (error) {
     // Whoever rotates ends logins first, so an ended login must not pass for an outage.

@@ -4,20 +4,22 @@ import { readableEvents } from '../../device/account/events.ts';
 import { type Place, useApp } from '../components/context.ts';
 import { Actions, Button, Item, Page } from '../components/page.tsx';
 import { UnsavedInvitation } from '../components/unsaved-invitation.tsx';
+import { isUsedUp } from '../details.ts';
 import { texts } from '../texts.ts';
 
 export function Account() {
-  const { account, go } = useApp();
-  const { status, passkeys, retiring } = account;
+  const { state, details, go } = useApp();
+  const { status } = details;
+  const { guessesLeft, methods } = state;
   const strings = texts.account;
   const button = (name: string, action: string, to: Place) => (
     <button type="button" aria-label={`${name}: ${action}`} onClick={() => go(to)}>
       {action}
     </button>
   );
-  // A fleet that is being retired takes nothing new: the key moves first.
-  const changes = !retiring;
-  const { locked, recoveryCode } = status;
+  const { recoveryCode } = status;
+  const locked = isUsedUp(details);
+  const hasPasscode = locked || guessesLeft !== undefined;
   return (
     <Page title={strings.title}>
       <UnsavedInvitation />
@@ -28,28 +30,38 @@ export function Account() {
             icon="keypad"
             tone={locked ? 'bad' : undefined}
             name={strings.passcode}
-            state={locked ? strings.passcodeLocked : texts.open.left(status.guessesLeft)}
+            state={
+              locked
+                ? texts.overview.usedUp
+                : guessesLeft === undefined
+                  ? strings.codeMissing
+                  : texts.open.left(guessesLeft)
+            }
           >
-            {changes && button(strings.passcode, strings.change, 'change/passcode')}
+            {button(strings.passcode, hasPasscode ? strings.change : strings.add, 'change/passcode')}
           </Item>
           <Item icon="paper" name={strings.code} state={recoveryCode ? strings.codeSet : strings.codeMissing}>
-            {changes && button(strings.code, recoveryCode ? strings.replace : strings.add, 'change/code')}
+            {button(strings.code, recoveryCode ? strings.replace : strings.add, 'change/code')}
           </Item>
-          {passkeys.map(({ name, relyingParty, registration: { slot } }) => (
-            <Item key={slot} icon="key" name={name} state={relyingParty}>
-              {button(name, strings.removeOne, `change/unkey/${slot}`)}
-            </Item>
-          ))}
+          {methods
+            .filter(({ kind }) => kind === 'passkey')
+            .map(({ id, name = '', relyingParty }) => (
+              <Item key={id} icon="key" name={name} state={relyingParty}>
+                {button(name, strings.removeOne, `change/unkey/${id}`)}
+              </Item>
+            ))}
           <Item icon="key" name={strings.passkey} state={strings.passkeyNone}>
-            {changes && button(strings.passkey, strings.add, 'change/passkey')}
+            {button(strings.passkey, strings.add, 'change/passkey')}
           </Item>
           <Item
             icon="person"
             name={texts.contacts.title}
             state={status.contacts ? strings.contactsSet : strings.codeMissing}
           >
-            {changes &&
-              button(texts.contacts.title, status.contacts ? strings.change : strings.add, 'change/contacts')}
+            {button(texts.contacts.title, status.contacts ? strings.change : strings.add, 'change/contacts')}
+          </Item>
+          <Item icon="paper" name={strings.printedKey} state={strings.printedKeyAbout}>
+            {button(strings.printedKey, texts.show, 'change/print')}
           </Item>
         </div>
       </section>

@@ -3,7 +3,6 @@
 import { useState } from 'preact/hooks';
 import type { Authenticators } from '#client';
 import { withoutInvisible } from '#protocol/base';
-import type { BackupKey } from '../../format/key.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Page } from '../components/page.tsx';
@@ -11,16 +10,15 @@ import { Failure, useTask } from '../components/task.tsx';
 import { texts } from '../texts.ts';
 
 interface AddPasskeyProps {
-  readonly backupKey: BackupKey;
   readonly asksName?: boolean;
   readonly step?: string;
-  readonly onDone: () => unknown;
+  readonly onAdd: (name: string) => Promise<void>;
   readonly onSkip: () => void;
 }
 
-export function AddPasskey({ backupKey, asksName = false, step, onDone, onSkip }: AddPasskeyProps) {
-  const { account, session } = useApp();
-  const [name, setName] = useState(() => freeName(account.status.passkeys));
+export function AddPasskey({ asksName = false, step, onAdd, onSkip }: AddPasskeyProps) {
+  const { details, session } = useApp();
+  const [name, setName] = useState(() => freeName(details.status.passkeys));
   const [question, setQuestion] = useState<{ readonly answer: (wanted: boolean) => void }>();
   const task = useTask();
   const strings = texts.passkey;
@@ -35,16 +33,7 @@ export function AddPasskey({ backupKey, asksName = false, step, onDone, onSkip }
       }),
   };
   const add = () =>
-    task.run(async () => {
-      const passkey = {
-        name: withoutInvisible(name).trim(),
-        relyingParty: { id: location.hostname, name: texts.brand },
-        user: { name: session.name, displayName: session.name },
-        authenticators,
-      };
-      await account.vault.addPasskey(backupKey.reveal(), passkey);
-      await onDone();
-    });
+    task.run(() => session.withPasskeys({ authenticators }, () => onAdd(withoutInvisible(name).trim())));
   return (
     <Page
       title={texts.change.passkey.title}

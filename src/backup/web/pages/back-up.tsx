@@ -3,15 +3,14 @@
 import { useState } from 'preact/hooks';
 import { ownerOf } from '#client';
 import { recordKeyOf } from '../../format/record.ts';
-import type { Ownership } from '../account-actions.ts';
 import { now } from '../clock.ts';
 import { DropZone, FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
-import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Button, Page } from '../components/page.tsx';
 import { StoreForm } from '../components/store-form.tsx';
 import { Failure, UserError } from '../components/task.tsx';
 import { TransferCard, useTransfer } from '../components/transfer.tsx';
+import { Unlock } from '../components/unlock.tsx';
 import { bytesIn, type ChosenFile, countFiles } from '../files/chosen.ts';
 import { type Saved, saveToDisk, saveToStore } from '../files/create-backup.ts';
 import { isKeyReplaced } from '../files/key-check.ts';
@@ -23,14 +22,15 @@ import {
   rememberedRecordKey,
   rememberLastBackup,
 } from '../remembered.ts';
+import { currentKey } from '../results.ts';
 import { texts } from '../texts.ts';
 
 export function BackUp() {
-  const { account, session, reload, go } = useApp();
+  const { account, details, session, reload, go } = useApp();
   const [{ header, recordKey, ownerKey }, setKeys] = useState(() => ({
-    header: rememberedBackup(account),
-    recordKey: rememberedRecordKey(account),
-    ownerKey: account.registration?.core.ownerKey,
+    header: rememberedBackup(details),
+    recordKey: rememberedRecordKey(details),
+    ownerKey: details.registration?.core.ownerKey,
   }));
   const [wasReplaced, setReplaced] = useState(false);
   const [chosen, setChosen] = useState<{ files: readonly ChosenFile[]; lacksEmptyFolders: boolean }>();
@@ -40,15 +40,15 @@ export function BackUp() {
   const strings = texts.backUp;
 
   if (header === undefined || recordKey === undefined || ownerKey === undefined) {
-    const open = async ({ key }: Ownership) => {
-      if ((await account.vault.checkKey(key.reveal())) === 'replaced') throw new UserError(strings.earlier);
-      const found = await rememberBackup(account.vault, key);
+    const open = async () => {
+      const key = await currentKey(account);
+      const found = await rememberBackup(await account.vault(), key);
       if (found === undefined) throw new UserError(strings.stale);
       setKeys({ header: found, recordKey: recordKeyOf(key), ownerKey: ownerOf(key).publicKey });
     };
     return (
       <Page title={strings.title} lead={wasReplaced ? strings.replaced : strings.unlock} icon="lock">
-        <OpenVault action={texts.next} onOpened={open} />
+        <Unlock action={texts.next} onUnlocked={open} />
       </Page>
     );
   }
@@ -73,7 +73,7 @@ export function BackUp() {
   const files = chosen?.files ?? [];
   const checkKey = async () => {
     if (!(await isKeyReplaced(session, ownerKey))) return;
-    forgetBackup(account);
+    forgetBackup(details);
     await reload();
     setReplaced(true);
     setKeys({ header: undefined, recordKey: undefined, ownerKey: undefined });
@@ -84,7 +84,7 @@ export function BackUp() {
       const job = { files, header, recordKey, checkKey, onRead, signal };
       setSaved(await (store === undefined ? saveToDisk(job) : saveToStore(job, store)));
       setChosen(undefined);
-      rememberLastBackup(account, { atMs: now(), files: countFiles(files), bytes: bytesIn(files) });
+      rememberLastBackup(details, { atMs: now(), files: countFiles(files), bytes: bytesIn(files) });
     });
   const summary = files.length === 0 ? strings.nothing : strings.chosen(countFiles(files), bytesIn(files));
   return (

@@ -1,71 +1,85 @@
-/**
- * Changes an account. Each change first asks for a recovery method, so that a stolen sign-in changes
- * nothing.
- */
+/** Changes an account. Each change first asks for a recovery method, so that a stolen sign-in changes nothing. */
 
 import { useState } from 'preact/hooks';
-import type { AccountItem, Passkey } from '#client';
-import { setPasscode } from '../account.ts';
-import { moveAccount, type Ownership, objectToAll, removePasskey } from '../account-actions.ts';
+import type { AccountItem, AccountMethod } from '#client';
+import type { BackupKey } from '../../format/key.ts';
 import { useApp } from '../components/context.ts';
-import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Busy, Button, Page } from '../components/page.tsx';
-import { Failure, useTask } from '../components/task.tsx';
+import { Failure, UserError, useTask } from '../components/task.tsx';
+import { Unlock, type Unlocked } from '../components/unlock.tsx';
+import { rememberBackup } from '../remembered.ts';
+import { currentKey, requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
 import { AddPasskey } from './add-passkey.tsx';
 import { ChoosePasscode } from './choose-passcode.tsx';
 import { Contacts } from './contacts.tsx';
 import { Overview } from './overview.tsx';
+import { PrintedKey } from './printed-key.tsx';
 import { NewCode } from './recovery-code.tsx';
 import { Superseded } from './superseded.tsx';
 
 export type Action = keyof typeof texts.change;
 
-/** "#change/passcode", or "#change/unkey/SLOT". */
+/** "#change/passcode", or "#change/unkey/ID". */
 export function LinkedChange() {
-  const { account, go } = useApp();
-  const [[, action = '', slot]] = useState(() => location.hash.split('/'));
-  const [passkey] = useState(() => account.passkeys.find(({ registration }) => registration.slot === slot));
+  const { state, go } = useApp();
+  const [[, action = '', id]] = useState(() => location.hash.split('/'));
+  const [passkey] = useState(() => state.methods.find((method) => method.id === id));
   if (!Object.hasOwn(texts.change, action) || (action === 'unkey' && !passkey)) return <Overview />;
-  return <Change action={action as Action} passkey={passkey} onDone={() => go('account')} />;
+  const next = action === 'object' ? 'overview' : 'account';
+  return <Change action={action as Action} passkey={passkey} onDone={() => go(next)} />;
 }
 
 interface ChangeProps {
   readonly action: Action;
   /** To remove. */
-  readonly passkey?: Passkey | undefined;
+  readonly passkey?: AccountMethod | undefined;
   /** Whoever is told shows the result. */
   readonly endsAtOnce?: boolean;
   readonly onDone: () => void;
 }
 
 export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangeProps) {
-  const { account, session, reload, go } = useApp();
-  const [owner, setOwner] = useState<Ownership>();
-  const [question, setQuestion] = useState<{ found: Ownership; items: readonly AccountItem[] }>();
+  const { account, state, reload, go } = useApp();
+  const [key, setKey] = useState<BackupKey>();
+  const [superseded, setSuperseded] = useState<readonly AccountItem[]>([]);
   const [isDone, setDone] = useState(false);
   const task = useTask();
   const strings = texts.change[action];
   const finish = async () => (endsAtOnce ? onDone() : reload().then(() => setDone(true)));
+  /** An unlock moves the account already. This finds what stays behind, or says why it has not moved. */
+  const move = async (endSuperseded: boolean) => {
+    const moving = await currentKey(account);
+    const moved = await (await account.vault()).move(moving.reveal(), { endSuperseded });
+    await account.refresh();
+    await rememberBackup(await account.vault(), moving);
+    setSuperseded(endSuperseded ? [] : moved.superseded);
+  };
   /** What needs nothing more than the person's word. */
-  const atOnce: Partial<Record<Action, (owner: Ownership) => Promise<void>>> = {
-    object: (found) => objectToAll(account, found),
-    delete: (found) => account.vault.delete(found.key.reveal()).then(() => go('overview')),
-    move: async (found) => {
-      const { superseded: items } = await moveAccount(session, found);
-      if (items.length > 0) setQuestion({ found, items });
+  const atOnce: Partial<Record<Action, (unlocked: Unlocked) => Promise<unknown>>> = {
+    // An unlock cancels too, and does not say why it could not.
+    object: async ({ cancelled }) => {
+      const late = account.state.alerts.find(({ kind }) => kind === 'key-given-out');
+      if (late) throw new UserError(late.message);
+      if (cancelled === 0 && !requireDone(await account.cancelPendingChanges()).cancelled)
+        throw new UserError(texts.failed.late);
     },
-    ...(passkey && { unkey: (found: Ownership) => removePasskey(account, found, passkey) }),
+    delete: () =>
+      account
+        .turnOff({ accept: ['backups'] })
+        .then(requireDone)
+        .then(() => go('overview')),
+    move: () => move(false),
+    ...(passkey && { unkey: () => account.removeMethod(passkey.id).then(requireDone) }),
   };
   const decided = atOnce[action];
-  if (isDone && question) {
-    const close = () => setQuestion(undefined);
-    const end = () => moveAccount(session, question.found, true).then(finish).then(close);
-    return <Superseded items={question.items} onEnd={end} onKeep={close} />;
-  }
+  if (isDone && superseded.length > 0)
+    return (
+      <Superseded items={superseded} onEnd={() => move(true).then(finish)} onKeep={() => setSuperseded([])} />
+    );
   if (isDone) {
     return (
-      <Page title={texts.saved} icon="check" tone="good">
+      <Page title={action === 'object' ? texts.cancelled : texts.saved} icon="check" tone="good">
         <Actions>
           <Button kind="primary" onClick={onDone}>
             {texts.done}
@@ -74,9 +88,11 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
       </Page>
     );
   }
-  if (owner === undefined) {
-    const opened = async (found: Ownership) =>
-      decided ? void task.run(() => decided(found).then(finish)) : setOwner(found);
+  if (key === undefined) {
+    const unlocked = async (how: Unlocked) =>
+      decided ? void task.run(() => decided(how).then(finish)) : setKey(await currentKey(account));
+    // Somebody has locked the passcode while this tab had the key. Nothing else would open it again.
+    const hasOnlyCopy = state.screen === 'on' && state.methods.length === 0;
     return (
       <Page
         title={passkey ? `${strings.title}: ${passkey.name}` : strings.title}
@@ -90,19 +106,24 @@ export function Change({ action, passkey, endsAtOnce = false, onDone }: ChangePr
         )}
         {task.busy ? (
           <Busy text={texts.protect.working} />
+        ) : hasOnlyCopy ? (
+          <Button kind="primary" onClick={() => unlocked({ passcode: undefined, cancelled: 0 })}>
+            {strings.action}
+          </Button>
         ) : (
-          <OpenVault action={strings.action} destroys={action === 'delete'} onOpened={opened} />
+          <Unlock action={strings.action} destroys={action === 'delete'} onUnlocked={unlocked} />
         )}
       </Page>
     );
   }
-  if (action === 'code') return <NewCode backupKey={owner.key} onDone={finish} />;
-  if (action === 'contacts') return <Contacts backupKey={owner.key} onDone={onDone} />;
-  if (action === 'passkey')
-    return <AddPasskey backupKey={owner.key} onDone={finish} onSkip={onDone} asksName />;
+  if (action === 'code') return <NewCode onDone={finish} />;
+  if (action === 'print') return <PrintedKey backupKey={key} onDone={onDone} />;
+  if (action === 'contacts') return <Contacts backupKey={key} onDone={onDone} />;
+  if (action === 'passkey') {
+    const add = (passkeyName: string) => account.addMethod({ passkeyName }).then(requireDone).then(finish);
+    return <AddPasskey onAdd={add} onSkip={onDone} asksName />;
+  }
   return (
-    <ChoosePasscode
-      onChosen={(chosen) => setPasscode(account.vault, owner.key, chosen, session.name).then(finish)}
-    />
+    <ChoosePasscode onChosen={(chosen) => account.changePasscode(chosen).then(requireDone).then(finish)} />
   );
 }

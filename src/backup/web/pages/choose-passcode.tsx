@@ -1,5 +1,6 @@
 /** Choosing a passcode: how strong it is while it is typed, and the same again against mistakes. */
 
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { choosePasscode, guessesNeeded } from '#client';
 import { HoldfastError, withoutInvisible } from '#protocol/base';
@@ -22,9 +23,11 @@ interface ChoosePasscodeProps {
   readonly lead?: string;
   /** If it fails, the passcode stays typed, so that the person can try again. */
   readonly onChosen: (passcode: string) => Promise<void>;
+  /** Further buttons. */
+  readonly children?: ComponentChildren;
 }
 
-export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
+export function ChoosePasscode({ step, lead, onChosen, children }: ChoosePasscodeProps) {
   const { name } = useApp().session;
   const [typed, setTyped] = useState('');
   const [again, setAgain] = useState('');
@@ -79,6 +82,7 @@ export function ChoosePasscode({ step, lead, onChosen }: ChoosePasscodeProps) {
         ) : (
           <Actions>
             <Button kind="primary">{texts.next}</Button>
+            {children}
           </Actions>
         )}
       </Form>

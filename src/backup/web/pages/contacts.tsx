@@ -1,6 +1,6 @@
 /** The owner's list of recovery contacts, and the link that each of them keeps. */
 import { useEffect, useState } from 'preact/hooks';
-import type { Contacts as ContactList } from '#client';
+import type { Contacts as ContactList, Vault } from '#client';
 import { newContactCard } from '../../device/contacts/link.ts';
 import type { BackupKey } from '../../format/key.ts';
 import { now } from '../clock.ts';
@@ -35,10 +35,7 @@ export function Contacts({
   readonly backupKey: BackupKey;
   readonly onDone: () => unknown;
 }) {
-  const {
-    account: { vault },
-    session,
-  } = useApp();
+  const { account, session } = useApp();
   const [question, setQuestion] = useState<Question>();
   const [list, setList] = useState<ContactList>();
   const [name, setName] = useState('');
@@ -47,9 +44,10 @@ export function Contacts({
   const task = useTask();
   const key = backupKey.reveal();
   useWarningOnLeave(invitation !== undefined);
-  const change = (work?: () => Promise<void>) =>
+  const change = (work?: (vault: Vault) => Promise<void>) =>
     task.run(async () => {
-      await work?.();
+      const vault = await account.vault();
+      await work?.(vault);
       setName('');
       setSecondNeeded(false);
       setList(await vault.contacts(key));
@@ -65,7 +63,7 @@ export function Contacts({
   const add = () => {
     const then = Math.max(1, needed + Number(isSecondNeeded));
     const onAgreed = () =>
-      change(async () => {
+      change(async (vault) => {
         await vault.addContact(key, newName, { show, needed: then });
         unsavedContact.clear(session);
       });
@@ -81,7 +79,7 @@ export function Contacts({
   const remove = (contact: string) => {
     const then = Math.min(needed, names.length - 1);
     const onAgreed = () =>
-      change(async () => {
+      change(async (vault) => {
         // Another device may have changed the list, and with it what the person has agreed to.
         const fresh = await vault.contacts(key);
         setList(fresh);

@@ -1,29 +1,23 @@
 /** "I lost a device": replaces the backup key, or finishes a rotation that was interrupted. */
 
 import { useState } from 'preact/hooks';
-import { isFromRotation, type Rotated } from '#client';
-import { HoldfastError, toHex } from '#protocol/base';
+import { type ActionResult, isFromRotation, type RotationOptions } from '#client';
+import { toHex } from '#protocol/base';
 import {
+  type KeySaving,
   type PendingKey,
-  type RotationCall,
-  rotateWithSavedKey,
   savedKeysInForce,
+  savePendingKey,
 } from '../../device/rotation/pending-keys.ts';
-import {
-  earlierKeysOf,
-  isKeyHistoryFull,
-  keyOfDigits,
-  unopenedIn,
-  unrevokedKey,
-} from '../../device/rotation/state.ts';
-import { type BackupKey, generateBackupKey } from '../../format/key.ts';
-import type { Ownership } from '../account-actions.ts';
+import { keyOfDigits, unrevokedKey } from '../../device/rotation/state.ts';
+import type { BackupKey } from '../../format/key.ts';
 import { useApp } from '../components/context.ts';
-import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Button, Item, Notice, Page } from '../components/page.tsx';
-import { Failure, UserError, useTask } from '../components/task.tsx';
+import { Failure, useTask } from '../components/task.tsx';
+import { Unlock, type Unlocked } from '../components/unlock.tsx';
 import { pendingKeysOf, unfinishedRotation } from '../notes.ts';
 import { rememberBackup } from '../remembered.ts';
+import { currentKey, type Done, requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 import { NewCode } from './recovery-code.tsx';
@@ -32,53 +26,68 @@ import { SavedKey } from './saved-key.tsx';
 
 const strings = texts.lost;
 
-interface Call extends RotationCall {
-  readonly onlyFinishes?: true;
+interface Call extends Pick<RotationOptions, 'accept' | 'oldPasscode'> {
+  readonly action: 'reportLostDevice' | 'finishRotation';
+  readonly passcode: string;
 }
 
 type Stage =
-  | { readonly name: 'intro' | 'unlock' }
-  | { readonly name: 'passcode'; readonly call: Omit<Call, 'passcode'> }
+  | { readonly name: 'intro' | 'unlock' | 'code' }
+  | { readonly name: 'passcode'; readonly oldPasscode: string | undefined }
   | { readonly name: 'saved'; readonly saved: readonly PendingKey[] }
-  | { readonly name: 'consent'; readonly call: Call; readonly refusal: unknown }
-  | { readonly name: 'done' | 'code'; readonly result: Rotated; readonly passcode: string };
+  | {
+      readonly name: 'consent';
+      readonly call: Call;
+      readonly question: Extract<ActionResult, { kind: 'confirm' }>;
+    }
+  | { readonly name: 'done'; readonly call: Call; readonly result: Done };
 
 export function LostDevice() {
-  const { account, session, reload, go } = useApp();
+  const { account, details, session, reload, go, announce } = useApp();
   const [stage, setStage] = useState<Stage>({ name: 'intro' });
-  const { vault } = account;
 
   const rotate = async (call: Call) => {
+    const { action, passcode, ...options } = call;
     const wasUnfinished = unfinishedRotation.read(session);
-    unfinishedRotation.save(session, true);
-    try {
-      const options = { ...call.options, about: [session.name] };
-      const result = await rotateWithSavedKey(pendingKeysOf(session), vault, { ...call, options });
-      if (result.unfinished.length === 0) unfinishedRotation.clear(session);
-      await rememberBackup(await session.vault(result.fleet), keyOfDigits(result.key));
-      await reload();
-      // A second try on this page belongs to the same rotation.
-      const resumed = call.onlyFinishes ?? result.key !== toHex(call.newKey.reveal());
-      setStage({ name: 'done', result: { ...result, resumed }, passcode: call.passcode });
-    } catch (error) {
-      if (!(error instanceof HoldfastError)) throw error;
-      if (!wasUnfinished && !error.evidence['mayBeInForce']) unfinishedRotation.clear(session);
-      if (unopenedIn(error).length > 0 || isKeyHistoryFull(error))
-        return setStage({ name: 'consent', call, refusal: error });
-      throw error.code === 'wrong-passcode' ? new UserError(strings.otherPasscode) : error;
+    let saving: KeySaving | undefined;
+    const saveKey = async (newKey: string, old: string) => {
+      const keys = { old: keyOfDigits(old), newKey: keyOfDigits(newKey), passcode };
+      saving = await savePendingKey(pendingKeysOf(session), await account.vault(), keys);
+      unfinishedRotation.save(session, true);
+    };
+    const result = await account[action](passcode, { ...options, saveKey });
+    if (result.kind === 'refused' || result.kind === 'confirm') {
+      await saving?.refused();
+      if (!wasUnfinished) unfinishedRotation.clear(session);
     }
+    if (result.kind === 'confirm') return setStage({ name: 'consent', call, question: result });
+    const done = requireDone(result);
+    await saving?.finished();
+    unfinishedRotation.clear(session);
+    await rememberBackup(await account.vault(), await currentKey(account));
+    await reload();
+    setStage({ name: 'done', call, result: done });
   };
-  const begin = (old: BackupKey, oldPasscode?: string) =>
-    setStage({ name: 'passcode', call: { old, newKey: generateBackupKey(), options: { oldPasscode } } });
-  const finishOrBegin = async (key: BackupKey, passcode: string, old: BackupKey | undefined) =>
-    old === undefined ? begin(key, passcode) : rotate({ old, newKey: key, passcode, onlyFinishes: true });
-  const opened = async ({ key, passcode }: Ownership) =>
-    passcode === undefined ? begin(key) : finishOrBegin(key, passcode, await unrevokedKey(vault, key));
-  const openedSaved = async (key: BackupKey, passcode: string) =>
-    finishOrBegin(key, passcode, (await earlierKeysOf(vault, key))[0]);
+  const begin = (oldPasscode?: string) => setStage({ name: 'passcode', oldPasscode });
+  /** The passcode of a rotation finishes it, if the key before may still have power. */
+  const finishOrBegin = async ({ passcode }: Pick<Unlocked, 'passcode'>) => {
+    if (passcode === undefined || !(await unrevokedKey(await account.vault(), await currentKey(account))))
+      return begin(passcode);
+    if (account.state.actions.includes('finishRotation'))
+      return rotate({ action: 'finishRotation', passcode });
+    announce(strings.unreached);
+    begin(passcode);
+  };
+  const openedSaved = async (key: BackupKey, passcode: string) => {
+    requireDone(await account.unlock({ key: toHex(key.reveal()) }));
+    // Only the last answer of the rotation may have been lost, and its passcode locked since.
+    if (account.state.guessesLeft === undefined && !account.state.actions.includes('finishRotation'))
+      requireDone(await account.changePasscode(passcode));
+    await finishOrBegin({ passcode });
+  };
   const ready = async () => {
     await reload();
-    const saved = await savedKeysInForce(pendingKeysOf(session), vault);
+    const saved = await savedKeysInForce(pendingKeysOf(session), await account.vault());
     setStage(saved.length > 0 ? { name: 'saved', saved } : { name: 'unlock' });
   };
 
@@ -93,36 +102,32 @@ export function LostDevice() {
       return (
         <Page
           title={strings.unlock}
-          lead={isFromRotation(account.registration) ? strings.newest : undefined}
+          lead={isFromRotation(details.registration) ? strings.newest : undefined}
           icon="lock"
         >
-          <OpenVault action={texts.next} onOpened={opened} />
+          <Unlock action={texts.next} onUnlocked={finishOrBegin} />
         </Page>
       );
-    case 'passcode':
-      return (
-        <ChoosePasscode lead={strings.choose} onChosen={(passcode) => rotate({ ...stage.call, passcode })} />
-      );
-    case 'consent': {
-      const { call, refusal } = stage;
-      return (
-        <RotationConsent
-          refusal={refusal}
-          options={call.options ?? {}}
-          onAnswer={(options) => rotate({ ...call, options })}
-        />
-      );
+    case 'passcode': {
+      const { oldPasscode } = stage;
+      const replace = (passcode: string) => rotate({ action: 'reportLostDevice', passcode, oldPasscode });
+      return <ChoosePasscode lead={strings.choose} onChosen={replace} />;
     }
+    case 'consent':
+      return (
+        <RotationConsent question={stage.question} onAnswer={(accept) => rotate({ ...stage.call, accept })} />
+      );
     case 'done':
       return (
         <Result
           result={stage.result}
-          onCode={() => setStage({ ...stage, name: 'code' })}
-          onAgain={() => begin(keyOfDigits(stage.result.key), stage.passcode)}
+          isResumed={stage.call.action === 'finishRotation'}
+          onCode={() => setStage({ name: 'code' })}
+          onAgain={() => begin(stage.call.passcode)}
         />
       );
     case 'code':
-      return <NewCode backupKey={keyOfDigits(stage.result.key)} onDone={() => go('overview')} />;
+      return <NewCode onDone={() => go('overview')} />;
   }
 }
 
@@ -146,24 +151,17 @@ function Intro({ onReady }: { readonly onReady: () => Promise<void> }) {
 }
 
 interface ResultProps {
-  readonly result: Rotated;
+  readonly result: Done;
+  readonly isResumed: boolean;
   readonly onCode: () => void;
   readonly onAgain: () => void;
 }
 
-function Result({ result: { ended, unfinished, resumed }, onCode, onAgain }: ResultProps) {
+function Result({ result: { ended = [] }, isResumed, onCode, onAgain }: ResultProps) {
   const { go } = useApp();
-  const isSafe = unfinished.length === 0;
-  const title = resumed ? strings.resumed : strings.done;
   return (
-    <Page
-      title={isSafe ? title : strings.notDone}
-      lead={strings.doneLead}
-      icon={isSafe ? 'check' : 'alert'}
-      tone={isSafe ? 'good' : 'warn'}
-    >
-      {!isSafe && <Notice tone="warn">{strings.unreached}</Notice>}
-      {resumed && (
+    <Page title={isResumed ? strings.resumed : strings.done} lead={strings.doneLead} icon="check" tone="good">
+      {isResumed && (
         <Notice tone="info">
           <p>{strings.resumedLead}</p>
           <Button onClick={onAgain}>{strings.again}</Button>

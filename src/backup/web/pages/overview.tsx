@@ -3,8 +3,9 @@ import { useEffect, useState } from 'preact/hooks';
 import { now } from '../clock.ts';
 import { useApp } from '../components/context.ts';
 import { Icon } from '../components/icon.tsx';
-import { Notices } from '../components/notices.tsx';
+import { Alerts, Notices } from '../components/notices.tsx';
 import { Button, Item, Page } from '../components/page.tsx';
+import { isUsedUp } from '../details.ts';
 import { lastBackup, rememberedBackup } from '../remembered.ts';
 import { texts } from '../texts.ts';
 
@@ -12,20 +13,17 @@ import { texts } from '../texts.ts';
 const SETTLING_MS = 5000;
 
 export function Overview() {
-  const { account, go, reload } = useApp();
-  const { guessesLeft, locked, recoveryCode } = account.status;
+  const { state, details, go, reload } = useApp();
+  const locked = isUsedUp(details) && details.status.locked;
   const strings = texts.overview;
-  const isUnsettled = guessesLeft === 0 && !locked;
+  const isUnsettled = isUsedUp(details) && !locked;
   useRepeatedly(reload, isUnsettled);
-  const methods = [
-    guessesLeft > 0 && texts.account.passcode,
-    recoveryCode && texts.account.code,
-    account.relyingParty !== undefined && texts.account.passkey,
-    account.status.contacts === true && texts.contacts.title,
-  ].filter((name) => name !== false);
-  const last = lastBackup(account);
+  const methods = [...new Set(state.methods.map(({ kind }) => kind))]
+    .filter((kind) => kind !== 'passkey' || details.relyingParty !== undefined)
+    .map((kind) => texts.method({ kind }));
+  const last = lastBackup(details);
   // The key was stored elsewhere, so the person has most likely come for their files.
-  const isNewDevice = rememberedBackup(account) === undefined;
+  const isNewDevice = rememberedBackup(details) === undefined;
   const backUp = (
     <Button key="back-up" kind={isNewDevice ? undefined : 'primary'} onClick={() => go('back-up')}>
       <Icon name="up" />
@@ -40,6 +38,7 @@ export function Overview() {
   );
   return (
     <Page title={locked ? strings.locked : isUnsettled ? strings.usedUp : strings.title}>
+      <Notices />
       <section class="card list">
         <Item
           icon={last ? 'check' : 'clock'}
@@ -53,7 +52,6 @@ export function Overview() {
           <Item icon="alert" tone="bad" name={strings.cannotOpen} state={strings.lockedOut} />
         )}
       </section>
-      <Notices />
       <div class="actions pair">{isNewDevice ? [restore, backUp] : [backUp, restore]}</div>
       <a class="card list" href="#account">
         <Item icon="key" name={texts.account.title} state={strings.settings}>
@@ -61,6 +59,16 @@ export function Overview() {
         </Item>
       </a>
       <Button onClick={() => go('lost-device')}>{texts.lost.title}</Button>
+    </Page>
+  );
+}
+
+/** For an account whose passcode the nodes cannot open now. Another recovery method can still cancel a request. */
+export function RecordLost() {
+  const { alerts } = useApp().state;
+  return (
+    <Page title={texts.overview.recordLost} lead={texts.failed.recordLost} icon="alert" tone="bad">
+      <Alerts alerts={alerts.filter(({ kind }) => kind === 'pending-change')} />
     </Page>
   );
 }

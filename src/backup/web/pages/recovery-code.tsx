@@ -2,71 +2,106 @@
  * A new recovery code: shown once, and checked against what the person wrote down.
  *
  * A first code is in force before it is shown, so that no reload can void what is on paper. One that replaces
- * another is in force only after the check: the old one may be all that the person has.
+ * another is in force only after the check: the old one may be all that the person has. So is one that is the
+ * account's only method.
  */
 
 import { useEffect, useState } from 'preact/hooks';
-import { canonicalCode, generateRecoveryCode } from '#client';
+import { canonicalCode } from '#client';
 import { systemRandom } from '#protocol/base';
-import type { BackupKey } from '../../format/key.ts';
-import { removeRecoveryCode } from '../account.ts';
 import { useApp } from '../components/context.ts';
 import { Field } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Notice, Page } from '../components/page.tsx';
 import { Failure, useTask, useWarningOnLeave } from '../components/task.tsx';
 import { setCodeUnchecked } from '../remembered.ts';
+import { currentKey, requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
 
 interface NewCodeProps {
-  readonly backupKey: BackupKey;
   readonly step?: string;
   readonly maySkip?: boolean;
   readonly onDone: () => unknown;
 }
 
-export function NewCode({ backupKey, step, maySkip = false, onDone }: NewCodeProps) {
-  const { vault, status } = useApp().account;
-  const [code] = useState(() => generateRecoveryCode(systemRandom).reveal());
-  const [replaces] = useState(status.recoveryCode);
-  const [stage, setStage] = useState<'deposit' | 'show' | 'check'>(replaces ? 'show' : 'deposit');
+export function NewCode({ step, maySkip = false, onDone }: NewCodeProps) {
+  const { account, details } = useApp();
+  const [replaces] = useState(details.status.recoveryCode);
+  // A second try replaces what the first may have saved.
+  const save = (recoveryCode: string) =>
+    account.addMethod({ recoveryCode }, { accept: ['recovery-code'] }).then(requireDone);
+  const saveFirst = async (code: string) => {
+    setCodeUnchecked(await currentKey(account), true);
+    await save(code);
+  };
+  const finish = async () => {
+    setCodeUnchecked(await currentKey(account), false);
+    await onDone();
+  };
+  const skip = async () => {
+    const saved = account.state.methods.find(({ kind }) => kind === 'recovery-code');
+    if (saved) requireDone(await account.removeMethod(saved.id));
+    await finish();
+  };
+  return replaces ? (
+    <WriteDownCode
+      step={step}
+      notice={texts.protect.code.replaces}
+      onChecked={(code) => save(code).then(finish)}
+    />
+  ) : (
+    <WriteDownCode step={step} saveFirst={saveFirst} onChecked={finish} onSkip={maySkip ? skip : undefined} />
+  );
+}
+
+interface WriteDownCodeProps {
+  readonly step?: string | undefined;
+  readonly lead?: string;
+  readonly notice?: string;
+  /** Puts the code in force before it is shown. Otherwise `onChecked` does that. */
+  readonly saveFirst?: (code: string) => Promise<void>;
+  readonly onChecked: (code: string) => Promise<void>;
+  readonly onSkip?: (() => Promise<void>) | undefined;
+}
+
+export function WriteDownCode({ step, lead, notice, saveFirst, onChecked, onSkip }: WriteDownCodeProps) {
+  const { account } = useApp();
+  const [code] = useState(() => account.newRecoveryCode());
+  const [stage, setStage] = useState<'save' | 'show' | 'check'>(saveFirst ? 'save' : 'show');
   const task = useTask();
   const strings = texts.protect;
-  const deposit = () =>
-    task.run(async () => {
-      setCodeUnchecked(backupKey, true);
-      await vault.addRecoveryCode(backupKey.reveal(), { code });
-      setStage('show');
-    });
-  useEffect(() => void (replaces || deposit()), []);
-  useWarningOnLeave(replaces);
-  const finish = (work: () => Promise<unknown>) =>
-    task.run(async () => {
-      await work();
-      setCodeUnchecked(backupKey, false);
-      await onDone();
-    });
-  const checked = () => finish(async () => replaces && vault.addRecoveryCode(backupKey.reveal(), { code }));
-  const skip = () => finish(() => removeRecoveryCode(vault, backupKey));
+  const save = () => saveFirst && task.run(() => saveFirst(code).then(() => setStage('show')));
+  useEffect(() => void save(), []);
+  useWarningOnLeave(saveFirst === undefined);
   return (
     <Page
       title={stage === 'check' ? strings.check.title : strings.code.title}
-      lead={stage === 'check' ? undefined : strings.code.lead}
+      lead={stage === 'check' ? undefined : (lead ?? strings.code.lead)}
       icon="paper"
       step={step}
     >
       <Failure error={task.error} />
       {task.busy && <Busy text={strings.working} />}
       <div class="stack" hidden={task.busy}>
-        {stage === 'deposit' && task.error !== undefined && (
-          <Button kind="primary" onClick={deposit}>
+        {stage === 'save' && task.error !== undefined && (
+          <Button kind="primary" onClick={save}>
             {texts.failed.again}
           </Button>
         )}
-        {stage === 'show' && replaces && <Notice tone="info">{strings.code.replaces}</Notice>}
+        {stage === 'show' && notice && <Notice tone="info">{notice}</Notice>}
         {stage === 'show' && (
-          <ShowCode code={code} onWritten={() => setStage('check')} onSkip={maySkip ? skip : undefined} />
+          <ShowCode
+            code={code}
+            onWritten={() => setStage('check')}
+            onSkip={onSkip && (() => task.run(onSkip))}
+          />
         )}
-        {stage === 'check' && <CheckCode code={code} onRight={checked} onAgain={() => setStage('show')} />}
+        {stage === 'check' && (
+          <CheckCode
+            code={code}
+            onRight={() => task.run(() => onChecked(code))}
+            onAgain={() => setStage('show')}
+          />
+        )}
       </div>
     </Page>
   );

@@ -4,28 +4,26 @@
  */
 
 import { useState } from 'preact/hooks';
-import { ownerOf } from '#client';
-import { opensKeyOf } from '../../device/account/account.ts';
+import type { BackupAccount } from '#client';
 import {
   type OpenedBackup,
   selectEarlierVersion,
   selectVersion,
 } from '../../device/backups/select-version.ts';
-import { earlierKeysOf } from '../../device/rotation/state.ts';
-import type { BackupKey } from '../../format/key.ts';
+import { earlierKeysOf, keyOfDigits } from '../../device/rotation/state.ts';
 import type { Version } from '../../storage/versions.ts';
-import type { Account } from '../account.ts';
 import { FilePicker } from '../components/choose-files.tsx';
 import { useApp } from '../components/context.ts';
-import { OpenVault } from '../components/open-vault.tsx';
 import { Actions, Busy, Button, Item, Notice, Page } from '../components/page.tsx';
 import { StoredBackups } from '../components/stored-backups.tsx';
 import { Failure, UserError, useTask } from '../components/task.tsx';
 import { TransferCard, useTransfer } from '../components/transfer.tsx';
+import { Unlock } from '../components/unlock.tsx';
 import { versionsIn } from '../files/backup-source.ts';
 import type { ChosenFile } from '../files/chosen.ts';
 import { archiveBytes, type Restored, restoreBackup } from '../files/restore-backup.ts';
 import { rememberBackup } from '../remembered.ts';
+import { currentKey } from '../results.ts';
 import { texts } from '../texts.ts';
 
 const strings = texts.restore;
@@ -33,30 +31,32 @@ const strings = texts.restore;
 export function Restore() {
   const { account } = useApp();
   const [versions, setVersions] = useState<readonly Version[]>();
-  const [key, setKey] = useState<BackupKey>();
+  const [isUnlocked, setUnlocked] = useState(false);
   const [backup, setBackup] = useState<OpenedBackup & { readonly bytes: number }>();
   const [fromStore, setFromStore] = useState(false);
   const task = useTask();
   /** Goes on when both are there. The key stays, so that another backup needs no passcode. */
-  const select = (find: () => Promise<readonly Version[]>, opener = key) =>
+  const select = (find: () => Promise<readonly Version[]>, canOpen = isUnlocked) =>
     task.run(async () => {
       const found = await find();
-      setVersions(opener ? undefined : found);
-      if (opener === undefined) return;
-      const selected = await selectWith(account, found, opener);
+      setVersions(canOpen ? undefined : found);
+      if (!canOpen) return;
+      const selected = await selectWith(account, found);
       if (selected === undefined) throw new UserError(strings.damaged);
       setBackup({ ...selected, bytes: await archiveBytes(selected) });
     });
   if (backup !== undefined) return <RestoreFiles backup={backup} onOther={() => setBackup(undefined)} />;
   if (versions !== undefined) {
-    const open = async ({ key: opened }: { readonly key: BackupKey }) => {
-      await rememberBackup(account.vault, opened);
-      setKey(opened);
-      await select(async () => versions, opened);
+    const open = async () => {
+      // An earlier key may be a mistyped one, so the next backup asks again.
+      const isCurrent = account.state.screen === 'on';
+      if (isCurrent) await rememberBackup(await account.vault(), await currentKey(account));
+      setUnlocked(isCurrent);
+      await select(async () => versions, true);
     };
     return (
       <Page title={strings.unlock} icon="lock">
-        <OpenVault action={texts.next} onOpened={open} />
+        <Unlock action={texts.next} takesEarlierKey onUnlocked={open} />
       </Page>
     );
   }
@@ -85,14 +85,17 @@ export function Restore() {
 
 /** Prefers the current key's backups. An old recovery code may have given an earlier key. */
 async function selectWith(
-  { vault, registration }: Account,
+  account: BackupAccount,
   versions: readonly Version[],
-  key: BackupKey,
 ): Promise<OpenedBackup | undefined> {
-  const isKnown = registration !== undefined && opensKeyOf(registration, ownerOf(key).publicKey);
-  const isEarlier = !isKnown && (await vault.checkKey(key.reveal())) === 'replaced';
-  const own = await (isEarlier ? selectEarlierVersion(versions, [key]) : selectVersion(versions, key));
-  return own ?? selectEarlierVersion(versions, await earlierKeysOf(vault, key));
+  const [key, ...others] = (await account.keysForRestore()).map(keyOfDigits);
+  if (key === undefined) return undefined;
+  const own = await (account.state.screen === 'on'
+    ? selectVersion(versions, key)
+    : selectEarlierVersion(versions, [key]));
+  return (
+    own ?? selectEarlierVersion(versions, [...others, ...(await earlierKeysOf(await account.vault(), key))])
+  );
 }
 
 interface RestoreFilesProps {

@@ -1,68 +1,52 @@
 /** Before a rotation loses anything, asks for a way to a still earlier key, or for consent. */
 import { useState } from 'preact/hooks';
-import type { RotateOptions, Vault } from '#client';
-import { isKeyHistoryFull, unopenedIn } from '../../device/rotation/state.ts';
+import type { ActionResult, Loss, UnlockMethod } from '#client';
 import { useApp } from '../components/context.ts';
 import { SecretField } from '../components/field.tsx';
 import { Actions, Busy, Button, Form, Page } from '../components/page.tsx';
-import { Failure, UserError, useTask } from '../components/task.tsx';
+import { Failure, useTask } from '../components/task.tsx';
+import { errorOf } from '../results.ts';
 import { texts } from '../texts.ts';
 
 const strings = texts.lost.consent;
 
 interface ConsentProps {
-  /** What `Vault.rotate` threw. */
-  readonly refusal: unknown;
-  readonly options: RotateOptions;
-  readonly onAnswer: (options: RotateOptions) => Promise<void>;
+  readonly question: Extract<ActionResult, { kind: 'confirm' }>;
+  readonly onAnswer: (accept: readonly Loss[]) => Promise<void>;
 }
 
-export function RotationConsent({ refusal, options, onAnswer }: ConsentProps) {
-  const { vault, relyingParty } = useApp().account;
+export function RotationConsent({ question: { losses, message }, onAnswer }: ConsentProps) {
+  const { session, account, details } = useApp();
+  const { relyingParty, status } = details;
   const [code, setCode] = useState('');
-  const [earlierKeys, setEarlierKeys] = useState<readonly string[]>([]);
+  const [opened, setOpened] = useState<string>();
   const task = useTask();
-  const kinds = unopenedIn(refusal);
-  const isFull = isKeyHistoryFull(refusal);
-  const keep = (recover: () => ReturnType<Vault['recoverWithCode' | 'recoverWithPasskey']>) =>
+  const keep = (method: UnlockMethod) =>
     task.run(async () => {
-      const got = await recover();
-      // An interrupted try may have ended the method that gave the key.
-      if (got.kind === 'nothing') return onAnswer({ ...options, earlierKeys });
-      if (got.kind !== 'opened')
-        throw new UserError(got.kind === 'wrong' ? texts.open.wrongCode : texts.open.unsure);
-      const all = [...earlierKeys, got.key];
-      setEarlierKeys(all);
-      await onAnswer({ ...options, earlierKeys: all });
+      // An interrupted try may have ended the method, whose key the account object still has.
+      if (opened !== JSON.stringify(method)) {
+        const result = await session.withPasskeys({ relyingParty }, () => account.unlock(method));
+        if (result.kind !== 'earlier-key' && result.kind !== 'done') throw errorOf(result);
+      }
+      setOpened(JSON.stringify(method));
+      await onAnswer(losses.slice(0, -1)).then(() => setOpened(undefined));
     });
-  const consent = isFull ? { dropOldestKeys: true } : { deleteUnopened: true };
-  const hasCode = kinds.includes('recovery-code');
+  const canKeep = losses.at(-1) === 'other-key';
+  const hasCode = canKeep && status.recoveryCode;
   return (
-    <Page
-      title={strings.title}
-      lead={isFull ? strings.full : strings.lead(kinds.map((kind) => texts.method({ kind })))}
-      icon="alert"
-      tone="warn"
-    >
-      <Form onSubmit={() => keep(() => vault.recoverWithCode(code))}>
-        {hasCode && (
-          <SecretField label={texts.open.code} value={code} onType={setCode} disabled={task.busy} />
-        )}
+    <Page title={strings.title} lead={message} icon="alert" tone="warn">
+      <Form onSubmit={() => keep({ recoveryCode: code })}>
+        {hasCode && <SecretField label={strings.code} value={code} onType={setCode} disabled={task.busy} />}
         <Failure error={task.error} />
         {task.busy ? (
           <Busy text={texts.protect.working} />
         ) : (
           <Actions>
             {hasCode && <Button kind="primary">{strings.keep}</Button>}
-            {kinds.includes('passkey') && relyingParty && (
-              <Button onClick={() => keep(() => vault.recoverWithPasskey({ relyingParty }))}>
-                {texts.passkey.use}
-              </Button>
+            {canKeep && relyingParty && (
+              <Button onClick={() => keep({ passkey: true })}>{texts.passkey.use}</Button>
             )}
-            <Button
-              kind="danger"
-              onClick={() => task.run(() => onAnswer({ ...options, earlierKeys, ...consent }))}
-            >
+            <Button kind="danger" onClick={() => task.run(() => onAnswer(losses))}>
               {strings.lose}
             </Button>
           </Actions>

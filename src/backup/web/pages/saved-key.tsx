@@ -29,7 +29,7 @@ export function SavedKey({ saved, onOpened, onSkip }: SavedKeyProps) {
     <Page title={strings.title} lead={strings.lead} icon="lock">
       <Form onSubmit={submit}>
         <SecretField
-          label={texts.open.passcode}
+          label={texts.open.label.passcode}
           value={typed}
           onType={setTyped}
           isNumeric={keypad.isNumeric}

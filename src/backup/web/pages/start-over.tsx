@@ -1,63 +1,63 @@
 /**
  * For a person who can open nothing any more: a new key under a new passcode. Nobody can tell this person
- * from a thief with the same sign-in, so it is announced and waits, and whoever can open the account may
- * object. Afterwards the person confirms again.
+ * from a thief with the same sign-in, so it waits, and whoever can open the account may cancel it. Afterwards the
+ * person confirms again.
  */
-import { useEffect, useState } from 'preact/hooks';
-import { generateBackupKey } from '../../format/key.ts';
-import { finishStartOver } from '../account-actions.ts';
-import { now } from '../clock.ts';
+import { useState } from 'preact/hooks';
 import { useApp } from '../components/context.ts';
 import { Actions, Busy, Button, Notice, Page } from '../components/page.tsx';
 import { resetHandleIn } from '../components/reset-link.tsx';
-import { Failure, UserError, useTask } from '../components/task.tsx';
+import { Failure, useTask } from '../components/task.tsx';
+import { rememberBackup } from '../remembered.ts';
+import { currentKey, requireDone } from '../results.ts';
 import { texts } from '../texts.ts';
 import { ChoosePasscode } from './choose-passcode.tsx';
 
+const strings = texts.anew;
+
 export function StartOver() {
-  const { account, session, reload, go } = useApp();
+  const { account, state, details, go } = useApp();
   const [chooses, setChooses] = useState(false);
   const task = useTask();
-  const strings = texts.anew;
-  const [key] = useState(generateBackupKey);
+  // Only a click takes it over. (Attack: a thief sends the owner the link, so that his reset looks like theirs.)
   const handle = resetHandleIn(location.hash);
-  const [pending, setPending] = useState(handle === undefined ? account.startOver : undefined);
-  const openLink = async () => {
-    const found = await account.vault.pendingStartOver({ handle });
-    if (found === undefined) throw new UserError(strings.linkEnded);
-    setPending(found);
-  };
-  useEffect(() => void (handle === undefined || task.run(openLink)), [handle]);
-  const isDue = pending !== undefined && pending.untilMs <= now();
-  const leaveAfter = async (work: Promise<unknown>) => {
-    await work;
-    await reload();
+  const request = () =>
+    task.run(async () => {
+      requireDone(await account.requestReset({ handle }));
+      if (handle === undefined) go('overview');
+    });
+  const finish = async (passcode: string) => {
+    requireDone(await account.finishReset({ passcode }, { accept: ['backups'] }));
+    await rememberBackup(await account.vault(), await currentKey(account));
     go('overview');
   };
-  const announce = () => task.run(() => leaveAfter(account.vault.startOver()));
-  if (chooses)
-    return (
-      <ChoosePasscode onChosen={(passcode) => leaveAfter(finishStartOver(session, key, passcode, handle))} />
-    );
+  if (chooses) return <ChoosePasscode onChosen={finish} />;
+  const isRequested = state.resetAtMs !== undefined;
+  const own = state.alerts.find(
+    (alert) => alert.kind === 'pending-change' && alert.isOwn && alert.change !== 'recovery',
+  );
+  const before = handle
+    ? strings.linkLead
+    : strings.lead(details.registration?.core.policy.coolingOffSeconds);
   return (
-    <Page
-      title={strings.title}
-      lead={isDue ? strings.due : pending ? strings.requested(pending.untilMs) : strings.lead}
-      icon="alert"
-      tone="warn"
-    >
+    <Page title={strings.title} lead={isRequested ? own?.message : before} icon="alert" tone="warn">
       <Notice tone="bad">{strings.lost}</Notice>
       <Failure error={task.error} />
       {task.busy ? (
         <Busy text={texts.protect.working} />
       ) : (
         <Actions>
-          {(isDue || pending === undefined) && (
-            <Button kind="danger" onClick={isDue ? () => setChooses(true) : announce}>
-              {isDue ? strings.empty : strings.announce}
+          {state.screen === 'reset-ready' && (
+            <Button kind="danger" onClick={() => setChooses(true)}>
+              {strings.finish}
             </Button>
           )}
-          <Button onClick={() => go('overview')}>{texts.cancel}</Button>
+          {!isRequested && (
+            <Button kind="danger" onClick={request}>
+              {handle ? strings.takeOver : strings.request}
+            </Button>
+          )}
+          <Button onClick={() => go('overview')}>{texts.home}</Button>
         </Actions>
       )}
     </Page>

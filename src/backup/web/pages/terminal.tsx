@@ -10,12 +10,15 @@ import {
   sealAnswer,
 } from '../../device/account/browser-handoff.ts';
 import { encodeKey } from '../../format/key.ts';
-import { OpenVault } from '../components/open-vault.tsx';
+import { useApp } from '../components/context.ts';
 import { Page } from '../components/page.tsx';
+import { Unlock } from '../components/unlock.tsx';
+import { unlockedKey } from '../results.ts';
 import { texts } from '../texts.ts';
 import { Change } from './change.tsx';
 
 export function Terminal() {
+  const { account } = useApp();
   const [handoff] = useState(() => parseHandoff(location.hash.slice(1)));
   const strings = texts.terminal;
   if (handoff === undefined) return <Page title={strings.title} lead={strings.unknown} />;
@@ -30,7 +33,11 @@ export function Terminal() {
           ))}
         </ol>
       </section>
-      <OpenVault action={strings.action} onOpened={({ key }) => answer(handoff, encodeKey(key))} />
+      <Unlock
+        action={strings.action}
+        takesEarlierKey
+        onUnlocked={async () => answer(handoff, encodeKey(await unlockedKey(account)))}
+      />
     </Page>
   );
 }

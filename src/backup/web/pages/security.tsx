@@ -1,11 +1,11 @@
-/** Whose keys these are: one line, with the nodes and every check behind it. */
+/** Who runs the servers that guard the key, their safety number, and every check of their keys. */
 
 import type { Check } from '#client';
 import type { Tone } from '#platform/web-ui';
 import { sharedOrganisation } from '#protocol/fingerprints';
-import type { Vault } from '../session.ts';
+import { useApp } from '../components/context.ts';
+import { Notice, Page } from '../components/page.tsx';
 import { texts } from '../texts.ts';
-import { Icon } from './icon.tsx';
 
 const TONES: Readonly<Record<Check['result'], Tone>> = {
   passed: 'good',
@@ -14,24 +14,17 @@ const TONES: Readonly<Record<Check['result'], Tone>> = {
   skipped: 'info',
 };
 
-export function FleetKeys({ vault: { fleet, learned, safetyNumber } }: { readonly vault: Vault }) {
+export function Security() {
+  const { fleet, learned, safetyNumber } = useApp().details.vault;
   const { nodes, threshold } = fleet.fleet;
   const operators = [...new Set(fleet.nodes.map(({ operator }) => operator))];
-  const warned = learned?.verdict.checks.some(({ result }) => result === 'warning');
-  const tone = learned === undefined ? 'info' : warned ? 'warn' : 'good';
   return (
-    <details class="keys">
-      <summary data-tone={tone}>
-        <span class="mark" aria-hidden="true" />
-        <span>
-          {sharedOrganisation(fleet.nodes, threshold).length > 0
-            ? texts.keys.oneOrganisation
-            : texts.keys.line(operators.length)}
-        </span>
-        <Icon name="more" />
-      </summary>
+    <Page title={texts.keys.title} lead={texts.keys.lead(operators)} icon="shield">
+      {sharedOrganisation(fleet.nodes, threshold).length > 0 && (
+        <Notice tone="info">{texts.keys.oneOrganisation}</Notice>
+      )}
       <div class="card">
-        <p>{texts.keys.needed(operators, threshold, nodes.length)}</p>
+        <p>{texts.keys.needed(threshold, nodes.length)}</p>
         <h2>{texts.keys.number}</h2>
         <p class="safety-number">
           {safetyNumber.map((group, i) => (
@@ -55,6 +48,6 @@ export function FleetKeys({ vault: { fleet, learned, safetyNumber } }: { readonl
           </>
         )}
       </div>
-    </details>
+    </Page>
   );
 }
