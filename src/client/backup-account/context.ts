@@ -23,8 +23,6 @@ const CONNECTION_LIFETIME_MS = 600_000;
 
 export class AccountContext {
   readonly options: BackupAccountOptions;
-  /** Names the person on this device. */
-  readonly id: Id;
   /** Changes when the app ships other fleet keys. */
   readonly profile: Id;
   readonly keys: KeyRecord;
@@ -42,10 +40,10 @@ export class AccountContext {
     const lacks = (name: string): never =>
       fail('configuration', `this platform has no "${name}" of its own: pass one to openBackupAccount`);
     this.options = options;
-    this.id = hash(utf8(JSON.stringify([tenant, options.userId])));
+    const id = hash(utf8(JSON.stringify([tenant, options.userId])));
     this.profile = hash(utf8(JSON.stringify([entry, root])));
-    this.keys = new KeyRecord(options.keyStore ?? platform.keyStore ?? lacks('keyStore'), this.id);
-    this.notes = new NotesRecord(options.storage ?? platform.storage ?? lacks('storage'), this.id);
+    this.keys = new KeyRecord(options.keyStore ?? platform.keyStore ?? lacks('keyStore'), id);
+    this.notes = new NotesRecord(options.storage ?? platform.storage ?? lacks('storage'), id);
     this.clock = options.clock ?? systemClock;
     this.#platform = platform;
   }

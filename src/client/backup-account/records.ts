@@ -3,6 +3,7 @@ import { fail, HoldfastError, type Id, propertiesOf } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
 import type { AccountReading, MethodKind } from '../vault/account/reading.ts';
+import { inTurn } from '../vault/call-queue.ts';
 import type { KeyList } from './key-list.ts';
 
 const flag = v.optional(v.boolean());
@@ -43,6 +44,11 @@ export class KeyRecord {
 
   async save(keys: KeyList): Promise<void> {
     await this.#use('written', () => this.#store.setItem(this.#name, serialiseRecord(keysSchema, { keys })));
+  }
+
+  /** Runs the work while no other call, tab or process works with this record. */
+  inTurn<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+    return inTurn(this.#name, () => this.#store.withLock?.(this.#name, work, signal) ?? work(), signal);
   }
 
   async #use<T>(verb: string, use: () => T): Promise<Awaited<T>> {

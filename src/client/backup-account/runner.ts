@@ -1,7 +1,7 @@
 /** Runs the calls of a `BackupAccount` one at a time, and publishes the state after each. */
 import { fail } from '#protocol/base';
 import { isRemoteFault } from '../transport/retryable.ts';
-import { inTurn, once } from '../vault/call-queue.ts';
+import { once } from '../vault/call-queue.ts';
 import type { AccountContext } from './context.ts';
 import { Device } from './device.ts';
 import { type Look, noteFailure, refresh } from './refresh.ts';
@@ -130,7 +130,7 @@ export class Runner {
         this.publisher.publish(device.state);
       }
     };
-    return inTurn(`backup account ${first.context.id}`, turn, signal);
+    return first.context.keys.inTurn(turn, signal);
   }
 }
 

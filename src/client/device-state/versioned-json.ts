@@ -37,6 +37,8 @@ export interface TextStorage {
   readonly getItem: (name: string) => Promise<string | null | undefined> | string | null | undefined;
   /** Saves the text. It must be durable when the result resolves. */
   readonly setItem: (name: string, text: string) => unknown;
+  /** For a key store that several processes share: runs the work while no other process holds this name. */
+  readonly withLock?: <T>(name: string, work: () => Promise<T>, signal?: AbortSignal) => Promise<T>;
 }
 
 /**

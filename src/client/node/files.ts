@@ -4,6 +4,7 @@ import { mkdir, open, readFile, rename } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import type { TextStorage } from '../device-state/versioned-json.ts';
+import { withFileLock } from './lock.ts';
 
 /**
  * Says where this system wants the state of a user's programs. It touches no file.
@@ -79,5 +80,6 @@ export function fileStorage(directory: string): TextStorage {
       writes.set(file, written);
       return written.finally(() => writes.get(file) === written && writes.delete(file));
     },
+    withLock: (name, work, signal) => withFileLock(join(directory, `${name}.lock`), work, signal),
   };
 }
