@@ -142,6 +142,46 @@ describe.runIf(garageInstalled).each(['minio', 'garage'] as const)('%s', (kind) 
     }
   });
 
+  it('works with a key that may not ask about the bucket, and deletes an account only if it is told of versions', async () => {
+    const { endpoint, secretAccessKey, ...settings } = store.settings;
+    // As Cloudflare R2 answers a key for objects, according to its users' reports.
+    const forbidding = (url: string, init: RequestInit) =>
+      new URL(url).searchParams.has('versioning')
+        ? Promise.resolve(new Response('<Error><Code>AccessDenied</Code></Error>', { status: 403 }))
+        : fetch(url, init);
+    const bucket = {
+      ...settings,
+      url: `${endpoint.origin}/histories`,
+      secretAccessKey: secretAccessKey.reveal(),
+      fetch: forbidding,
+    };
+    const handlerWith = (changed: object) =>
+      historyHandler({ bucket: { ...bucket, ...changed }, quotaBytes: 8 * MIB });
+    const freedBy = async (limited: HistoryHandler) => {
+      const history = new Site().device({ storage: meteredStorage(limited, 'rita').storage });
+      const { id } = await history.backup([photo(1)]);
+      const { freedBytes } = await history.delete({ id });
+      await history.backup([photo(2)]);
+      return freedBytes;
+    };
+    const [unsure, told] = [handlerWith({}), handlerWith({ isVersioned: false })];
+    expect(await freedBy(unsure)).toBe(0);
+    await expect(unsure.deleteAccount('rita')).rejects.toThrow('"isVersioned"');
+    expect(await told.usedBytes('rita')).toBeGreaterThan(0);
+    await told.deleteAccount('rita');
+    expect(await told.usedBytes('rita')).toBe(0);
+    expect(await freedBy(told)).toBeGreaterThan(0);
+
+    const list = new Request('https://app.invalid', {
+      method: 'POST',
+      body: '{"requests":[{"operation":"list","name":"packs/"}]}',
+    });
+    await expect(handlerWith({ secretAccessKey: 'wrong' }).handle(list, 'rita')).rejects.toMatchObject({
+      code: 'configuration',
+    });
+    expect(() => handlerWith({ isVersioned: 'false' })).toThrow('true or false');
+  });
+
   if (kind === 'minio')
     it('claims no freed space in a versioned bucket, and deletes the versions with the account', async () => {
       const versioned = await handlerFor(store, 'versioned', Number.POSITIVE_INFINITY);

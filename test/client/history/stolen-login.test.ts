@@ -2,6 +2,7 @@
  * The bucket and the recipes of docs/integrate/history-server.md.
  * @needs tools
  */
+import { readFileSync } from 'node:fs';
 import '../fast-signatures.ts';
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
@@ -23,8 +24,16 @@ let handler: HistoryHandler;
 beforeAll(async () => {
   store = await startStore('minio');
   handler = await handlerFor(store, 'histories', 1e9);
-  for (const [at, setting] of ['versioning', 'lifecycle'].entries()) {
-    const body = codeBlocks(PAGE, 'xml')[at]!;
+  const [versioning = '', lifecycle = ''] = codeBlocks(PAGE, 'xml');
+  // Backblaze B2 refuses a rule for delete markers, and any other `Expiration` would remove current objects.
+  expect(lifecycle).not.toContain('<Expiration>');
+  const markers = /`(<Expiration>.*?)`/.exec(readFileSync(PAGE, 'utf8'))?.[1];
+  const settings = [
+    ['versioning', versioning],
+    ['lifecycle', lifecycle],
+    ['lifecycle', lifecycle.replace('</Rule>', `${markers}</Rule>`)],
+  ] as const;
+  for (const [setting, body] of settings) {
     const headers = { 'content-md5': hash('md5', body, 'base64') };
     expect(await store.request('PUT', `/histories?${setting}`, headers, body)).toMatchObject({ status: 200 });
   }

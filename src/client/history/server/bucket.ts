@@ -1,6 +1,6 @@
 /** The server's access to an S3-compatible bucket. */
 import { AwsV4Signer } from 'aws4fetch';
-import { fail, fromUtf8 } from '#protocol/base';
+import { fail, fromUtf8, HoldfastError } from '#protocol/base';
 import { mapConcurrently } from '../concurrency.ts';
 import { RETRY_DELAYS_MS, withRetries } from '../retry.ts';
 import { exchange, type TransportOptions } from '../storage/exchange.ts';
@@ -19,9 +19,12 @@ export interface BucketOptions extends TransportOptions {
   readonly secretAccessKey: string;
   /** For temporary credentials. All three are read at each use, so they may be getters. */
   readonly sessionToken?: string | undefined;
+  /** Whether the bucket keeps old versions. By default the server asks it, which a key for objects alone may not. */
+  readonly isVersioned?: boolean | undefined;
 }
 
 type Query = Readonly<Record<string, string | undefined>>;
+const FORBIDDEN = 403;
 const NOT_IMPLEMENTED = 501;
 
 /** Garage verifies the path as it was sent, and the signature has these letters encoded too. */
@@ -47,6 +50,8 @@ export class Bucket {
         fail('configuration', `the bucket needs "${name}"`);
     if (!/^https?:\/\/[^?#]+$/.test(options.url))
       fail('configuration', 'the "url" of the bucket must begin with https:// or http://, and have no query');
+    if (![undefined, true, false].includes(options.isVersioned))
+      fail('configuration', '"isVersioned" of the bucket must be true or false');
     this.#options = options;
   }
 
@@ -82,14 +87,37 @@ export class Bucket {
     return listPages(prefix, (token) => this.#send('GET', '', listQuery(prefix, token)));
   }
 
-  /** A bucket whose versioning is suspended still has its versions. */
-  async isVersioned(): Promise<boolean> {
-    return Boolean(element(await this.#send('GET', '', { versioning: '' }, [NOT_IMPLEMENTED]), 'Status'));
+  /**
+   * Tells whether deleted objects stay as old versions. They also do if versioning is suspended.
+   * @returns undefined if the key may list this prefix, but may not ask about the bucket
+   * @throws `configuration` if it may do neither
+   */
+  async isVersioned(prefix: string): Promise<boolean | undefined> {
+    if (this.#options.isVersioned !== undefined) return this.#options.isVersioned;
+    try {
+      return Boolean(element(await this.#send('GET', '', { versioning: '' }, [NOT_IMPLEMENTED]), 'Status'));
+    } catch (error) {
+      if (
+        !(error instanceof HoldfastError) ||
+        error.code !== 'configuration' ||
+        error.evidence['status'] !== FORBIDDEN
+      )
+        throw error;
+      // Wrong credentials get the same answer.
+      await this.#send('GET', '', { ...listQuery(prefix, undefined), 'max-keys': '1' });
+      return undefined;
+    }
   }
 
-  /** Deletes earlier versions too. */
+  /** Deletes earlier versions too. @throws `configuration` if it cannot tell that none stays */
   async deleteAll(prefix: string): Promise<void> {
-    const query = (await this.isVersioned()) ? { versions: '', prefix } : listQuery(prefix, undefined);
+    const isVersioned =
+      (await this.isVersioned(prefix)) ??
+      fail(
+        'configuration',
+        'this key may not ask whether the bucket keeps old versions, so nothing was deleted: set "isVersioned" of the bucket',
+      );
+    const query = isVersioned ? { versions: '', prefix } : listQuery(prefix, undefined);
     for (let before = ''; ; ) {
       const page = await this.#send('GET', '', query);
       const entries = page.split(/<(?:Contents|Version|DeleteMarker)>/).slice(1);

@@ -128,8 +128,9 @@ export function historyHandler(options: HistoryHandlerOptions): HistoryHandler {
       const requests = await readBatch(request).catch((error: Error) => error.message);
       if (typeof requests === 'string') return respond(400, { error: requests });
       try {
+        // In doubt, devices must not tell anybody that deleted data is gone.
         if (Date.now() - versioning.atMs > URL_LIFETIME_MS)
-          versioning = { isOn: await bucket.isVersioned(), atMs: Date.now() };
+          versioning = { isOn: (await bucket.isVersioned(prefixOf(user))) ?? true, atMs: Date.now() };
         const refused = await reserve(user, requests);
         const urls = await Promise.all(
           requests.map(async (wanted) => (refused.includes(wanted) ? '' : sign(user, wanted))),
