@@ -45,9 +45,9 @@ struct Device: Decodable {
 
   func connect(at path: String? = nil, keptKeys: Bool? = nil) async throws -> Vault {
     let state = URL(fileURLWithPath: path ?? folder)
-    return try await Holdfast.connect(profile: profile, folder: state, patienceMs: Self.patienceMs, keptKeys: keptKeys) {
-      try await post("/login", $0.clientKey)
-    }
+    return try await Holdfast.connect(
+      profile: profile, folder: state, patienceMs: Self.patienceMs, keptKeys: keptKeys
+    ) { try await post("/login", $0.clientKey) }
   }
 
   func recoverOrStore(in vault: Vault) async throws -> BackupKey {

@@ -44,10 +44,13 @@ class Phone(settingsFile: File) {
         client.newCall(request.post(body.toRequestBody()).build()).execute().use { it.body.string() }
     }
 
-    suspend fun connect(folder: File = File(setting("folder")), keptKeys: Boolean? = null): Vault =
-        Holdfast.connect(setting("profile"), folder, patienceMs = PATIENCE_MS, httpClient = client, keptKeys = keptKeys) {
-            post("/login", it.clientKey)
-        }
+    suspend fun connect(folder: File = File(setting("folder")), keptKeys: Boolean? = null): Vault = Holdfast.connect(
+        setting("profile"),
+        folder,
+        patienceMs = PATIENCE_MS,
+        httpClient = client,
+        keptKeys = keptKeys,
+    ) { post("/login", it.clientKey) }
 }
 
 private fun clientTrusting(caFile: File): OkHttpClient {
