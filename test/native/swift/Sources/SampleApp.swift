@@ -20,6 +20,10 @@ actor MemoryKeyStore: BackupKeyStore {
   }
 }
 
+private struct Unavailable: Error, CustomStringConvertible {
+  let description: String
+}
+
 /// What the manual's samples need of an app. Its calls come one after another.
 final class SampleApp: TrialMessenger, @unchecked Sendable {
   let store = MemoryKeyStore()
@@ -57,6 +61,7 @@ final class SampleApp: TrialMessenger, @unchecked Sendable {
   /// Runs the samples against a trial fleet: a restore on a phone without data, and otherwise a first backup.
   func run() async throws -> Report {
     let account = try await openAccount()
+    if let problem = try await account.refresh().problem { throw Unavailable(description: problem.detail) }
     if FileManager.default.fileExists(atPath: data.path) {
       try await setUp(account, passcode: device.passcode)
       told = []

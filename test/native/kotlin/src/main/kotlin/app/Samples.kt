@@ -70,6 +70,7 @@ class SampleApp(phone: Phone, suffix: String = "") : TrialApp(phone.setting("ser
 suspend fun Phone.samples(): Report {
     val app = SampleApp(this)
     app.openAccount().use { account ->
+        account.refresh().problem?.let { error(it.detail) }
         if (data.exists()) {
             app.setUp(account, passcode)
             app.runNight(account)
