@@ -14,6 +14,8 @@ const EVENTS_SHOWN = 12;
 export function printAccount(account: DeviceStatus, profile: Profile): void {
   const { alerts, registered, standIn, recoveryCode, passkeys, contacts } = account;
   for (const alert of alerts) print(`${alert.isUrgent ? 'URGENT' : 'Note'}: ${describeAlert(alert)}`);
+  if (alerts.some(({ kind }) => kind === 'reset-order'))
+    print('Your backup key stays valid (holdfast key). Deposit it again when the account has been reset.');
   if (alerts.length > 0) print('');
   if (standIn) print('This account has no passcode to remember.');
   else if (registered) printPasscode(account);
