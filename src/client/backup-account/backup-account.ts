@@ -10,7 +10,7 @@ import { dismiss } from './actions/dismiss.ts';
 import { signOut, turnOff } from './actions/leave.ts';
 import { addMethod, removeMethod, setMethod } from './actions/methods.ts';
 import { requestReset } from './actions/reset.ts';
-import { finishRotation, reportLostDevice } from './actions/rotate.ts';
+import { finishRotation, markExposed, reportLostDevice } from './actions/rotate.ts';
 import { finishReset, turnOn } from './actions/turn-on.ts';
 import { keepTypedKey, requireUnlockMethod, unlock } from './actions/unlock.ts';
 import { AccountContext, type AccountPlatform } from './context.ts';
@@ -116,7 +116,9 @@ export class BackupAccount {
    * const { key: backupKey, urgentAlerts } = await account.prepareBackup();
    */
   async prepareBackup({ signal }: CallOptions = {}): Promise<PreparedBackup> {
-    const { state, currentKey } = await this.#runner.refresh(signal, 'if due');
+    const { state, currentKey } = await this.#runner.refresh(signal, 'if due', async (device) => {
+      if (device.state.canBackUp && !device.notes.hasBackedUp) await device.note({ hasBackedUp: true });
+    });
     return {
       key: state.canBackUp ? currentKey?.key : undefined,
       urgentAlerts: state.alerts.filter(({ isUrgent }) => isUrgent),
@@ -263,13 +265,17 @@ export class BackupAccount {
    * Replaces the key, so that a lost device neither reads new backups nor controls the account. End that device's login
    * first. Earlier backups still open. All other recovery methods end, so every account needs a passcode for this.
    * @param newPasscode one that the account has never had
-   * @returns `done` with the methods that ended; `refused` for a weak or an old passcode; `confirm`
+   * @returns `done` with the methods that ended; `refused` for a weak or an old passcode; `confirm`. After `unavailable`,
+   *   backups pause until the alert `unfinished-rotation` is resolved.
    * @example
    * await account.reportLostDevice(typed);
    */
   reportLostDevice(newPasscode: string, options: RotationOptions = {}): Promise<ActionResult> {
-    return this.#runner.act(['lost device', newPasscode, options.accept], options.signal, (look) =>
-      reportLostDevice(look, newPasscode, options),
+    return this.#runner.act(
+      ['lost device', newPasscode, options.accept],
+      options.signal,
+      (look, marked) => reportLostDevice(look, newPasscode, options, marked),
+      markExposed,
     );
   }
 

@@ -52,13 +52,14 @@ export class Device {
   }
 
   get facts(): DeviceFacts {
-    const { reading, isDue, isInDoubt, ownGuesses, givenOut, interrupted, dismissed } = this.#notes;
+    const { reading, isDue, isInDoubt, ownGuesses, givenOut, hasBackedUp, interrupted, dismissed } =
+      this.#notes;
     return {
       keys: this.#keys && publicPartsOf(this.#keys),
       ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
       // Another tab may have read the account since the failure.
       problem: this.#keys ? (isDue ? this.context.problem : undefined) : problemOf(this.#keyStoreError),
-      ...{ isInDoubt, givenOut, interrupted, dismissed },
+      ...{ isInDoubt, givenOut, hasBackedUp, interrupted, dismissed },
     };
   }
 

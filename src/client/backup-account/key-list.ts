@@ -72,7 +72,10 @@ export function reconcile(keys: KeyList, reading: AccountReading, isVerified: bo
     return activate(keys, current.key);
   // A restored fleet may get this device's key back, and a lost record may return.
   if (reading.conflicts.length > 0 || (!reading.isEmpty && reading.owner === undefined)) return keys;
-  return keys.map((stored) =>
-    stored.status === 'active' && stored !== current ? { ...stored, status: 'replaced' } : stored,
-  );
+  return keys.map((stored) => {
+    if (stored.status === 'active' && stored !== current) return { ...stored, status: 'replaced' };
+    // It may have been in use unnoticed, and stolen. A rotation from the current key may still put it in force.
+    const isOvertaken = stored.status === 'pending' && current === undefined && !isUnused(stored, reading);
+    return isOvertaken ? { ...stored, status: 'earlier' } : stored;
+  });
 }

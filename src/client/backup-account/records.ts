@@ -77,6 +77,9 @@ export interface Notes {
   readonly ownChanges?: readonly Id[] | undefined;
   readonly resetHandle?: string | undefined;
   readonly interrupted?: readonly MethodKind[] | undefined;
+  /** The owner key of a `turnOn` or `finishReset` that has not returned `done`. */
+  readonly settingUp?: string | undefined;
+  readonly hasBackedUp?: boolean | undefined;
   readonly givenOut?: string | undefined;
   readonly dismissed?: readonly string[] | undefined;
 }

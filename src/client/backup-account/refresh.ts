@@ -52,10 +52,16 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
   context.problem = undefined;
   if (device.keys === undefined) return look;
 
-  await device.updateKeys((keys) => reconcile(keys, reading, isVerified));
-  const hasAllKeys = await copyEarlierKeys(look);
-  const isPaused = !isVerified && device.currentKey?.status === 'pending';
-  await device.note({ isDue: isPaused || !hasAllKeys });
+  try {
+    await device.updateKeys((keys) => reconcile(keys, reading, isVerified));
+    const hasAllKeys = await copyEarlierKeys(look);
+    const isPaused = !isVerified && device.currentKey?.status === 'pending';
+    await device.note({ isDue: isPaused || !hasAllKeys });
+  } catch (error) {
+    // A key store that cannot be written must not keep the owner from cancelling a reset.
+    if (isForDeveloper(error)) throw error;
+    context.problem = problemOf(error);
+  }
   return look;
 }
 

@@ -32,7 +32,7 @@ function unlessForDeveloper(error: unknown): void {
 export class Runner {
   readonly publisher: StatePublisher;
   readonly #open: () => Promise<AccountContext>;
-  readonly #id = ++lastId;
+  #lastCall: { readonly text: string; readonly name: string } | undefined;
   #context: Promise<AccountContext> | undefined;
 
   constructor(open: () => Promise<AccountContext>, clock: () => number) {
@@ -57,14 +57,19 @@ export class Runner {
     }
   }
 
-  /** @returns the device afterwards */
-  refresh(signal: AbortSignal | undefined, when: 'always' | 'if due' | 'unless failed'): Promise<Device> {
+  /** @param then runs in the same turn @returns the device afterwards */
+  refresh(
+    signal: AbortSignal | undefined,
+    when: 'always' | 'if due' | 'unless failed',
+    then?: (device: Device) => Promise<void>,
+  ): Promise<Device> {
     const work = async (device: Device): Promise<Device> => {
       const { clock, problem } = device.context;
       const isDue = device.isRefreshDue && (when === 'if due' || problem === undefined);
       if (when === 'always' || isDue)
         await refresh(device, { signal, mayKeepKeys: true }).catch(unlessForDeveloper);
       else if (clock() - (device.notes.seenMs ?? 0) > CLOCK_NOTE_MS) await device.note({ seenMs: clock() });
+      await then?.(device);
       return device;
     };
     return when === 'always'
@@ -76,21 +81,21 @@ export class Runner {
    * Runs an action between two readings.
    * @param prepare needs no fleet, and runs first
    */
-  act(
+  act<Prepared = undefined>(
     call: readonly unknown[],
     signal: AbortSignal | undefined,
-    action: (look: Look) => Promise<ActionResult>,
-    prepare?: (device: Device) => Promise<void>,
+    action: (look: Look, prepared: Prepared | undefined) => Promise<ActionResult>,
+    prepare?: (device: Device) => Promise<Prepared>,
   ): Promise<ActionResult> {
     return this.run(call, signal, async (device) => {
-      await prepare?.(device);
+      const prepared = await prepare?.(device);
       const look = await refresh(device, { signal });
       // Whatever becomes of the action, the next start asks the fleet.
       await device.note({ isDue: true });
       const readAgain = (isThorough: boolean): Promise<unknown> =>
         refresh(device, { signal, isThorough }).catch(() => undefined);
       try {
-        const result = await action(look);
+        const result = await action(look, prepared);
         await readAgain(false);
         return result;
       } catch (error) {
@@ -110,8 +115,18 @@ export class Runner {
   ): Promise<ActionResult> {
     const toResult = (device: Device): Promise<ActionResult> =>
       work(device).catch((error: unknown) => resultOf(error, device.context.clock()));
-    const name = `backup account ${this.#id} ${JSON.stringify(call)}`;
-    return once(name, () => this.publisher.whileBusy(() => this.#inTurn(toResult, signal)), signal);
+    const text = JSON.stringify(call);
+    // A call that another one has followed is no twin any more: it must not take the place of a later one.
+    if (this.#lastCall?.text !== text) this.#lastCall = { text, name: `backup account call ${++lastId}` };
+    const own = this.#lastCall;
+    return once(
+      own.name,
+      () => this.publisher.whileBusy(() => this.#inTurn(toResult, signal)),
+      signal,
+    ).finally(() => {
+      // Its text may have a passcode.
+      if (this.#lastCall === own) this.#lastCall = undefined;
+    });
   }
 
   /** Call it in the turn that has signed out. */
@@ -121,21 +136,21 @@ export class Runner {
 
   async #inTurn<T>(work: (device: Device) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
     const first = await this.peek();
-    if (this.publisher.state.screen === 'loading') this.publisher.publish(firstStateOf(first));
+    if (this.publisher.state.screen === 'loading') this.publisher.publish(savedStateOf(first));
     const turn = async (): Promise<T> => {
       const device = await this.peek();
       try {
         return await work(device);
       } finally {
-        this.publisher.publish(device.state);
+        this.publisher.publish(signal?.aborted ? savedStateOf(device) : device.state);
       }
     };
     return first.context.keys.inTurn(turn, signal);
   }
 }
 
-/** Shows the saved state at once, except an old "off": the person would begin a setup that the fleet then refuses. */
-function firstStateOf(device: Device): AccountState {
+/** Returns the state by the saved reading, except an old "off": the person would begin a setup that the fleet then refuses. */
+function savedStateOf(device: Device): AccountState {
   const { state } = device;
   return state.screen === 'off' && device.isRefreshDue ? device.stateBy(undefined) : state;
 }

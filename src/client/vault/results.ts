@@ -55,8 +55,8 @@ export interface ReplacedKeyOptions {
 
 /** Options of `AccountManager.remove`. */
 export interface RemoveMethodOptions extends CallOptions, ReplacedKeyOptions {
-  /** @internal Refuses unless another recovery method of this key stays. */
-  readonly keepsOne?: boolean;
+  /** @internal Refuses unless another recovery method that opens this key stays. */
+  readonly keepsOneOf?: Key;
 }
 
 /** Options of `Vault.store`. */

@@ -2,37 +2,17 @@
 import './world.ts';
 import { describe, expect, test } from 'vitest';
 import {
-  type AccountState,
   type BackupAccount,
-  generateKey,
   memoryTexts,
+  ownerOf,
   PASSCODE,
+  RECOVERY_CODE,
 } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { USER } from './phone.ts';
-import { DAY_MS, type Kind, World, withLongTimeouts } from './world.ts';
+import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 
 withLongTimeouts();
-
-const kindsOf = ({ alerts }: Pick<AccountState, 'alerts'>) => alerts.map(({ kind }) => kind);
-
-/** Two phones that have the key, and a new one. */
-async function turnedOn(kind: Kind = 'passcode') {
-  const world = new World();
-  const [phone, second, fresh] = world.phones;
-  await phone.account.turnOn(world.choose(kind));
-  const key = (await phone.account.exportKey()) as string;
-  await second.account.unlock({ key });
-  return {
-    world,
-    phone,
-    second,
-    fresh,
-    key,
-    memory: world.fleet.memory,
-    passcode: world.passcodes[0] as string,
-  };
-}
 
 describe('unlock', () => {
   test('cancels a reset and says so, but an earlier key cancels nothing', async () => {
@@ -175,63 +155,6 @@ describe('an account without a passcode', () => {
   });
 });
 
-describe('a lost device', () => {
-  test('always leads to a new key, also if the person first types the current passcode', async () => {
-    const { world, phone } = await turnedOn();
-    const current = world.newPasscode();
-    await phone.account.reportLostDevice(current);
-    const stolen = await phone.account.exportKey();
-    expect(await phone.account.reportLostDevice(current)).toMatchObject({ reason: 'old-passcode' });
-    expect(await phone.account.exportKey()).toBe(stolen);
-
-    await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at: 7 });
-    expect(await phone.account.prepareBackup()).toMatchObject({
-      key: undefined,
-      urgentAlerts: [{ kind: 'unfinished-rotation' }],
-    });
-    expect(await phone.account.finishRotation(current)).toMatchObject({ reason: 'old-passcode' });
-    expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
-    expect([stolen, undefined]).not.toContain(await phone.account.exportKey());
-  });
-
-  test('stops backups under the old key although the fleet is down afterwards', async () => {
-    const { world, phone, key } = await turnedOn();
-    for (let at = 6; (await (await world.stranger()).checkKey(key)) === 'current'; at += 1)
-      await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at });
-    phone.break('offline');
-    expect((await phone.account.prepareBackup()).key).toBeUndefined();
-    expect(phone.account.state.screen).toBe('unavailable');
-  });
-
-  test('a key that was replaced once is not used again without an unlock', async () => {
-    const { world, second, key } = await turnedOn();
-    const [vault, other] = [await world.stranger(), generateKey()];
-    await vault.store('55190273', other, { replace: key });
-    expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
-    await vault.store('55190273', key, { replace: other });
-    expect((await second.account.refresh()).screen).toBe('needs-unlock');
-  });
-
-  test('asks before it deletes a method of a key that the phone lacks, and keeps one that the phone has', async () => {
-    const { world, phone, fresh, key } = await turnedOn('recovery-code');
-    const other = generateKey();
-    await (await world.stranger()).store('55190273', other, { replace: key });
-    await fresh.account.unlock({ key: other });
-    expect(fresh.account.state).toMatchObject({
-      methods: [{ kind: 'passcode' }],
-      alerts: [{ kind: 'unfinished-rotation' }, {}],
-    });
-    expect(await fresh.account.finishRotation(world.newPasscode())).toMatchObject({
-      kind: 'confirm',
-      losses: ['other-key'],
-    });
-    await phone.account.unlock({ key: other });
-    expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
-    await fresh.account.unlock({ passcode: world.passcodes[0] as string });
-    expect(await fresh.account.keysForRestore()).toContain(key);
-  });
-});
-
 describe('what loses something', () => {
   test('a reset, turning off and a new recovery code each need a confirmation', async () => {
     const { world, phone, fresh, key, memory } = await turnedOn('recovery-code');
@@ -336,4 +259,64 @@ test('a passcode whose record is lost looks locked, and another method leads to 
   expect(kindsOf(fresh.account.state)).toEqual(['passcode-locked']);
   expect((await fresh.account.changePasscode(world.newPasscode())).kind).toBe('done');
   expect(await world.wayTo(key)).toEqual({ passcode: world.passcodes[0] });
+});
+
+test('of concurrent changes the last one stays, also if it equals the first', async () => {
+  const { world, phone, key } = await turnedOn();
+  const [other, last] = [world.newPasscode(), world.newPasscode()];
+  await Promise.all([last, other, last].map((passcode) => phone.account.changePasscode(passcode)));
+  expect(await world.wayTo(key)).toEqual({ passcode: last });
+});
+
+test('turnOn on a stale form replaces no method, whatever was interrupted', async () => {
+  const { world, phone, fresh, key } = await turnedOn('recovery-code');
+  const [recoveryCode] = world.codes;
+  await phone.call((account) => account.addMethod({ passkeyName: 'blue' }), { kind: 'kill', at: 5 });
+  for (const { account } of [phone, fresh])
+    for (const kind of ['passcode', 'recovery-code'] as const)
+      expect((await account.turnOn(world.choose(kind))).kind).toBe('state-changed');
+  expect(await world.wayTo(key)).toEqual({ recoveryCode });
+});
+
+test('a pending change cannot be dismissed, and unlocking says if it could not cancel it', async () => {
+  const { world, phone, fresh, key } = await turnedOn();
+  await (await world.stranger()).startOver();
+  const [alert] = (await phone.account.refresh()).alerts;
+  expect((await phone.account.dismiss(String(alert?.id))).kind).toBe('state-changed');
+  expect(phone.account.state.alerts[0]).toEqual(alert);
+  fresh.isCutOffFrom = (url) => url.endsWith('/cancel');
+  expect(await fresh.account.unlock({ key })).toMatchObject({
+    kind: 'done',
+    cancelled: 0,
+    message: expect.stringContaining('could not'),
+  });
+  expect(fresh.account.state.alerts[0]).toEqual(alert);
+});
+
+test('a method is not reported as removed while a retiring fleet may still have it', async () => {
+  const { world, phone, memory } = await turnedOn();
+  await phone.account.addMethod(world.choose('recovery-code') as never);
+  const id = String(phone.account.state.methods[1]?.id);
+  const oldEntry = JSON.stringify(memory.optionsFor(USER).profile);
+  world.fleet.cause({ event: 'new fleet' });
+  const isMoved = () =>
+    world.fleet.activeSlots().some(({ fleet, kind }) => fleet === 1 && kind === 'passcode');
+  phone.restart();
+  phone.isCutOffFrom = (url) => isMoved() && oldEntry.includes(new URL(url).host);
+  await phone.account.refresh();
+  expect((await phone.account.removeMethod(id)).kind).toBe('unavailable');
+  phone.isCutOffFrom = () => false;
+  expect((await phone.account.removeMethod(id)).kind).toBe('done');
+  expect((await (await world.stranger()).recoverWithCode(world.codes[0] as string)).kind).toBe('nothing');
+});
+
+test('a record that only names the key is no recovery method', async () => {
+  const { world, phone, key } = await turnedOn('recovery-code');
+  await phone.account.addMethod({ passkeyName: 'blue' });
+  const { client } = await world.stranger();
+  const code = await client.registration(RECOVERY_CODE);
+  await client.depositPlaceholder(code as never, { owner: ownerOf(key) });
+  const { methods } = await phone.account.refresh();
+  expect(methods).toMatchObject([{ kind: 'passkey' }]);
+  expect(await phone.account.removeMethod(String(methods[0]?.id))).toMatchObject({ reason: 'last-method' });
 });

@@ -51,7 +51,9 @@ test.for(CASES)(
         isReached = killed.isReached;
         if (!isReached) return;
         // The person types the same new passcode again.
-        const { result } = await scenario.act({ ...step, choice: 1 });
+        let { result } = await scenario.act({ ...step, choice: 1 });
+        if (step.action === 'reportLostDevice' && result?.kind === 'state-changed')
+          ({ result } = await scenario.act({ ...step, action: 'finishRotation', choice: 1 }));
         const { screen, canBackUp, alerts } = scenario.world.phones[0].account.state;
         // If only the last note was not saved, the state shows that all is done.
         if (result?.kind !== 'done') expect({ screen, canBackUp }).toEqual({ screen: 'on', canBackUp: true });

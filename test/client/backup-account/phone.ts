@@ -35,9 +35,10 @@ export class Phone {
   /** Each state that the app was told. */
   readonly states: AccountState[] = [];
   requests = 0;
+  isCutOffFrom: (url: string) => boolean = () => false;
   account!: BackupAccount;
   /** In one process, the calls for one id take turns. Phones do not. */
-  readonly #userId = randomUUID();
+  readonly userId = randomUUID();
   readonly #fleet: LaggingFleet;
   readonly #options: Partial<BackupAccountOptions>;
   #process: Process = { moments: 0 };
@@ -53,7 +54,7 @@ export class Phone {
     const process: Process = { moments: 0 };
     this.#process = process;
     this.account = this.#fleet.memory.openBackupAccount(USER, {
-      userId: this.#userId,
+      userId: this.userId,
       fetch: this.#fetchOf(process),
       storage: guarded(this.storage, process, 'disk full'),
       keyStore: guarded(this.keyStore, process, 'key store'),
@@ -96,6 +97,7 @@ export class Phone {
       const isWrite = !/\/(status|events|owners|wait)$/.test(url);
       if (isWrite) await pass(process);
       requireOnline();
+      if (this.isCutOffFrom(url)) throw new TypeError('fetch failed');
       this.requests += 1;
       const isStuck = isWrite && process.fault?.kind === 'stuck' && process.fault.at === process.moments;
       const response = await (isStuck ? this.#fleet.isolate(url, () => send(url, init)) : send(url, init));

@@ -4,9 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { type AccountState, generateKey, memoryTexts, openBackupAccount } from '../../../src/client/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { type Phone, USER } from './phone.ts';
-import { DAY_MS, World } from './world.ts';
-
-const kindsOf = ({ alerts }: Pick<AccountState, 'alerts'>) => alerts.map(({ kind }) => kind);
+import { DAY_MS, kindsOf, World } from './world.ts';
 
 async function turnedOn() {
   const world = new World();
@@ -254,4 +252,43 @@ test("a developer's mistake is thrown, and names its cause", async () => {
   person = 'erik';
   fleet.advance(3 * DAY_MS);
   await expect(switching.prepareBackup()).rejects.toThrow(/another person/);
+});
+
+test('an aborted refresh does not show an old "off"', async () => {
+  const fleet = new MemoryFleet();
+  const stores = { storage: memoryTexts(), keyStore: memoryTexts() };
+  await fleet.openBackupAccount(USER, stores).refresh();
+  const timeout = new AbortController();
+  const fetch = () => new Promise<never>(() => timeout.abort());
+  const account = fleet.openBackupAccount(USER, { ...stores, fetch });
+  await expect(account.refresh({ signal: timeout.signal })).rejects.toMatchObject({ code: 'aborted' });
+  expect(account.state.screen).toBe('loading');
+});
+
+test.for([null, '{'])('a daily backup says so if the key store has only %j left', async (text) => {
+  const { phone, memory } = await turnedOn();
+  await phone.account.prepareBackup();
+  const keyStore = { getItem: () => text, setItem: () => undefined };
+  const account = memory.openBackupAccount(USER, { userId: phone.userId, storage: phone.storage, keyStore });
+  expect(await account.prepareBackup()).toMatchObject({
+    key: undefined,
+    urgentAlerts: [{ kind: 'key-missing' }],
+  });
+});
+
+test('a key store that cannot be written does not keep the owner from cancelling a reset', async () => {
+  const { world, phone, other, memory } = await turnedOn();
+  await other.account.unlock({ passcode: world.passcodes[0] as string });
+  await other.account.reportLostDevice(world.newPasscode());
+  const keyStore = { getItem: phone.keyStore.getItem, setItem: () => Promise.reject(new Error('read-only')) };
+  const account = memory.openBackupAccount(USER, { userId: phone.userId, keyStore });
+  const thief = await world.stranger();
+  for (const method of [
+    { key: String(await other.account.exportKey()) },
+    { passcode: world.passcodes[0] as string },
+  ]) {
+    await thief.startOver();
+    expect(await account.unlock(method)).toMatchObject({ kind: 'unavailable', code: 'device-storage' });
+    expect(await thief.announced()).toEqual([]);
+  }
 });

@@ -115,7 +115,10 @@ export class Scenario {
     if (isCalm) expect(result?.kind, 'an undisturbed call works').not.toBe('unavailable');
     if (result?.kind === 'done' && step.fault?.kind !== 'pause' && !fleet.isDegraded)
       await expectDone?.(held.flat());
-    if (isCalm && step.action === 'offered' && action !== 'mistype' && action !== 'signOut')
+    // With the passcode of an interrupted rotation, the person is sent to `finishRotation`.
+    const isRedirected =
+      action === 'reportLostDevice' && phone.account.state.actions.includes('finishRotation');
+    if (isCalm && step.action === 'offered' && !isRedirected)
       expect(
         ['done', 'wait', 'wrong', 'locked', 'refused', undefined],
         'an offered action is possible',

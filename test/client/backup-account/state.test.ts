@@ -1,6 +1,7 @@
 /** `accountState` on generated readings, also those of a restored fleet and of lost records. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { reconcile } from '../../../src/client/backup-account/key-list.ts';
 import { isReadingOld } from '../../../src/client/backup-account/state/refresh-due.ts';
 import { type AccountReading, accountState, type DeviceFacts } from '../../../src/client/index.ts';
 import { expectConsistent } from './consistency.ts';
@@ -82,6 +83,7 @@ const device = fc
     keys: fc.option(fc.uniqueArray(key, { selector: (one) => one.owner }), { nil: undefined }),
     isInDoubt: fc.nat(5).map((number) => number === 0),
     givenOut: maybe(owner),
+    hasBackedUp: fc.boolean(),
     ownGuesses: fc.nat(3),
     interrupted: fc.subarray(['passcode', 'recovery-code']),
     problem: maybe(fc.constant(PROBLEM)),
@@ -127,4 +129,16 @@ test.for([
   } as unknown as AccountReading;
   const dueMs = NOW_MS + Number(days) * DAY_MS;
   expect([dueMs - 1, dueMs].map((nowMs) => isReadingOld(read, NOW_MS, nowMs))).toEqual([false, true]);
+});
+
+test("a restored fleet's conflict, or a lost record, does not end the use of a key", () => {
+  const keys = [{ key: 'a'.repeat(64), status: 'active' }] as const;
+  const other = { ...EMPTY, isEmpty: false, owner: 'other', conflicts: [] };
+  const statusAfter = (changed: object) =>
+    reconcile(keys, { ...other, ...changed } as unknown as AccountReading, true)[0]?.status;
+  expect([{}, { conflicts: [{}] }, { owner: undefined }].map(statusAfter)).toEqual([
+    'replaced',
+    'active',
+    'active',
+  ]);
 });

@@ -2,6 +2,7 @@
 import '../../account/overlaps/fast-crypto.ts';
 import { beforeAll, vi } from 'vitest';
 import {
+  type AccountState,
   type FirstMethod,
   generateKey,
   HoldfastError,
@@ -114,5 +115,25 @@ class Keyring {
       if (credential !== undefined) return credential;
     }
     throw new DOMException('no passkey', 'NotAllowedError');
+  };
+}
+
+export const kindsOf = ({ alerts }: Pick<AccountState, 'alerts'>) => alerts.map(({ kind }) => kind);
+
+/** Two phones that have the key, and a new one. */
+export async function turnedOn(kind: Kind = 'passcode') {
+  const world = new World();
+  const [phone, second, fresh] = world.phones;
+  await phone.account.turnOn(world.choose(kind));
+  const key = (await phone.account.exportKey()) as string;
+  await second.account.unlock({ key });
+  return {
+    world,
+    phone,
+    second,
+    fresh,
+    key,
+    memory: world.fleet.memory,
+    passcode: world.passcodes[0] as string,
   };
 }

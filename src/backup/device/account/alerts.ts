@@ -71,6 +71,7 @@ function commandFor(alert: AccountAlert, reading: AccountReading, profile: Profi
       return alert.conflicts.length > 0 ? 'holdfast key --adopt' : undefined;
     case 'key-replaced':
     case 'wrong-guesses':
+    case 'key-missing':
     case 'outdated-fleet-keys':
       return 'holdfast key --adopt';
     case 'key-deleted':

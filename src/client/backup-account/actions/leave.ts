@@ -17,7 +17,7 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
     await device.updateKeys((keys) => withKey(keys, key, { status: 'earlier' }));
   }
   await device.updateKeys((keys) => activate(keys, undefined));
-  await device.note({ interrupted: [] });
+  await device.note({ interrupted: [], hasBackedUp: false });
   return { kind: 'done', message: 'Backups are off.' };
 }
 
@@ -37,10 +37,10 @@ async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): P
   try {
     const { vault, reading } = await refresh(device, { signal, isThorough: true });
     const { methods, requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
-    const isAtRisk =
-      requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined || !isComplete;
-    const current =
-      methods.length > 0 && !isAtRisk && rotation !== 'interrupted' ? device.currentKey?.key : undefined;
+    const { key, isExposed, isUnfinished } = device.currentKey ?? {};
+    const isChanging = requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined;
+    const isInRotation = isExposed || isUnfinished || rotation === 'interrupted';
+    const current = isComplete && methods.length > 0 && !isChanging && !isInRotation ? key : undefined;
     const earlier =
       current !== undefined && rotation === 'rotated' ? await vault.earlierKeys(current, { signal }) : [];
     return device

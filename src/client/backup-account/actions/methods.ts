@@ -1,11 +1,11 @@
 /** Adds, changes and removes recovery methods. `BackupAccount` documents these actions. */
 import { fail, propertiesOf } from '#protocol/base';
-import { ownerOf, readRecoveryCode } from '#protocol/client';
+import { readRecoveryCode } from '#protocol/client';
 import type { NewPasskey } from '../../passkeys/passkey-client.ts';
-import { secretOf, textOf } from '../../vault/account/account.ts';
+import { textOf } from '../../vault/account/account.ts';
 import { type MethodKind, methodIdOf } from '../../vault/account/reading.ts';
 import type { ConfirmOptions, ExtraMethod, FirstMethod } from '../options.ts';
-import type { Look } from '../refresh.ts';
+import { type Look, refresh } from '../refresh.ts';
 import { type ActionResult, requireAccepted } from '../results.ts';
 import { changing, requireMoved } from './guards.ts';
 
@@ -53,7 +53,7 @@ export async function storeMethod(
     });
   else {
     // Only a replacement may overwrite a lost record. The nodes know its owner key, and make any other wait.
-    const overLost = reading.passcode?.state === 'lost' && { replace: key };
+    const overLost = reading.passcode?.isRecordLost && { replace: key };
     await vault.store(textOf(method.passcode), key, {
       about: device.context.options.about ?? [],
       ...overLost,
@@ -66,6 +66,7 @@ export async function setMethod(look: Look, method: FirstMethod): Promise<Action
   const kind = kindOf(method);
   const key = await requireMoved(look);
   await changing(look, kind, () => storeMethod(look, key, method));
+  await look.device.note({ settingUp: undefined });
   return { kind: 'done', message: SAVED[kind] ?? '' };
 }
 
@@ -87,9 +88,10 @@ export async function removeMethod(look: Look, id: string): Promise<ActionResult
     fail('not-allowed', 'a passcode can be changed, but not removed', { reason: 'passcode' });
   const methods = kind === undefined ? [] : await vault.account.methods({ signal });
   const found = methods.find(({ registration }) => methodIdOf(registration) === id);
-  if (found !== undefined) {
-    await device.noteBeforeChange({});
-    await vault.account.remove(found, ownerOf(secretOf(key)), { keepsOne: true, signal });
-  }
+  if (found !== undefined) await vault.account.remove(found, key, { keepsOneOf: key, signal });
+  // The lower layer goes on without a retiring fleet, which may still have the method.
+  const { reading: after } = await refresh(device, { signal });
+  if (!after.isComplete || after.methods.some((method) => method.id === id))
+    fail('unreachable', 'an earlier fleet does not answer, and may still have this recovery method');
   return { kind: 'done', message: 'The recovery method is removed.' };
 }

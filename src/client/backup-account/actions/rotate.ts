@@ -1,19 +1,51 @@
 /** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
 import { fail, HoldfastError } from '#protocol/base';
+import type { Device } from '../device.ts';
 import { type KeyList, ownerKeyOf, withKey } from '../key-list.ts';
 import type { RotationOptions } from '../options.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, askFor, Outcome, STATE_CHANGED } from '../results.ts';
 import { isRefusedInput, nextKey, requireCurrentKey } from './guards.ts';
 
-/** The same call again finishes its own interrupted rotation, unless another device may have got that key since. */
-export function reportLostDevice(
+const IS_UNFINISHED: ActionResult = {
+  kind: 'state-changed',
+  message:
+    'This passcode is set already, but replacing your key is not finished. Finish it, or choose another passcode if you have lost a device since.',
+};
+
+/**
+ * Stops backups under the active key before the fleet is asked, so that an outage does not undo the report.
+ * @returns the key, unless it was marked already
+ */
+export async function markExposed(device: Device): Promise<string | undefined> {
+  const { key } =
+    device.requireKeys().find(({ status, isExposed }) => status === 'active' && !isExposed) ?? {};
+  if (key !== undefined) await device.updateKeys((keys) => withKey(keys, key, { isExposed: true }));
+  return key;
+}
+
+/**
+ * Always makes a new key. It never finishes an earlier rotation instead, because only the person knows whether a device
+ * was lost since. @param marked from `markExposed`. If the call is refused, the person may have given up.
+ */
+export async function reportLostDevice(
   look: Look,
   newPasscode: string,
   options: RotationOptions,
+  marked: string | undefined,
 ): Promise<ActionResult> {
-  const isRepeated = look.device.currentKey?.isUnfinished && look.reading.passcode?.isUnused;
-  return rotate(look, newPasscode, options, Boolean(isRepeated));
+  const { device, reading } = look;
+  try {
+    return await rotate(look, newPasscode, options, false);
+  } catch (error) {
+    const isRefused = isRefusedInput(error) || (error instanceof Outcome && error.result.kind === 'confirm');
+    if (isRefused && marked !== undefined)
+      await device.updateKeys((keys) => withKey(keys, marked, { isExposed: undefined }));
+    const { isUnfinished, isExposed } = device.currentKey ?? {};
+    const canFinish = (isUnfinished || reading.rotation === 'interrupted') && !isExposed;
+    if (canFinish && error instanceof HoldfastError && error.evidence['isOld']) return IS_UNFINISHED;
+    throw error;
+  }
 }
 
 export async function finishRotation(
@@ -74,7 +106,9 @@ async function rotate(
     kind: 'done',
     ended,
     message:
-      'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.',
+      newKey === current
+        ? 'The interrupted replacement is finished. Devices that were unlocked since keep the key.'
+        : 'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.',
   };
 }
 

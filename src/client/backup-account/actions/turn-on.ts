@@ -1,10 +1,10 @@
 /** Gives an account a new key: at first, or at the end of a reset. `BackupAccount` documents these actions. */
 import { textOf } from '../../vault/account/account.ts';
 import { generateKey } from '../../vault/vault.ts';
-import { withKey } from '../key-list.ts';
+import { ownerKeyOf, withKey } from '../key-list.ts';
 import type { ConfirmOptions, FirstMethod } from '../options.ts';
 import type { Look } from '../refresh.ts';
-import { type ActionResult, requireAccepted, STATE_CHANGED, waitUntil } from '../results.ts';
+import { type ActionResult, Outcome, requireAccepted, STATE_CHANGED, waitUntil } from '../results.ts';
 import { changing, isRefusedInput, nextKey, requireMoved } from './guards.ts';
 import { kindOf, passkeyOptions, storeMethod } from './methods.ts';
 
@@ -16,13 +16,20 @@ export async function turnOn(look: Look, method: FirstMethod): Promise<ActionRes
   device.requireKeys();
   if (reading.isEmpty) return beginWithNewKey(look, method);
   // An interrupted try has stored the key. The person expects the method that they have chosen last.
-  const isRepeated = device.currentKey && (device.state.screen === 'off' || device.notes.interrupted?.length);
-  if (!isRepeated) return STATE_CHANGED;
+  const isRepeated = device.state.screen === 'off' || device.notes.settingUp === reading.owner;
+  if (!isRepeated || device.currentKey === undefined) return STATE_CHANGED;
   const key = await requireMoved(look);
-  const isStored = 'passkeyName' in method && reading.methods.some(({ name }) => name === method.passkeyName);
-  if (!isStored) await changing(look, kind, () => storeMethod(look, key, method));
-  await device.note({ interrupted: [] });
+  if (!(await isStored(look, method))) await changing(look, kind, () => storeMethod(look, key, method));
+  await device.note({ interrupted: [], settingUp: undefined });
   return DONE;
+}
+
+/** @throws the result `state-changed` if the account has another recovery code, which only `addMethod` may replace */
+async function isStored({ vault, reading, signal }: Look, method: FirstMethod): Promise<boolean> {
+  if ('passkeyName' in method) return reading.methods.some(({ name }) => name === method.passkeyName);
+  if ('passcode' in method || !reading.hasRecoveryCode) return false;
+  if ((await vault.recoverWithCode(method.recoveryCode, { signal })).kind === 'opened') return true;
+  throw new Outcome(STATE_CHANGED);
 }
 
 export async function finishReset(
@@ -56,7 +63,7 @@ async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionR
   await device.updateKeys((keys) =>
     withKey(keys, key, { status: 'pending', unusedAt, isUnfinished: undefined }),
   );
-  await device.noteBeforeChange({ isInDoubt: true, interrupted: [] });
+  await device.noteBeforeChange({ isInDoubt: true, interrupted: [], settingUp: ownerKeyOf(key) });
 
   const isStandIn = !('passcode' in method);
   const passcode = isStandIn ? generateKey() : textOf(method.passcode);
@@ -75,7 +82,7 @@ async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionR
     });
     if (isStandIn) await storeMethod(look, key, method, created);
   });
-  await device.note({ resetHandle: undefined });
+  await device.note({ resetHandle: undefined, settingUp: undefined });
   return DONE;
 }
 

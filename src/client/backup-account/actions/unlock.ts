@@ -27,9 +27,10 @@ const wrong = (what: string): ActionResult => ({ kind: 'wrong', message: `${what
 
 /** Saves a typed or scanned key before the fleet is asked, because it opens backups without the fleet. */
 export async function keepTypedKey(device: Device, method: UnlockMethod): Promise<void> {
-  if (!('key' in method) || device.keys === undefined) return;
+  if (!('key' in method)) return;
   const key = parseKey(method.key);
-  await device.updateKeys((keys) => withKey(keys, key));
+  // `unlock` saves it again, and reports a failure after it has cancelled.
+  await device.updateKeys((keys) => withKey(keys, key)).catch(() => undefined);
 }
 
 function parseKey(typed: string): string {
@@ -73,9 +74,15 @@ export async function unlock(first: Look, method: UnlockMethod): Promise<ActionR
   // The key is here in any case, and the alert stays if the request does.
   const cancelled = await cancelWith(look, key).catch((error: unknown) => {
     if (!(error instanceof Outcome) && isForDeveloper(error)) throw error;
-    return 0;
+    return undefined;
   });
   await adopting;
+  if (cancelled === undefined)
+    return {
+      kind: 'done',
+      cancelled: 0,
+      message: 'Unlocked, but a pending request could not be cancelled. See the alert.',
+    };
   return { kind: 'done', cancelled, message: `Unlocked. ${describeCancelled(cancelled)}`.trim() };
 }
 

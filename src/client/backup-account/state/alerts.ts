@@ -1,4 +1,5 @@
 /** Lists what needs the person's attention, the most urgent first. Pure. */
+import { HOUR_MS } from '#protocol/base';
 import type { AccountReading, RequestReading } from '../../vault/account/reading.ts';
 import { currentKeyOf, isPasscodeLocked } from './facts.ts';
 import { describeAlert } from './messages.ts';
@@ -24,6 +25,7 @@ const RULES: readonly ((situation: Situation) => readonly Finding[])[] = [
   resetOrder,
   restoredFleet,
   otherKey,
+  missingKey,
   unfinishedRotation,
   keyGivenOut,
   lockedOut,
@@ -77,12 +79,15 @@ function pendingChanges(situation: Situation): readonly Finding[] {
   });
 }
 
-function resetOrder({
-  reading: { resetOrderedAtMs: requestedAtMs, version },
-}: Situation): readonly Finding[] {
+function resetOrder({ reading: { resetOrderedAtMs: requestedAtMs } }: Situation): readonly Finding[] {
   if (requestedAtMs === undefined) return [];
   return [
-    { details: { kind: 'reset-order', requestedAtMs }, cause: version, isUrgent: true, actions: ['dismiss'] },
+    {
+      details: { kind: 'reset-order', requestedAtMs },
+      cause: String(Math.floor(requestedAtMs / HOUR_MS)),
+      isUrgent: true,
+      actions: ['dismiss'],
+    },
   ];
 }
 
@@ -109,6 +114,23 @@ function otherKey({ reading, device, screen }: Situation): readonly Finding[] {
       { details: { kind: 'key-deleted' }, cause: used.owner, isUrgent: true, actions: ['turnOn', 'dismiss'] },
     ];
   return [{ details: { kind: 'key-replaced' }, cause: used.owner, isUrgent: true, actions: ['unlock'] }];
+}
+
+/** A key store that only fails for now, as on a locked phone, raises no alert. */
+function missingKey(situation: Situation): readonly Finding[] {
+  const { device, screen } = situation;
+  if (!device.hasBackedUp || device.isInDoubt || screen === 'on') return [];
+  const isMissing =
+    device.keys?.every(({ status }) => status === 'pending') ??
+    device.problem?.code === 'device-storage-damaged';
+  if (!isMissing) return [];
+  return [
+    {
+      details: { kind: 'key-missing' },
+      isUrgent: true,
+      actions: device.keys ? withKey(situation) : ['signOut'],
+    },
+  ];
 }
 
 function unfinishedRotation(situation: Situation): readonly Finding[] {

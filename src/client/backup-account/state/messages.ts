@@ -47,6 +47,10 @@ export function describeAlert(alert: AlertDetails, screen: AccountScreen, nowMs:
       return 'Your key was replaced on another device, so backups have stopped here. Unlock to continue.';
     case 'key-deleted':
       return 'Backups were turned off on another device. If that was not you, change your account’s password, and turn them on again.';
+    case 'key-missing':
+      return screen === 'unavailable'
+        ? 'This device cannot read your key, so backups have stopped. Sign out, and sign in again.'
+        : 'This device no longer has your key, so backups have stopped. Open your backup settings to continue.';
     case 'unfinished-rotation':
       return 'Replacing your key is not finished, so a lost device may still control your account. Finish it with your new passcode.';
     case 'key-given-out':

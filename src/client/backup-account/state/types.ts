@@ -65,6 +65,8 @@ export type AlertDetails =
   | { readonly kind: 'key-replaced' }
   /** Another device has turned backups off. */
   | { readonly kind: 'key-deleted' }
+  /** This device has made backups, and its key store is now empty or damaged. */
+  | { readonly kind: 'key-missing' }
   /** A key that was to be replaced may still control the account. */
   | { readonly kind: 'unfinished-rotation' }
   /** A recovery by contacts was cancelled too late, so whoever asked may have the key. */
@@ -155,6 +157,8 @@ export interface DeviceFacts {
   readonly isInDoubt?: boolean | undefined;
   /** The owner key of a key that the nodes gave out before the cancellation arrived. */
   readonly givenOut?: string | undefined;
+  /** The device has made backups, and the person has not turned them off here. */
+  readonly hasBackedUp?: boolean | undefined;
   /** How many of the wrong guesses were made on this device. */
   readonly ownGuesses?: number | undefined;
   /** The methods whose last change on this device was interrupted. */

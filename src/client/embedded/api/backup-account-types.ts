@@ -38,6 +38,7 @@ const alertKind = openEnumOf('AlertKind', 'What an alert is about.', [
   'fleet-restored',
   'key-replaced',
   'key-deleted',
+  'key-missing',
   'unfinished-rotation',
   'key-given-out',
   'passcode-locked',

@@ -31,14 +31,14 @@ export interface PasscodeReading {
    * nodes have lost its record, or it does not open the key that it names. `stand-in`: nobody knows it.
    */
   readonly state: 'usable' | 'last-guess' | 'locked' | 'lost' | 'stand-in';
+  /** Set if the nodes have lost its record. */
+  readonly isRecordLost?: true;
   /** Guesses that are certainly left. */
   readonly guessesLeft: number;
   /** Wrong guesses since the last right one. */
   readonly guessesUsed: number;
   /** Changes with each right guess and each new passcode. */
   readonly guessRun: string;
-  /** Set if nobody has entered it correctly yet. */
-  readonly isUnused?: boolean;
   /** When the latest guess was made, in milliseconds since 1970, if the nodes know. */
   readonly lastGuessAtMs?: number;
   /** When the next guess is counted, if it must wait. */

@@ -7,26 +7,29 @@ import type { ActiveMethod } from '../../passkeys/passkey-client.ts';
 import { forgetPasskey } from '../../passkeys/webauthn.ts';
 import { changeMethod } from '../interrupted.ts';
 import type { RemoveMethodOptions } from '../results.ts';
-import { type Account, skipFleet } from './account.ts';
+import { type Account, secretOf, skipFleet } from './account.ts';
 import { isSameMethod, methodsIn } from './overview.ts';
-import { isCurrentOwner, namesOwner, readCurrentPasscode, readSlots, type Slot } from './slots.ts';
+import { isCurrentOwner, isMadeWith, readCurrentPasscode, readSlots, type Slot } from './slots.ts';
 
 /** Also removes the original that a move has left. */
 export async function removeMethod(
   account: Account,
   method: ActiveMethod,
   owner: Owner,
-  { allowReplacedKey, keepsOne }: RemoveMethodOptions,
+  { allowReplacedKey, keepsOneOf }: RemoveMethodOptions,
 ): Promise<void> {
+  const key = keepsOneOf && secretOf(keepsOneOf);
   const leavesOne = async (): Promise<boolean> =>
-    (await readSlots(account)).some((slot) => namesOwner(slot, owner) && staysBeside(slot, method));
-  if (keepsOne && !(await leavesOne()))
+    (await readSlots(account)).some(
+      (slot) => key && isMadeWith(slot.registration, key) && staysBeside(slot, method),
+    );
+  if (key && !(await leavesOne()))
     fail('not-allowed', 'no other recovery method is certain to stay: add one first', {
       reason: 'last-method',
     });
   // Two devices may each remove one of the last two methods. Each collects its votes, and then looks for votes in the
   // other slot, so at least one gives up. Nothing is saved, because no later call would repeat that look.
-  const guard = keepsOne && { precondition: leavesOne, isTransient: true };
+  const guard = key && { precondition: leavesOne, isTransient: true };
   const removeIn = async (at: Account): Promise<boolean> => {
     const found = (await methodsIn(at)).find((candidate) => isSameMethod(candidate, method));
     if (found === undefined) return false;

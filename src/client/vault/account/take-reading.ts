@@ -127,7 +127,8 @@ async function readDetails(
     (!key || isMadeWith(slot.registration, key));
 
   const home = shares.find(({ at }) => at === current?.at) ?? (shares[0] as Share);
-  const passcode = current && (await describePasscode(current, home.events, isOwn(current)));
+  const passcode =
+    current && (await describePasscode(current, home.events, isOwn(current), options.previous));
   const usable = held.filter(
     (slot) => isOwn(slot) && (slot.method !== PASSCODE || (slot === current && passcode?.state === 'usable')),
   );
@@ -217,9 +218,16 @@ async function describePasscode(
   slot: Slot,
   events: readonly SeenEvent[],
   opensKey: boolean,
+  previous: AccountReading | undefined,
 ): Promise<PasscodeReading> {
   const { at, registration, reports, isLocked = false, fromSnapshot } = slot;
-  const none = { guessesLeft: 0, guessesUsed: 0, guessRun: slot.version };
+  const none = {
+    guessesLeft: 0,
+    guessesUsed: 0,
+    guessRun: slot.version,
+    ...(slot.isLost && { isRecordLost: true as const }),
+  };
+  if (slot.isLost && previous?.passcode?.state === 'stand-in') return { state: 'stand-in', ...none };
   if (registration === undefined || !opensKey) return { state: 'lost', ...none };
   if (isStandIn(registration)) return { state: 'stand-in', ...none };
   const { guessesLeft, guessesUsed } = countGuesses(
@@ -237,7 +245,6 @@ async function describePasscode(
     guessesLeft: state === 'usable' ? guessesLeft : 0,
     guessesUsed,
     guessRun: `${slot.version} ${countIn(slot, 'cleared')}`,
-    isUnused: countIn(slot, 'cleared') === 0,
     ...(lastGuessAtMs && { lastGuessAtMs }),
     ...(waitMs > 0 && { retryAtMs: Math.ceil(at.clock() + waitMs) }),
     ...(fromSnapshot && { fromSnapshot }),

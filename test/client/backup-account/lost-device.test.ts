@@ -1,0 +1,121 @@
+/** A `BackupAccount` never backs up under a key that may be stolen, and never reports a rotation that was none. */
+import './world.ts';
+import { expect, test } from 'vitest';
+import { generateKey } from '../../../src/client/index.ts';
+import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
+
+withLongTimeouts();
+
+/** Kills a rotation as soon as its passcode is stored. */
+async function interruptedRotation() {
+  const turned = await turnedOn('recovery-code');
+  const { world, phone, key } = turned;
+  const passcode = world.newPasscode();
+  for (let at = 7; (await (await world.stranger()).checkKey(key)) === 'current'; at += 1)
+    await phone.call((account) => account.reportLostDevice(passcode), { kind: 'kill', at });
+  return { ...turned, passcode };
+}
+test('always leads to a new key, also if the person first types the current passcode', async () => {
+  const { world, phone } = await turnedOn();
+  const current = world.newPasscode();
+  await phone.account.reportLostDevice(current);
+  const stolen = await phone.account.exportKey();
+  expect(await phone.account.reportLostDevice(current)).toMatchObject({ reason: 'old-passcode' });
+  expect(await phone.account.exportKey()).toBe(stolen);
+
+  await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at: 7 });
+  expect(await phone.account.prepareBackup()).toMatchObject({
+    key: undefined,
+    urgentAlerts: [{ kind: 'unfinished-rotation' }],
+  });
+  expect(await phone.account.finishRotation(current)).toMatchObject({ reason: 'old-passcode' });
+  expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+  expect([stolen, undefined]).not.toContain(await phone.account.exportKey());
+});
+
+test('stops backups under the old key although the fleet is down afterwards', async () => {
+  const { world, phone, key } = await turnedOn();
+  for (let at = 6; (await (await world.stranger()).checkKey(key)) === 'current'; at += 1)
+    await phone.call((account) => account.reportLostDevice(world.newPasscode()), { kind: 'kill', at });
+  phone.break('offline');
+  expect((await phone.account.prepareBackup()).key).toBeUndefined();
+  expect(phone.account.state.screen).toBe('unavailable');
+});
+
+test('a key that was replaced once is not used again without an unlock', async () => {
+  const { world, second, key } = await turnedOn();
+  const [vault, other] = [await world.stranger(), generateKey()];
+  await vault.store('55190273', other, { replace: key });
+  expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
+  await vault.store('55190273', key, { replace: other });
+  expect((await second.account.refresh()).screen).toBe('needs-unlock');
+});
+
+test('asks before it deletes a method of a key that the phone lacks, and keeps one that the phone has', async () => {
+  const { world, phone, fresh, key } = await turnedOn('recovery-code');
+  const other = generateKey();
+  await (await world.stranger()).store('55190273', other, { replace: key });
+  await fresh.account.unlock({ key: other });
+  expect(fresh.account.state).toMatchObject({
+    methods: [{ kind: 'passcode' }],
+    alerts: [{ kind: 'unfinished-rotation' }, {}],
+  });
+  expect(await fresh.account.finishRotation(world.newPasscode())).toMatchObject({
+    kind: 'confirm',
+    losses: ['other-key'],
+  });
+  await phone.account.unlock({ key: other });
+  expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+  await fresh.account.unlock({ passcode: world.passcodes[0] as string });
+  expect(await fresh.account.keysForRestore()).toContain(key);
+});
+
+test('never finishes an earlier rotation in place of a new one', async () => {
+  const { world, phone, second, passcode } = await interruptedRotation();
+  const { key } = await phone.account.prepareBackup();
+  await second.account.unlock({ key: String(key) });
+  expect((await phone.account.reportLostDevice(passcode)).kind).toBe('state-changed');
+  for (const { account } of [phone, second]) expect((await account.signOut()).kind).toBe('confirm');
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('done');
+  expect(kindsOf(await second.account.refresh())).toEqual(['key-replaced']);
+});
+
+test('a report during an outage stops backups, and is not lost by signing out', async () => {
+  const { world, phone } = await turnedOn();
+  phone.break('offline');
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
+  phone.restart();
+  expect(await phone.account.prepareBackup()).toMatchObject({
+    key: undefined,
+    urgentAlerts: [{ kind: 'unfinished-rotation' }],
+  });
+  expect((await phone.account.signOut()).kind).toBe('confirm');
+});
+
+test('a new key that was replaced before this phone saw it is not used later', async () => {
+  const { world, phone, second, passcode, memory } = await interruptedRotation();
+  await second.account.unlock({ passcode });
+  const stolen = String(await second.account.exportKey());
+  await second.account.reportLostDevice(world.newPasscode());
+  await phone.account.refresh();
+  const thief = await world.stranger();
+  await thief.startOver();
+  memory.advance(8 * DAY_MS);
+  await thief.finishStartOver('thief 592761 owl', stolen);
+  await phone.account.refresh();
+  expect((await phone.account.prepareBackup()).key).toBeUndefined();
+  expect(await phone.account.keysForRestore()).toContain(stolen);
+});
+
+test('turning on again does not take a key that has been in use unnoticed', async () => {
+  const world = new World();
+  const [phone, second] = world.phones;
+  const passcode = world.newPasscode();
+  for (let at = 7; (await (await world.stranger()).status()).kind === 'nothing'; at += 1)
+    await phone.call((account) => account.turnOn({ passcode }), { kind: 'kill', at });
+  await second.account.unlock({ passcode });
+  const used = await second.account.exportKey();
+  await second.account.turnOff({ accept: ['backups'] });
+  await phone.account.turnOn({ passcode });
+  expect(await phone.account.keysForRestore()).toEqual([expect.not.stringContaining(String(used)), used]);
+});
