@@ -333,6 +333,7 @@ public struct AlertKind: RawRepresentable, Sendable, Hashable {
   public static let fleetRestored = Self(rawValue: "fleet-restored")
   public static let keyReplaced = Self(rawValue: "key-replaced")
   public static let keyDeleted = Self(rawValue: "key-deleted")
+  public static let keyMissing = Self(rawValue: "key-missing")
   public static let unfinishedRotation = Self(rawValue: "unfinished-rotation")
   public static let keyGivenOut = Self(rawValue: "key-given-out")
   public static let passcodeLocked = Self(rawValue: "passcode-locked")

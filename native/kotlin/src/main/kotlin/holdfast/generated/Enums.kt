@@ -42,6 +42,7 @@ public data class AlertKind(public val value: String) {
         public val FLEET_RESTORED: AlertKind = AlertKind("fleet-restored")
         public val KEY_REPLACED: AlertKind = AlertKind("key-replaced")
         public val KEY_DELETED: AlertKind = AlertKind("key-deleted")
+        public val KEY_MISSING: AlertKind = AlertKind("key-missing")
         public val UNFINISHED_ROTATION: AlertKind = AlertKind("unfinished-rotation")
         public val KEY_GIVEN_OUT: AlertKind = AlertKind("key-given-out")
         public val PASSCODE_LOCKED: AlertKind = AlertKind("passcode-locked")
