@@ -17,9 +17,8 @@ import {
   type Vault,
 } from '#client';
 import type { Prompt } from '#platform/prompts';
-import { fail, fromUtf8, HoldfastError, Secret, systemClock, utf8 } from '#protocol/base';
+import { fail, fromUtf8, HoldfastError, Secret, systemClock, unlessLost, utf8 } from '#protocol/base';
 import { type BackupKey, decodeKey, recipientOf } from '../../format/key.ts';
-import { isTolerable } from '../fleet/candidate-fleets.ts';
 import { describeUnsettled, describeWait, methodName } from '../format.ts';
 import { describeSnapshot } from '../format-restore.ts';
 import type { Profile } from '../state.ts';
@@ -126,15 +125,10 @@ export async function recoverKey(
   return { key, recipient: await recipientOf(key), authority, input };
 }
 
-/** @returns false also if the fleet fails, which the guess then reports */
+/** @throws the fleet's failure, because the guess would only wait for the same status a second time */
 async function hasStandIn({ account }: Vault): Promise<boolean> {
-  try {
-    const passcode = await account.registration(PASSCODE);
-    return passcode !== undefined && isStandIn(passcode);
-  } catch (error) {
-    if (!isTolerable(error)) throw error;
-    return false;
-  }
+  const passcode = await account.registration(PASSCODE).catch(unlessLost);
+  return passcode !== undefined && isStandIn(passcode);
 }
 
 async function firstOfAccount({ account }: Vault, unlocks: readonly Unlock[]): Promise<Unlock> {
