@@ -39,8 +39,9 @@ async function hasOnlyCopies(device: Device, signal: AbortSignal | undefined): P
     const { methods, requests, conflicts, resetOrderedAtMs, isComplete, rotation } = reading;
     const { key, isExposed, isUnfinished } = device.currentKey ?? {};
     const isChanging = requests.length > 0 || conflicts.length > 0 || resetOrderedAtMs !== undefined;
-    const isInRotation = isExposed || isUnfinished || rotation === 'interrupted';
+    const isInRotation = isExposed || isUnfinished;
     const current = isComplete && methods.length > 0 && !isChanging && !isInRotation ? key : undefined;
+    // During a rotation, an earlier key can still take its history away.
     const earlier =
       current !== undefined && rotation === 'rotated' ? await vault.earlierKeys(current, { signal }) : [];
     return device
