@@ -2,10 +2,10 @@
  * Groups notices into one message for each request by a person. It is pure, so a backend keeps only the notices,
  * and the ids of the messages that it has sent.
  *
- * Two rules hold whatever fewer nodes than a quorum send. An event that needs a message gets one that is due after
+ * Two rules hold whatever fewer nodes than a quorum send. An urgent event gets one that is due after
  * it happened. And an announcement shares a message only with deletions of other slots that the same device asked for.
  */
-import { fail, systemClock, utf8 } from '#protocol/base';
+import { DAY_MS, fail, systemClock, utf8 } from '#protocol/base';
 import { hash } from '#protocol/statements';
 import { hasQuorum, kindOf, type MessageKind } from './kinds.ts';
 import type { Notice } from './verify.ts';
@@ -42,6 +42,9 @@ const SPANS_SLOTS: readonly MessageKind[] = [
   'account-deleted',
   'account-moved',
 ];
+const URGENT_EVENTS = ['announced', 'freeing', 'locked', 'copied'];
+/** Of one node and account. A rotation of the fullest account has about 30. */
+const NOTICES_PER_MINUTE_MAX = 100;
 const METHODS = ['passcode', 'recovery-code', 'passkey', 'contacts'];
 
 const dueMsOf = ({ receivedMs }: Notice): number => receivedMs + GATHER_MS;
@@ -71,9 +74,19 @@ export function dueMessages(notices: readonly Notice[], nowMs = systemClock()): 
     byAccount.set(notice.account, distinct);
   }
   return [...byAccount.values()]
-    .flatMap((distinct) => groupsOf([...distinct.values()]))
+    .flatMap((distinct) => groupsOf(withoutFloods([...distinct.values()])))
     .filter(({ first }) => dueMsOf(first) <= nowMs)
     .map(messageOf);
+}
+
+/** (Attack: a lying node invents thousands of writes, and comparing them holds up everybody's messages.) */
+function withoutFloods(notices: readonly Notice[]): readonly Notice[] {
+  const counts = new Map<string, number>();
+  return notices.filter(({ node, time, event }) => {
+    const minute = `${node} ${Math.floor(time / GATHER_MS)}`;
+    counts.set(minute, (counts.get(minute) ?? 0) + 1);
+    return URGENT_EVENTS.includes(event) || (counts.get(minute) as number) <= NOTICES_PER_MINUTE_MAX;
+  });
 }
 
 /** @param notices of one account, in the order of their arrival */
@@ -104,7 +117,10 @@ function groupsOf(notices: readonly Notice[]): readonly Group[] {
 /** A node that was down reports later what a quorum has reported. One node of that quorum was honest. */
 function isOldNews(notice: Notice, earlier: readonly Notice[]): boolean {
   const happensAgain = earlier.some(({ id, node }) => id === notice.id && node === notice.node);
-  return !happensAgain && hasQuorum(notice, earlier);
+  // An announcement that has expired can begin again, at a node that missed the first one. So it is told anew after a week.
+  const isAbout = ({ time }: Notice): boolean =>
+    notice.event !== 'announced' || notice.time - time < 7 * DAY_MS;
+  return !happensAgain && hasQuorum(notice, earlier.filter(isAbout));
 }
 
 /** One request changes a slot once, so a second event in the same slot is another request. */

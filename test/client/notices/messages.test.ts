@@ -274,6 +274,26 @@ it('an announcement that only one node has is told, and so is one that begins it
   expect(kindsOf(all([...notices, ...again]))).toEqual(['deletion-requested', 'deletion-requested']);
 });
 
+it('an announcement that begins again is told, also by a node that missed the first one', () => {
+  const notices = noticesOf('a reset');
+  const late = { ...notices[0]!, node: 'absent before', time: notices[0]!.time + 40 * DAY_MS };
+  expect(kindsOf(all([...notices, delayed(late, 40 * DAY_MS)]))).toEqual([
+    'deletion-requested',
+    'deletion-requested',
+  ]);
+});
+
+it("a node's flood of writes counts only in part, and hides no announcement", () => {
+  const [announcement] = noticesOf('a reset');
+  const flood = Array.from({ length: 2000 }, (_, i) => ({
+    ...announcement!,
+    id: `${i}`,
+    event: 'registered',
+  }));
+  const kinds = kindsOf(all([...flood, announcement!]));
+  expect(kinds).toEqual(['deletion-requested', ...Array(100).fill('method-set')]);
+});
+
 it('requests that an outage delivers together stay apart, and so do accounts', () => {
   const [first, ...rest] = noticesOf('a reset');
   const earlier = { ...rest.find(({ slot }) => slot !== first!.slot)!, time: first!.time - DAY_MS };
