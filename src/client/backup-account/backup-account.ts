@@ -10,7 +10,7 @@ import { dismiss } from './actions/dismiss.ts';
 import { signOut, turnOff } from './actions/leave.ts';
 import { addMethod, removeMethod, setMethod } from './actions/methods.ts';
 import { requestReset } from './actions/reset.ts';
-import { finishRotation, markExposed, reportLostDevice } from './actions/rotate.ts';
+import { finishRotation, noteReport, reportLostDevice } from './actions/rotate.ts';
 import { finishReset, turnOn } from './actions/turn-on.ts';
 import { keepTypedKey, requireUnlockMethod, unlock } from './actions/unlock.ts';
 import { AccountContext, type AccountPlatform } from './context.ts';
@@ -117,7 +117,7 @@ export class BackupAccount {
    */
   async prepareBackup({ signal }: CallOptions = {}): Promise<PreparedBackup> {
     const { state, currentKey } = await this.#runner.refresh(signal, 'if due', async (device) => {
-      if (device.state.canBackUp && !device.notes.hasBackedUp) await device.note({ hasBackedUp: true });
+      if (device.state.canBackUp) await device.note({ backedUpAtMs: device.context.clock() });
     });
     return {
       key: state.canBackUp ? currentKey?.key : undefined,
@@ -274,15 +274,15 @@ export class BackupAccount {
     return this.#runner.act(
       ['lost device', newPasscode, options.accept],
       options.signal,
-      (look, marked) => reportLostDevice(look, newPasscode, options, marked),
-      markExposed,
+      (look, earlier) => reportLostDevice(look, newPasscode, options, earlier),
+      noteReport,
     );
   }
 
   /**
-   * Resolves the alert `unfinished-rotation`.
-   * @param passcode the one that was chosen for the rotation. With a new one, the key is replaced once more.
-   * @returns as `reportLostDevice`
+   * Finishes an interrupted rotation, if the alert `unfinished-rotation` offers that. It makes no new key.
+   * @param passcode the account's current one, which that rotation has set. It uses no guess.
+   * @returns `wrong` for another passcode; otherwise as `reportLostDevice`
    * @example
    * await account.finishRotation(typed);
    */

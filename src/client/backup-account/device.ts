@@ -1,7 +1,7 @@
 /** The keys and notes of this device during one call. It is loaded anew each time, because other tabs share them. */
 import type { AccountReading } from '../vault/account/reading.ts';
 import type { AccountContext } from './context.ts';
-import { currentIn, type KeyList, publicPartsOf, type StoredKey } from './key-list.ts';
+import { currentIn, type KeyList, publicPartsOf, type StoredKey, underReport } from './key-list.ts';
 import type { Notes } from './records.ts';
 import { isForDeveloper, problemOf } from './results.ts';
 import { accountState } from './state/account-state.ts';
@@ -47,19 +47,19 @@ export class Device {
 
   /** The account's key by the last reading, if this device may use it. */
   get currentKey(): StoredKey | undefined {
-    const { reading } = this.#notes;
-    return this.#keys && reading && currentIn(this.#keys, reading);
+    const { reading, report } = this.#notes;
+    return this.#keys && reading && currentIn(underReport(this.#keys, report), reading);
   }
 
   get facts(): DeviceFacts {
-    const { reading, isDue, isInDoubt, ownGuesses, givenOut, hasBackedUp, interrupted, dismissed } =
+    const { reading, isDue, isInDoubt, ownGuesses, givenOut, backedUpAtMs, interrupted, dismissed } =
       this.#notes;
     return {
-      keys: this.#keys && publicPartsOf(this.#keys),
+      keys: this.#keys && publicPartsOf(underReport(this.#keys, this.#notes.report)),
       ownGuesses: ownGuesses?.run === reading?.passcode?.guessRun ? ownGuesses?.left.length : 0,
       // Another tab may have read the account since the failure.
       problem: this.#keys ? (isDue ? this.context.problem : undefined) : problemOf(this.#keyStoreError),
-      ...{ isInDoubt, givenOut, hasBackedUp, interrupted, dismissed },
+      ...{ isInDoubt, givenOut, backedUpAtMs, interrupted, dismissed },
     };
   }
 

@@ -16,6 +16,11 @@ export interface StoredKey extends Pick<DeviceKey, 'isExposed' | 'isUnfinished'>
   readonly hasEarlierKeys?: boolean | undefined;
 }
 
+/** The person has reported a lost device. It may have any key, except the one that this device has made since. */
+export interface LossReport {
+  readonly safeOwner?: string;
+}
+
 export type KeyList = readonly StoredKey[];
 
 export const ownerKeyOf = (key: string): string => toHex(ownerOf(secretOf(key)).publicKey);
@@ -34,6 +39,16 @@ export const publicPartsOf = (keys: KeyList): readonly DeviceKey[] =>
   keys.flatMap(({ key, status, isExposed, isUnfinished }) =>
     status === 'earlier' ? [] : { owner: ownerKeyOf(key), status, isExposed, isUnfinished },
   );
+
+/** Marks the keys that a reported device may have. This device may not even have seen the latest one yet. */
+export function underReport(keys: KeyList, report: LossReport | undefined): KeyList {
+  if (report === undefined) return keys;
+  return keys.map((stored) =>
+    isCandidate(stored) && ownerKeyOf(stored.key) !== report.safeOwner
+      ? { ...stored, isExposed: true }
+      : stored,
+  );
+}
 
 /** Changes one key. A new one is added in front, as an earlier key unless the change says otherwise. */
 export function withKey(keys: KeyList, key: string, change: Partial<Omit<StoredKey, 'key'>> = {}): KeyList {

@@ -4,7 +4,7 @@ import * as v from '#protocol/schema';
 import { parseRecord, serialiseRecord, type TextStorage } from '../device-state/versioned-json.ts';
 import type { AccountReading, MethodKind } from '../vault/account/reading.ts';
 import { inTurn } from '../vault/call-queue.ts';
-import type { KeyList } from './key-list.ts';
+import type { KeyList, LossReport } from './key-list.ts';
 
 const flag = v.optional(v.boolean());
 const keysSchema: v.Schema<{ readonly keys: KeyList }> = v.object({
@@ -79,7 +79,9 @@ export interface Notes {
   readonly interrupted?: readonly MethodKind[] | undefined;
   /** The owner key of a `turnOn` or `finishReset` that has not returned `done`. */
   readonly settingUp?: string | undefined;
-  readonly hasBackedUp?: boolean | undefined;
+  /** When `prepareBackup` last gave a key. */
+  readonly backedUpAtMs?: number | undefined;
+  readonly report?: LossReport | undefined;
   readonly givenOut?: string | undefined;
   readonly dismissed?: readonly string[] | undefined;
 }

@@ -5,6 +5,7 @@ import type { AccountReading } from '../vault/account/reading.ts';
 import type { Vault } from '../vault/vault.ts';
 import type { Device } from './device.ts';
 import { isCandidate, reconcile, withEarlierKeys } from './key-list.ts';
+import type { Notes } from './records.ts';
 import { isForDeveloper, problemOf } from './results.ts';
 
 /** A fresh reading, and the connection that took it. */
@@ -56,13 +57,21 @@ async function read(device: Device, options: RefreshOptions): Promise<Look> {
     await device.updateKeys((keys) => reconcile(keys, reading, isVerified));
     const hasAllKeys = await copyEarlierKeys(look);
     const isPaused = !isVerified && device.currentKey?.status === 'pending';
-    await device.note({ isDue: isPaused || !hasAllKeys });
+    await device.note({ isDue: isPaused || !hasAllKeys, ...settledNotes(look) });
   } catch (error) {
     // A key store that cannot be written must not keep the owner from cancelling a reset.
     if (isForDeveloper(error)) throw error;
     context.problem = problemOf(error);
   }
   return look;
+}
+
+/** Ends the notes that a reading has overtaken. */
+function settledNotes({ device, reading, shown }: Look): Notes {
+  const isReplaced =
+    device.currentKey?.status === 'active' && device.notes.report?.safeOwner === reading.owner;
+  const hasLaterPasscode = shown?.owner === reading.owner && shown?.version !== reading.version;
+  return { ...(isReplaced && { report: undefined }), ...(hasLaterPasscode && { settingUp: undefined }) };
 }
 
 /** An answer may bring newer fleet keys, and the account may be in a fleet that only those list. */

@@ -28,8 +28,10 @@ test('always leads to a new key, also if the person first types the current pass
     key: undefined,
     urgentAlerts: [{ kind: 'unfinished-rotation' }],
   });
-  expect(await phone.account.finishRotation(current)).toMatchObject({ reason: 'old-passcode' });
-  expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+  expect((await phone.account.finishRotation(current)).kind).toBe('state-changed');
+  expect(await phone.account.reportLostDevice(current)).toMatchObject({ reason: 'old-passcode' });
+  expect(phone.account.state.canBackUp).toBe(false);
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('done');
   expect([stolen, undefined]).not.toContain(await phone.account.exportKey());
 });
 
@@ -60,12 +62,12 @@ test('asks before it deletes a method of a key that the phone lacks, and keeps o
     methods: [{ kind: 'passcode' }],
     alerts: [{ kind: 'unfinished-rotation' }, {}],
   });
-  expect(await fresh.account.finishRotation(world.newPasscode())).toMatchObject({
+  expect(await fresh.account.reportLostDevice(world.newPasscode())).toMatchObject({
     kind: 'confirm',
     losses: ['other-key'],
   });
   await phone.account.unlock({ key: other });
-  expect((await phone.account.finishRotation(world.newPasscode())).kind).toBe('done');
+  expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('done');
   await fresh.account.unlock({ passcode: world.passcodes[0] as string });
   expect(await fresh.account.keysForRestore()).toContain(key);
 });
@@ -118,4 +120,53 @@ test('turning on again does not take a key that has been in use unnoticed', asyn
   await second.account.turnOff({ accept: ['backups'] });
   await phone.account.turnOn({ passcode });
   expect(await phone.account.keysForRestore()).toEqual([expect.not.stringContaining(String(used)), used]);
+});
+
+test.for(['pending', 'unseen', 'unreadable'])(
+  'a report also covers a current key that is %s on this phone',
+  async (state) => {
+    const { world, phone, second, passcode } = await (state === 'pending'
+      ? interruptedRotation()
+      : turnedOn());
+    if (state === 'unseen') await second.account.reportLostDevice(world.newPasscode());
+    else await second.account.unlock({ passcode });
+    const stolen = await second.account.exportKey();
+    const current = world.passcodes[0] as string;
+    phone.break(state === 'unreadable' ? 'key store' : 'offline');
+    expect((await phone.account.reportLostDevice(world.newPasscode())).kind).toBe('unavailable');
+    phone.restart();
+    await phone.account.unlock({ passcode: current });
+    expect((await phone.account.finishRotation(current)).kind).toBe('state-changed');
+    expect(await phone.account.prepareBackup()).toMatchObject({
+      key: undefined,
+      urgentAlerts: [{ needsNewKey: true }],
+    });
+    await phone.account.reportLostDevice(world.newPasscode());
+    expect([stolen, undefined]).not.toContain((await phone.account.prepareBackup()).key);
+
+    // The report has ended, so a later key of another phone is taken.
+    await second.account.unlock({ passcode: world.passcodes[0] as string });
+    await second.account.reportLostDevice(world.newPasscode());
+    await phone.account.unlock({ passcode: world.passcodes[0] as string });
+    expect(phone.account.state.canBackUp).toBe(true);
+  },
+);
+
+test('a typing error in finishRotation changes nothing', async () => {
+  const { world, phone, passcode } = await interruptedRotation();
+  expect((await phone.account.finishRotation(`${passcode}x`)).kind).toBe('wrong');
+  expect((await phone.account.finishRotation(passcode)).kind).toBe('done');
+  expect(await world.wayTo(String(await phone.account.exportKey()))).toEqual({ passcode });
+});
+
+test("an interrupted turnOn is not repeated over another phone's later passcode", async () => {
+  const world = new World();
+  const [phone, second] = world.phones;
+  const passcode = world.newPasscode();
+  for (let at = 7; (await (await world.stranger()).status()).kind === 'nothing'; at += 1)
+    await phone.call((account) => account.turnOn({ passcode }), { kind: 'kill', at });
+  await phone.account.refresh();
+  await second.account.unlock({ passcode });
+  await second.account.changePasscode(world.newPasscode());
+  expect((await phone.account.turnOn({ passcode })).kind).toBe('state-changed');
 });

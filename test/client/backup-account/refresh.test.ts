@@ -292,3 +292,12 @@ test('a key store that cannot be written does not keep the owner from cancelling
     expect(await thief.announced()).toEqual([]);
   }
 });
+
+test('a key store that keeps failing raises an alert after three days without a backup', async () => {
+  const { phone, memory } = await turnedOn();
+  await phone.account.prepareBackup();
+  phone.break('key store');
+  expect(await phone.account.prepareBackup()).toEqual({ key: undefined, urgentAlerts: [] });
+  memory.advance(4 * DAY_MS);
+  expect((await phone.account.prepareBackup()).urgentAlerts).toMatchObject([{ kind: 'key-missing' }]);
+});

@@ -52,7 +52,7 @@ test('no phone loses its key, or backs up under the stolen one', { timeout: 600_
     key: undefined,
     urgentAlerts: [{ kind: 'unfinished-rotation' }],
   });
-  expect((await phone.finishRotation('71402586')).kind).toBe('done');
+  expect((await phone.reportLostDevice('71402586')).kind).toBe('done');
   expect(lateKeys).not.toContain((await phone.prepareBackup()).key ?? lateKeys[0]);
   expect(await phone.keysForRestore()).toEqual(expect.arrayContaining([...lateKeys]));
 });

@@ -137,13 +137,17 @@ export class Scenario {
       const [alert] = alerts.filter(({ isUrgent }) => isUrgent);
       if (screen === 'on' && canBackUp && alert === undefined) return this.#backUp(phone);
       const key = await world.currentKey();
-      const canUnlock = remembers && key !== undefined && (await world.wayTo(key)) !== undefined;
+      const way = remembers && key !== undefined ? await world.wayTo(key) : undefined;
+      const canUnlock = way !== undefined;
       const wanted =
         screen === 'on'
           ? (alert?.actions ?? [])
           : ['turnOn', ...(canUnlock ? ['unlock'] : []), 'finishReset', 'requestReset'];
       const action = wanted.find(
-        (name) => actions.includes(name as never) && (screen !== 'on' || name !== 'unlock'),
+        (name) =>
+          actions.includes(name as never) &&
+          (screen !== 'on' || name !== 'unlock') &&
+          (name !== 'finishRotation' || (way !== undefined && 'passcode' in way)),
       );
       const step = {
         phone: index,
@@ -213,7 +217,10 @@ export class Scenario {
       }
       case 'reportLostDevice':
       case 'finishRotation': {
-        const passcode = (choice % 2 === 1 && world.passcodes[0]) || world.newPasscode();
+        const key = action === 'finishRotation' && !isNested ? await world.currentKey() : undefined;
+        const way = key === undefined ? undefined : await world.wayTo(key);
+        const current = way && 'passcode' in way ? way.passcode : undefined;
+        const passcode = current ?? ((choice % 2 === 1 && world.passcodes[0]) || world.newPasscode());
         const expectDone = async (others: string[]) => {
           await expectOpenedBy({ passcode })();
           const key = (await world.currentKey()) as string;

@@ -83,7 +83,7 @@ const device = fc
     keys: fc.option(fc.uniqueArray(key, { selector: (one) => one.owner }), { nil: undefined }),
     isInDoubt: fc.nat(5).map((number) => number === 0),
     givenOut: maybe(owner),
-    hasBackedUp: fc.boolean(),
+    backedUpAtMs: maybe(time),
     ownGuesses: fc.nat(3),
     interrupted: fc.subarray(['passcode', 'recovery-code']),
     problem: maybe(fc.constant(PROBLEM)),

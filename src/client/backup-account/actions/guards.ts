@@ -2,7 +2,8 @@
 import { HoldfastError } from '#protocol/base';
 import type { MethodKind } from '../../vault/account/reading.ts';
 import { generateKey } from '../../vault/vault.ts';
-import { isUnused } from '../key-list.ts';
+import { isUnused, ownerKeyOf } from '../key-list.ts';
+import type { Notes } from '../records.ts';
 import type { Look } from '../refresh.ts';
 import { Outcome, STATE_CHANGED } from '../results.ts';
 
@@ -28,6 +29,11 @@ export async function requireMoved(look: Look): Promise<string> {
 export function nextKey({ device, reading }: Look): string {
   return device.requireKeys().find((stored) => isUnused(stored, reading))?.key ?? generateKey();
 }
+
+/** Returns the note that a lost device cannot have this new key, if one was reported. */
+export const safeFromReport = ({ device }: Look, key: string): Pick<Notes, 'report'> => ({
+  report: device.notes.report && { safeOwner: ownerKeyOf(key) },
+});
 
 /** Tells whether the lower layer has refused an input before it wrote anything. */
 export function isRefusedInput(error: unknown): boolean {

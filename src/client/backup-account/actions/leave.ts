@@ -17,7 +17,7 @@ export async function turnOff(look: Look, { accept }: ConfirmOptions): Promise<A
     await device.updateKeys((keys) => withKey(keys, key, { status: 'earlier' }));
   }
   await device.updateKeys((keys) => activate(keys, undefined));
-  await device.note({ interrupted: [], hasBackedUp: false });
+  await device.note({ interrupted: [], backedUpAtMs: undefined, report: undefined });
   return { kind: 'done', message: 'Backups are off.' };
 }
 

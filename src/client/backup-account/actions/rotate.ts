@@ -1,11 +1,13 @@
 /** Replaces the key after a device was lost. `BackupAccount` documents these actions. */
 import { fail, HoldfastError } from '#protocol/base';
+import type { AccountItem } from '../../vault/account/items.ts';
 import type { Device } from '../device.ts';
-import { type KeyList, ownerKeyOf, withKey } from '../key-list.ts';
+import { type KeyList, type LossReport, ownerKeyOf, withKey } from '../key-list.ts';
 import type { RotationOptions } from '../options.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, askFor, Outcome, STATE_CHANGED } from '../results.ts';
-import { isRefusedInput, nextKey, requireCurrentKey } from './guards.ts';
+import { accountState } from '../state/account-state.ts';
+import { isRefusedInput, nextKey, requireCurrentKey, safeFromReport } from './guards.ts';
 
 const IS_UNFINISHED: ActionResult = {
   kind: 'state-changed',
@@ -14,67 +16,84 @@ const IS_UNFINISHED: ActionResult = {
 };
 
 /**
- * Stops backups under the active key before the fleet is asked, so that an outage does not undo the report.
- * @returns the key, unless it was marked already
+ * Stops backups before the fleet is asked, so that an outage does not undo the report.
+ * @returns the report before it
  */
-export async function markExposed(device: Device): Promise<string | undefined> {
-  const { key } =
-    device.requireKeys().find(({ status, isExposed }) => status === 'active' && !isExposed) ?? {};
-  if (key !== undefined) await device.updateKeys((keys) => withKey(keys, key, { isExposed: true }));
-  return key;
+export async function noteReport(device: Device): Promise<LossReport | undefined> {
+  const { report } = device.notes;
+  await device.note({ report: {} });
+  return report;
 }
 
 /**
  * Always makes a new key. It never finishes an earlier rotation instead, because only the person knows whether a device
- * was lost since. @param marked from `markExposed`. If the call is refused, the person may have given up.
+ * was lost since.
+ * @param earlier from `noteReport`. A refused passcode takes the report back, because the person may give up then.
  */
 export async function reportLostDevice(
   look: Look,
   newPasscode: string,
   options: RotationOptions,
-  marked: string | undefined,
+  earlier: LossReport | undefined,
 ): Promise<ActionResult> {
-  const { device, reading } = look;
+  const { device } = look;
   try {
-    return await rotate(look, newPasscode, options, false);
+    const old = requireCurrentKey(look);
+    const ended = await rotate(look, { old, newKey: nextKey(look), passcode: newPasscode }, options);
+    const message =
+      'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.';
+    return { kind: 'done', ended, message };
   } catch (error) {
-    const isRefused = isRefusedInput(error) || (error instanceof Outcome && error.result.kind === 'confirm');
-    if (isRefused && marked !== undefined)
-      await device.updateKeys((keys) => withKey(keys, marked, { isExposed: undefined }));
-    const { isUnfinished, isExposed } = device.currentKey ?? {};
-    const canFinish = (isUnfinished || reading.rotation === 'interrupted') && !isExposed;
-    if (canFinish && error instanceof HoldfastError && error.evidence['isOld']) return IS_UNFINISHED;
+    if (!isRefusedInput(error)) throw error;
+    await device.note({ report: earlier });
+    const isOld = (error as HoldfastError).evidence['isOld'];
+    if (isOld && canFinish(device)) return IS_UNFINISHED;
     throw error;
   }
 }
+
+/** By the reading that the action began with: it has changed nothing. */
+const canFinish = (device: Device): boolean =>
+  accountState(device.notes.reading, { ...device.facts, isInDoubt: false }, 0).actions.includes(
+    'finishRotation',
+  );
 
 export async function finishRotation(
   look: Look,
   passcode: string,
   options: RotationOptions,
 ): Promise<ActionResult> {
-  requireCurrentKey(look);
-  if (!look.device.state.actions.includes('finishRotation')) return STATE_CHANGED;
-  return rotate(look, passcode, options, look.reading.rotation !== 'none');
+  const { device, vault, signal } = look;
+  const newKey = requireCurrentKey(look);
+  if (!canFinish(device)) return STATE_CHANGED;
+  // The rotation stores the passcode again, so a typing error would become the passcode.
+  if (!(await vault.checkPasscode(passcode, newKey, { signal })))
+    return {
+      kind: 'wrong',
+      message: 'This is not your current passcode. If you have forgotten it, report the lost device again.',
+    };
+  const [old] = await vault.earlierKeys(newKey, { signal });
+  if (old === undefined) return STATE_CHANGED;
+  const ended = await rotate(look, { old, newKey, passcode }, options);
+  return {
+    kind: 'done',
+    ended,
+    message: 'The interrupted replacement is finished. Devices that were unlocked since keep the key.',
+  };
 }
 
-/** @param mayResume whether the current passcode continues the rotation that made the current key */
+/** Saves both keys, and rotates. @returns the recovery methods that have ended */
 async function rotate(
   look: Look,
-  passcode: string,
+  { old, newKey, passcode }: { readonly old: string; readonly newKey: string; readonly passcode: string },
   { accept = [], oldPasscode, saveKey }: RotationOptions,
-  mayResume: boolean,
-): Promise<ActionResult> {
+): Promise<readonly AccountItem[]> {
   const { device, vault, reading, signal } = look;
   const current = requireCurrentKey(look);
-  const resumes =
-    mayResume && !device.currentKey?.isExposed && (await vault.checkPasscode(passcode, current, { signal }));
-  const [old = current] = resumes ? await vault.earlierKeys(current, { signal }) : [];
-  const newKey = old === current ? nextKey(look) : current;
   await saveKey?.(newKey, old);
 
   const before = device.requireKeys();
-  await device.noteBeforeChange({ isInDoubt: true });
+  await device.noteBeforeChange({ isInDoubt: true, ...safeFromReport(look, newKey) });
   await device.updateKeys((keys) => {
     const status = newKey !== current && ({ status: 'pending', unusedAt: [reading.version] } as const);
     return withKey(withKey(keys, old, { isExposed: true }), newKey, { ...status, isUnfinished: true });
@@ -102,14 +121,7 @@ async function rotate(
     fail('unreachable', `the old key may still have power in another fleet: ${failure.message}`);
   await device.updateKeys((keys) => withKey(keys, newKey, { isUnfinished: undefined }));
   await device.note({ interrupted: [] });
-  return {
-    kind: 'done',
-    ended,
-    message:
-      newKey === current
-        ? 'The interrupted replacement is finished. Devices that were unlocked since keep the key.'
-        : 'Your key is replaced. Earlier recovery codes, passkeys and printed keys no longer unlock your account.',
-  };
+  return ended;
 }
 
 /** Puts these keys back as they were. One that was not there has never been sent. */

@@ -5,7 +5,7 @@ import { ownerKeyOf, withKey } from '../key-list.ts';
 import type { ConfirmOptions, FirstMethod } from '../options.ts';
 import type { Look } from '../refresh.ts';
 import { type ActionResult, Outcome, requireAccepted, STATE_CHANGED, waitUntil } from '../results.ts';
-import { changing, isRefusedInput, nextKey, requireMoved } from './guards.ts';
+import { changing, isRefusedInput, nextKey, requireMoved, safeFromReport } from './guards.ts';
 import { kindOf, passkeyOptions, storeMethod } from './methods.ts';
 
 const DONE: ActionResult = { kind: 'done', message: 'Backups are on.' };
@@ -63,7 +63,12 @@ async function beginWithNewKey(look: Look, method: FirstMethod): Promise<ActionR
   await device.updateKeys((keys) =>
     withKey(keys, key, { status: 'pending', unusedAt, isUnfinished: undefined }),
   );
-  await device.noteBeforeChange({ isInDoubt: true, interrupted: [], settingUp: ownerKeyOf(key) });
+  await device.noteBeforeChange({
+    isInDoubt: true,
+    interrupted: [],
+    settingUp: ownerKeyOf(key),
+    ...safeFromReport(look, key),
+  });
 
   const isStandIn = !('passcode' in method);
   const passcode = isStandIn ? generateKey() : textOf(method.passcode);

@@ -1,5 +1,5 @@
 /** Lists what needs the person's attention, the most urgent first. Pure. */
-import { HOUR_MS } from '#protocol/base';
+import { DAY_MS, HOUR_MS } from '#protocol/base';
 import type { AccountReading, RequestReading } from '../../vault/account/reading.ts';
 import { currentKeyOf, isPasscodeLocked } from './facts.ts';
 import { describeAlert } from './messages.ts';
@@ -9,6 +9,7 @@ interface Situation {
   readonly reading: AccountReading;
   readonly device: DeviceFacts;
   readonly screen: AccountScreen;
+  readonly nowMs: number;
 }
 
 /** An alert without its text. `cause` tells one occurrence from the next. */
@@ -41,7 +42,7 @@ export function alertsOf(
   screen: AccountScreen,
   nowMs: number,
 ): readonly AccountAlert[] {
-  const alerts = RULES.flatMap((rule) => rule({ reading, device, screen }))
+  const alerts = RULES.flatMap((rule) => rule({ reading, device, screen, nowMs }))
     .map(({ details, cause, ...rest }) => ({
       ...details,
       id: cause === undefined ? details.kind : `${details.kind} ${cause}`,
@@ -116,30 +117,31 @@ function otherKey({ reading, device, screen }: Situation): readonly Finding[] {
   return [{ details: { kind: 'key-replaced' }, cause: used.owner, isUrgent: true, actions: ['unlock'] }];
 }
 
-/** A key store that only fails for now, as on a locked phone, raises no alert. */
+/** A key store also fails while a phone is locked, so a failure counts only after days without a backup. */
 function missingKey(situation: Situation): readonly Finding[] {
-  const { device, screen } = situation;
-  if (!device.hasBackedUp || device.isInDoubt || screen === 'on') return [];
-  const isMissing =
-    device.keys?.every(({ status }) => status === 'pending') ??
-    device.problem?.code === 'device-storage-damaged';
-  if (!isMissing) return [];
+  const { device, screen, nowMs } = situation;
+  const { keys, problem, backedUpAtMs } = device;
+  if (backedUpAtMs === undefined || device.isInDoubt || screen === 'on') return [];
+  const isBroken = problem?.code === 'device-storage-damaged' || nowMs - backedUpAtMs > 3 * DAY_MS;
+  if (!(keys?.every(({ status }) => status === 'pending') ?? isBroken)) return [];
   return [
     {
       details: { kind: 'key-missing' },
       isUrgent: true,
-      actions: device.keys ? withKey(situation) : ['signOut'],
+      actions: keys ? withKey(situation) : ['refresh', 'signOut'],
     },
   ];
 }
 
 function unfinishedRotation(situation: Situation): readonly Finding[] {
   const { owner, rotation, otherOwners } = situation.reading;
-  const key = currentKeyOf(situation.reading, situation.device);
-  if (!key?.isExposed && !key?.isUnfinished && rotation !== 'interrupted' && otherOwners.length === 0)
-    return [];
-  const actions = withKey(situation, 'finishRotation');
-  return [{ details: { kind: 'unfinished-rotation' }, cause: owner, isUrgent: true, actions }];
+  const { isExposed, isUnfinished } = currentKeyOf(situation.reading, situation.device) ?? {};
+  if (!isExposed && !isUnfinished && rotation !== 'interrupted' && otherOwners.length === 0) return [];
+  const needsNewKey = isExposed === true || rotation === 'none';
+  const actions = needsNewKey
+    ? withKey(situation, 'reportLostDevice')
+    : withKey(situation, 'finishRotation', 'reportLostDevice');
+  return [{ details: { kind: 'unfinished-rotation', needsNewKey }, cause: owner, isUrgent: true, actions }];
 }
 
 function keyGivenOut(situation: Situation): readonly Finding[] {

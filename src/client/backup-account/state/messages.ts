@@ -49,10 +49,10 @@ export function describeAlert(alert: AlertDetails, screen: AccountScreen, nowMs:
       return 'Backups were turned off on another device. If that was not you, change your account’s password, and turn them on again.';
     case 'key-missing':
       return screen === 'unavailable'
-        ? 'This device cannot read your key, so backups have stopped. Sign out, and sign in again.'
+        ? 'This device cannot read your key, so backups have stopped. If that lasts, sign out, and sign in again.'
         : 'This device no longer has your key, so backups have stopped. Open your backup settings to continue.';
     case 'unfinished-rotation':
-      return 'Replacing your key is not finished, so a lost device may still control your account. Finish it with your new passcode.';
+      return `Replacing your key is not finished, so a lost device may still control your account. ${alert.needsNewKey ? 'Choose a new passcode to replace it.' : 'Finish it with the passcode that you chose.'}`;
     case 'key-given-out':
       return 'Somebody got your key with the help of your contacts. If that was not you, replace your key as after a lost device.';
     case 'passcode-locked':

@@ -65,10 +65,10 @@ export type AlertDetails =
   | { readonly kind: 'key-replaced' }
   /** Another device has turned backups off. */
   | { readonly kind: 'key-deleted' }
-  /** This device has made backups, and its key store is now empty or damaged. */
+  /** This device has made backups, and its key store is now empty or damaged, or has failed for days. */
   | { readonly kind: 'key-missing' }
-  /** A key that was to be replaced may still control the account. */
-  | { readonly kind: 'unfinished-rotation' }
+  /** A key that was to be replaced may still control the account. If `needsNewKey`, that may be the current one. */
+  | { readonly kind: 'unfinished-rotation'; readonly needsNewKey: boolean }
   /** A recovery by contacts was cancelled too late, so whoever asked may have the key. */
   | { readonly kind: 'key-given-out' }
   /** The passcode opens nothing any more. */
@@ -157,8 +157,8 @@ export interface DeviceFacts {
   readonly isInDoubt?: boolean | undefined;
   /** The owner key of a key that the nodes gave out before the cancellation arrived. */
   readonly givenOut?: string | undefined;
-  /** The device has made backups, and the person has not turned them off here. */
-  readonly hasBackedUp?: boolean | undefined;
+  /** When the device last made a backup, unless the person has turned backups off here since. */
+  readonly backedUpAtMs?: number | undefined;
   /** How many of the wrong guesses were made on this device. */
   readonly ownGuesses?: number | undefined;
   /** The methods whose last change on this device was interrupted. */
