@@ -98,6 +98,7 @@ describe('while only a quorum is up', () => {
     phone.passcode = '000000';
     for (let guess = 0; guess < 10; guess += 1) phone.run(recover(phone.client));
     const vault = {
+      account: { registration: async () => deal.registration },
       prepare: async () => undefined,
       recover: async () => phone.run(recover(phone.client)),
     };
