@@ -294,12 +294,13 @@ describe('a program that uses the client package', () => {
       join(folder, '.holdfast/profile.json'),
       JSON.stringify({ ...fleet.profile, entryFile: later }),
     );
-    const sample = () =>
-      run(process.execPath, [join(project, 'nodenext/sample.js')], deviceOf('later', folder));
+    const sample = (name = 'vault-sample') =>
+      run(process.execPath, [join(project, `nodenext/${name}.js`)], deviceOf('later', folder));
     writeFileSync(later, JSON.stringify({ ...said, ignorable: ['fleets.colour'] }));
     expect((await sample()).stdout).toMatch(/^opened/);
     writeFileSync(later, JSON.stringify(said));
     await expect(sample()).rejects.toThrow('update this program (fleets.colour)');
+    expect((await sample('sample')).stdout).toBe('Update this app to continue.\n');
   });
 });
 
