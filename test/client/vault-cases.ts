@@ -270,6 +270,12 @@ export const CASES: readonly Case[] = [
     after: (got) => expect(got).toMatchObject({ methods: { length: 2 }, waiting: { length: 1 } }),
   },
   {
+    method: 'account.read',
+    before: withRequest,
+    call: ({ account }, _, options) => account.read(options),
+    after: (got) => expect(got).toMatchObject({ isEmpty: false, requests: { length: 1 } }),
+  },
+  {
     method: 'account.methods',
     call: ({ account }, _, options) => account.methods(options),
     after: (got) => expect(got).toMatchObject([{ method: PASSCODE }]),
