@@ -14,6 +14,22 @@ import { DAY_MS, kindsOf, turnedOn, World, withLongTimeouts } from './world.ts';
 
 withLongTimeouts();
 
+describe('a new recovery method', () => {
+  test('is refused beside an undefined member of another kind, and changes nothing', async () => {
+    const { phone } = await turnedOn();
+    const before = phone.account.state.methods;
+    const kinds = ['passcode', 'recoveryCode', 'passkeyName'];
+    const good = { passcode: 'a long passcode', recoveryCode: phone.account.newRecoveryCode() };
+    for (const [kind, value] of Object.entries(good))
+      for (const other of kinds.filter((name) => name !== kind))
+        await expect(phone.account.turnOn({ [kind]: value, [other]: undefined } as never)).rejects.toThrow(
+          'expected one of',
+        );
+    await phone.account.refresh();
+    expect(phone.account.state.methods).toEqual(before);
+  });
+});
+
 describe('unlock', () => {
   test('cancels a reset and says so, but an earlier key cancels nothing', async () => {
     const { world, phone, fresh, key } = await turnedOn();

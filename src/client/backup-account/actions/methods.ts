@@ -19,7 +19,8 @@ const SAVED: Readonly<Partial<Record<MethodKind, string>>> = {
 export function kindOf(method: FirstMethod): MethodKind {
   const { passcode, recoveryCode, passkeyName } = propertiesOf(method);
   const given = [passcode, recoveryCode, passkeyName].filter((value) => value !== undefined);
-  if (given.length !== 1 || typeof given[0] !== 'string')
+  // An undefined member counts too: the actions choose their branch by a member's name.
+  if (Object.keys(propertiesOf(method)).length !== 1 || typeof given[0] !== 'string')
     fail(
       'configuration',
       'expected one of { passcode }, { recoveryCode } and { passkeyName }, with a string',
