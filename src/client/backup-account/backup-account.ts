@@ -75,6 +75,11 @@ export class BackupAccount {
     );
   }
 
+  /** @internal For `Backups`, which follows the account without making it refresh. */
+  static runnerOf(account: BackupAccount): Runner {
+    return account.#runner;
+  }
+
   /** The latest state. It is the same object until something changes. */
   get state(): AccountState {
     return this.#runner.publisher.state;

@@ -5,7 +5,21 @@ import { formatTime } from './state/messages.ts';
 import type { AccountProblem } from './state/types.ts';
 
 /** What an action would lose. */
-export type Loss =
+export type Loss = KeyLoss | DataLoss;
+
+/** What an action of `Backups` would lose. */
+export type DataLoss =
+  /** The data on this device, which stays in the backups for 30 days. */
+  | 'device-data'
+  /** The data on this device, which cannot be backed up first. */
+  | 'unsaved-data'
+  /** The snapshots or files that the message names. */
+  | 'backed-up-data'
+  /** The backups that were made with another key, as before a reset. */
+  | 'other-key-backups';
+
+/** What an action of a `BackupAccount` would lose. */
+export type KeyLoss =
   /** The account's key, and so the backups on every device that lacks it. */
   | 'backups'
   /** The recovery code that the person has now. */
@@ -67,7 +81,7 @@ export const waitUntil = (untilMs: number): ActionResult => ({
   message: `Try again on ${formatTime(Math.ceil(untilMs / 60_000) * 60_000)}.`,
 });
 
-const LOSS_MESSAGES: Readonly<Record<Loss, string>> = {
+const LOSS_MESSAGES: Readonly<Record<KeyLoss, string>> = {
   backups: 'Your key will be deleted. Without a copy of it, nobody can open the backups made so far.',
   'recovery-code': 'Your current recovery code will stop working.',
   'keys-on-device':
@@ -77,14 +91,14 @@ const LOSS_MESSAGES: Readonly<Record<Loss, string>> = {
   'oldest-keys': 'Your account has no room for more keys. Your oldest backups will no longer open.',
 };
 
-export const askFor = (loss: Loss, accepted: readonly Loss[] = []): ActionResult => ({
+export const askFor = (loss: KeyLoss, accepted: readonly Loss[] = []): ActionResult => ({
   kind: 'confirm',
   losses: [...accepted, loss],
   message: LOSS_MESSAGES[loss],
 });
 
 /** @throws the result `confirm` unless the person has accepted this loss */
-export function requireAccepted(loss: Loss, accepted: readonly Loss[] | undefined): void {
+export function requireAccepted(loss: KeyLoss, accepted: readonly Loss[] | undefined): void {
   if (!accepted?.includes(loss)) throw new Outcome(askFor(loss, accepted));
 }
 

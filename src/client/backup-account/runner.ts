@@ -31,12 +31,14 @@ function unlessForDeveloper(error: unknown): void {
 
 export class Runner {
   readonly publisher: StatePublisher;
+  readonly clock: () => number;
   readonly #open: () => Promise<AccountContext>;
   #lastCall: { readonly text: string; readonly name: string } | undefined;
   #context: Promise<AccountContext> | undefined;
 
   constructor(open: () => Promise<AccountContext>, clock: () => number) {
     this.#open = open;
+    this.clock = clock;
     const first = accountState(undefined, { keys: [] }, 0);
     this.publisher = new StatePublisher(first, clock, (mayRetry, signal) =>
       this.refresh(signal, mayRetry ? 'if due' : 'unless failed'),
@@ -55,6 +57,13 @@ export class Runner {
       this.publisher.publish(accountState(undefined, { keys: [], problem: problemOf(error) }, 0));
       throw error;
     }
+  }
+
+  /** Loads the device as `peek` does, and publishes its saved state if there is none yet. */
+  async load(): Promise<Device> {
+    const device = await this.peek();
+    if (this.publisher.state.screen === 'loading') this.publisher.publish(savedStateOf(device));
+    return device;
   }
 
   /** @param then runs in the same turn @returns the device afterwards */
@@ -135,8 +144,7 @@ export class Runner {
   }
 
   async #inTurn<T>(work: (device: Device) => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const first = await this.peek();
-    if (this.publisher.state.screen === 'loading') this.publisher.publish(savedStateOf(first));
+    const first = await this.load();
     const turn = async (): Promise<T> => {
       const device = await this.peek();
       try {

@@ -10,6 +10,8 @@ type Listener = (state: AccountState) => void;
 type Update = (mayRetry: boolean, signal: AbortSignal) => Promise<unknown>;
 
 export class StatePublisher {
+  /** Called after each change. Unlike a subscription, a watcher causes no refresh. */
+  readonly watchers = new Map<unknown, () => void>();
   readonly #clock: () => number;
   readonly #update: Update;
   readonly #subscriptions = new Set<{ readonly listener: Listener }>();
@@ -54,6 +56,7 @@ export class StatePublisher {
     this.#state = state;
     this.#setTimer();
     // Later, so that a listener that throws cannot interrupt an action.
+    for (const watcher of this.watchers.values()) void Promise.resolve().then(watcher);
     for (const subscription of this.#subscriptions)
       void Promise.resolve().then(
         () => this.#subscriptions.has(subscription) && subscription.listener(state),

@@ -8,6 +8,7 @@ import type { SnapshotRecord } from './format/record.ts';
 import { Inventory } from './inventory.ts';
 import { identifyKeys, refuseUnknownKey } from './key-check.ts';
 import { Ancestry } from './lineage/ancestry.ts';
+import { type Pin, parsePins } from './prune/pins.ts';
 import { type Listing, type Session, subjectOf, unlessDamaged } from './session.ts';
 import type { SnapshotInfo } from './types.ts';
 
@@ -34,6 +35,7 @@ export interface Catalogue {
   readonly floors: readonly string[];
   /** The names of the authentic tombstones, by the id of their snapshot. */
   readonly tombstones: ReadonlyMap<string, string>;
+  readonly pins: readonly Pin[];
   readonly inventory: Inventory;
   readonly ancestry: Ancestry;
   /** No floor explains the absence of these. */
@@ -136,6 +138,7 @@ async function readOnce(session: Session, known: Inventory | undefined): Promise
     manifests,
     floors,
     tombstones,
+    pins: parsePins(floorNames),
     inventory,
     ancestry,
     expectedRivals,

@@ -125,8 +125,10 @@ export interface History {
   ): Promise<Pruned>;
 }
 
-/** @returns one for the calls that change the history, one for those that only read it, and one for restores */
-function setupsOf(options: HistoryOptions): Record<'writing' | 'reading' | 'restoring', Setup> {
+/** One for the calls that change the history, one for those that only read it, and one for restores. */
+export type Setups = Record<'writing' | 'reading' | 'restoring', Setup>;
+
+export function setupsOf(options: HistoryOptions): Setups {
   const {
     storage,
     cache,
@@ -161,6 +163,7 @@ function setupsOf(options: HistoryOptions): Record<'writing' | 'reading' | 'rest
     retryDelaysMs,
     cache: new Cache(cache),
     clock: options.clock ?? systemClock,
+    isKeyChecked: options.isKeyChecked ?? false,
     confirmation: { askedMs: undefined },
   };
   const reading = { ...common, trustsCache: false, ...openState(state, stateName, true) };
@@ -201,11 +204,15 @@ async function openSnapshot(
  * const history = openHistory({ vault, key, storage: memoryStorage(), state: localStorage });
  */
 export function openHistory(options: HistoryOptions): History {
-  const { writing, reading, restoring } = setupsOf(options);
-  const begin = async (setup: Setup, call: HistoryCallOptions = {}): Promise<Session> => {
-    await checkPrimitives(setup.primitives);
-    return new Session(setup, call);
-  };
+  return historyOver(setupsOf(options));
+}
+
+export async function begin(setup: Setup, call: HistoryCallOptions = {}): Promise<Session> {
+  await checkPrimitives(setup.primitives);
+  return new Session(setup, call);
+}
+
+export function historyOver({ writing, reading, restoring }: Setups): History {
   return {
     backup: async (items, call = {}) => backUp(new Session(writing, call), items, call),
     check: async (call) => check(await begin(reading, call), call),

@@ -2,6 +2,23 @@
  * Incremental, encrypted backups of an app's data: `@holdfast/client/history`.
  * @module client-history
  */
+export type { Backups } from '../backups/backups.ts';
+export type {
+  AppDatabase,
+  BackupsActionOptions,
+  BackupsOptions,
+  BackupsRestoreOptions,
+  Query,
+} from '../backups/options.ts';
+export type {
+  Answer,
+  AnswerId,
+  BackupAlert,
+  BackupResult,
+  BackupsState,
+  DataAlert,
+  DataAlertDetails,
+} from '../backups/state/types.ts';
 export { type History, openHistory } from './history.ts';
 export type { Primitives } from './primitives.ts';
 export type { ItemWriter } from './restore.ts';

@@ -63,10 +63,12 @@ async function requireCurrentKey(session: Session, options?: CheckKeyOptions): P
   return answer !== undefined;
 }
 
-/** Always asks. Only a passcode without guesses takes further requests. @throws as `requireCurrentKey` */
+/** Asks, unless the caller has. Only a passcode without guesses takes further requests. @throws as `requireCurrentKey` */
 export async function checkKeyForBackup(
   session: Session,
 ): Promise<Pick<BackedUp, 'keyChecked' | 'lockedOut'>> {
+  if (session.setup.isKeyChecked && !(await isKnownAsReplaced(session)))
+    return { keyChecked: true, lockedOut: false };
   let hasGuesses = false;
   const keyChecked = await requireCurrentKey(session, {
     onGuessesLeft: (left) => {
@@ -79,7 +81,8 @@ export async function checkKeyForBackup(
 /** Shares the answer that the backup before it has just got. @throws as `requireCurrentKey` */
 export async function checkKeyForPrune(session: Session): Promise<void> {
   const ageMs = Date.now() - (session.setup.confirmation.askedMs ?? Number.NEGATIVE_INFINITY);
-  if (ageMs >= 0 && ageMs < CONFIRMATION_LIFETIME_MS) await refuseReplacedKey(session);
+  const isRecent = ageMs >= 0 && ageMs < CONFIRMATION_LIFETIME_MS;
+  if (isRecent || session.setup.isKeyChecked) await refuseReplacedKey(session);
   else await requireCurrentKey(session);
 }
 

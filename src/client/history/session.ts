@@ -41,6 +41,8 @@ export interface Setup {
   readonly trustsCache: boolean;
   readonly retryDelaysMs: readonly number[];
   readonly clock: () => number;
+  /** Whether the caller has checked the key already. */
+  readonly isKeyChecked: boolean;
   /** When this history last asked the fleet about its key, if the answer was `current`. */
   readonly confirmation: { askedMs: number | undefined };
 }

@@ -4,6 +4,7 @@ import type { TextStorage } from '../device-state/versioned-json.ts';
 import type { Key } from '../vault/account/account.ts';
 import type { CallOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
+import type { BackupPolicy } from './backup/policy.ts';
 import type { Primitives } from './primitives.ts';
 import type { HistoryStorage } from './storage/storage.ts';
 
@@ -33,8 +34,10 @@ export interface HistoryOptions {
   readonly retryDelaysMs?: readonly number[];
   /** Replaces the engine's cryptography or compression. */
   readonly primitives?: Partial<Primitives>;
-  /** Gives the time with which snapshots are labelled. Only `keepDays` depends on it. */
+  /** Gives the time with which snapshots are labelled. Only retention by days depends on it. */
   readonly clock?: () => number;
+  /** @internal The caller has checked the key, so backups and prunes ask the vault only after signs of another. */
+  readonly isKeyChecked?: boolean;
 }
 
 /** Bytes, whole or in pieces. A piece may be overwritten once the next one is requested. */
@@ -65,6 +68,8 @@ export interface Item {
   readonly compress?: boolean;
   /** @internal It cannot be read, and may be a folder. So it stands for the items that were below its name. */
   readonly mayBeFolder?: boolean;
+  /** @internal Content that the storage lacks makes it unreadable, with the reason `NO_ROOM`. */
+  readonly onlyIfStored?: boolean;
 }
 
 /** An item in a snapshot. */
@@ -118,6 +123,8 @@ export interface BackupOptions extends HistoryCallOptions {
   readonly skipUnreadable?: boolean;
   /** Snapshots that this one continues whatever it lacks, because the person has said so. They then expire, unless an item was skipped. */
   readonly replaces?: readonly string[];
+  /** @internal It needs `marks`. */
+  readonly policy?: BackupPolicy;
 }
 
 /** Options of `History.open`. */

@@ -2,6 +2,7 @@
 
 import type { TextStorage } from '../device-state/versioned-json.ts';
 import { CALL_LIMIT_MS } from '../fleet-keys/learn.ts';
+import { STATE_FOLDER } from '../history/files/list-files.ts';
 import { fetchUnder } from '../vault/authority.ts';
 import { type ConnectOptions, connect } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
@@ -9,7 +10,7 @@ import { closable } from './closable-storage.ts';
 import { type FileHistory, type FileHistoryOptions, openFileHistory } from './file-history.ts';
 import { absolutePath, type DeviceFiles } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
-import { STATE_FOLDER, textsIn } from './state-folder.ts';
+import { textsIn } from './state-folder.ts';
 
 /** As in the defaults, so that one option adapts all calls to a slow network. */
 const BUNDLE_LIMITS_IN_PATIENCE = 9;

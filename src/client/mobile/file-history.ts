@@ -1,7 +1,8 @@
 /** A history of files behind the app's server, with the settings that suit a phone. */
 import { fail } from '#protocol/base';
 import { knownAsNew } from '../history/backup/single-use.ts';
-import type { FileSystem } from '../history/files/file-system.ts';
+import { explainFileError, type FileSystem } from '../history/files/file-system.ts';
+import { type BackupItem, FileList } from '../history/files/list-files.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
 import { foldersOf } from '../history/format/manifest.ts';
 import { type History, openHistory } from '../history/history.ts';
@@ -17,8 +18,7 @@ import type {
 } from '../history/types.ts';
 import type { CallOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
-import { absolutePath, explainFileError, fileSystemOf } from './files.ts';
-import { type BackupItem, FileList } from './list-files.ts';
+import { absolutePath, fileSystemOf } from './files.ts';
 import type { MobilePlatform } from './platform.ts';
 import { cacheIn, textsIn } from './state-folder.ts';
 
@@ -73,7 +73,8 @@ async function backUp(
   options: BackupOptions,
 ): Promise<BackedUp> {
   const list = new FileList(files, options);
-  const result = await history.backup(knownAsNew(list.itemsOf(items)), options);
+  const located = items.map((item) => ({ ...item, file: absolutePath(item.file) }));
+  const result = await history.backup(knownAsNew(list.itemsOf(located)), options);
   return { ...result, skipped: [...result.skipped, ...list.misnamed] };
 }
 

@@ -1,6 +1,6 @@
 /** A file system from the few calls that every phone has. None of them leaves a file open. */
 import { concatBytes, fail, HoldfastError, utf8 } from '#protocol/base';
-import type { FileInfo, FileSystem } from '../history/files/file-system.ts';
+import { codeOf, type FileInfo, type FileSystem } from '../history/files/file-system.ts';
 import { parentOf } from '../history/files/restore-files.ts';
 import { free } from '../history/memory.ts';
 import { abortable, sleep } from '../transport/abort.ts';
@@ -28,8 +28,6 @@ const PIECE_BYTES = 256 << 10;
 /** Shorter turns would cost more than they gain: a timer of React Native waits for the next frame. */
 const TURN_MS = 50;
 
-const codeOf = (error: unknown): unknown => (error as { code?: unknown } | undefined)?.code;
-
 function pathOfUrl(url: string): string {
   try {
     return decodeURIComponent(url.slice('file://'.length));
@@ -54,18 +52,6 @@ export function unlessMissing<T>(work: () => T): T | undefined {
     if (codeOf(error) === 'ENOENT') return undefined;
     throw error;
   }
-}
-
-/** For `catch`. `disk-full` would make an app prune its backups, so a full device is `device-storage` too. */
-export function explainFileError(error: unknown): never {
-  const errno = codeOf(error);
-  if (error instanceof HoldfastError || typeof errno !== 'string' || !/^E[A-Z]+$/.test(errno)) throw error;
-  return fail(
-    'device-storage',
-    `the storage of this device fails: ${(error as Error).message}`,
-    { errno },
-    error,
-  );
 }
 
 let turnBeganMs = 0;
@@ -120,6 +106,14 @@ export function fileSystemOf(
         yield piece;
         free(piece);
         await abortable(yieldToEventLoop, signal);
+      }
+    },
+
+    async copy(from, to) {
+      let offset = 0;
+      for await (const piece of this.read(from)) {
+        device.write(to, offset, piece);
+        offset += piece.length;
       }
     },
 

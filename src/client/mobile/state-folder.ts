@@ -6,9 +6,6 @@ import type { HistoryStorage } from '../history/storage/storage.ts';
 import { inTurn } from '../vault/call-queue.ts';
 import { type DeviceFiles, makeFolders, syncFolder, unlessMissing } from './files.ts';
 
-/** Backups leave out folders of this name, because the state of one device must not reach another. */
-export const STATE_FOLDER = 'holdfast-state';
-
 function writeNew(files: DeviceFiles, path: string, bytes: Uint8Array): void {
   unlessMissing(() => files.remove(path));
   files.write(path, 0, bytes);

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { BackupAccount } from '../backup-account/backup-account.ts';
 import type { BackupAccountOptions } from '../backup-account/options.ts';
-import { connect, defaultFolder, readProfile } from './connect.ts';
-import { fileStorage } from './files.ts';
+import { connect, readProfile } from './connect.ts';
+import { defaultFolder, fileStorage } from './files.ts';
 
 /**
  * Opens an account as `openBackupAccount` of `@holdfast/client` does, which is this function on Node. It connects as

@@ -1,6 +1,6 @@
 /** `connect` with the defaults of Node. */
 import { readFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import { rootCertificates } from 'node:tls';
 import { asConfiguration, decodeText, propertiesOf, refuseUnreadable } from '#protocol/base';
 import { storesIn } from '../device-state/stores.ts';
@@ -10,7 +10,7 @@ import { type ConnectOptions, connectOn } from '../vault/connect.ts';
 import type { Vault } from '../vault/vault.ts';
 import { nativeArgon2id } from './argon2id.ts';
 import { fetchWith } from './fetch.ts';
-import { fileStorage, stateFolder } from './files.ts';
+import { defaultFolder, fileStorage } from './files.ts';
 
 /**
  * Connects as `connect` of `@holdfast/client` does, which is this function on Node. It uses Node's Argon2id,
@@ -35,8 +35,6 @@ export async function connect(options: ConnectOptions): Promise<Vault> {
       : own.some(Boolean) && { fetch: plain };
   return connectOn({ stores, argon2id: nativeArgon2id }, { ...web, ...options, profile });
 }
-
-export const defaultFolder = (): string => join(stateFolder(), 'holdfast-client');
 
 /** @returns the profile with the files that it names, and the certificates of its own authorities */
 export async function readProfile(

@@ -24,6 +24,8 @@ export function stateFolder(): string {
   }
 }
 
+export const defaultFolder = (): string => join(stateFolder(), 'holdfast-client');
+
 /** For `catch`: turns "no such file" into undefined. */
 export function unlessAbsent(error: { readonly code?: string }): undefined {
   if (error.code !== 'ENOENT') throw error;

@@ -2,6 +2,8 @@
  * The account, its vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
  * @module client-react-native
  */
+
+export type { BackupItem } from '../history/files/list-files.ts';
 export type { MobileAccountOptions, MobileBackupAccount } from '../mobile/backup-account.ts';
 export type { MobileVault } from '../mobile/connect.ts';
 export type {
@@ -10,6 +12,5 @@ export type {
   FileRestoreOptions,
   RestoredFiles,
 } from '../mobile/file-history.ts';
-export type { BackupItem } from '../mobile/list-files.ts';
 export { openBackupAccount, type ReactNativeAccountOptions } from './backup-account.ts';
 export { connect, type Libraries, type ReactNativeOptions } from './connect.ts';

@@ -16,7 +16,7 @@ const METHOD_NAMES: Readonly<Record<MethodKind, string>> = {
 };
 
 /** Such as `11 January`, in the device's time zone. The engines on phones have no `Intl`. */
-function formatDay(timeMs: number): string {
+export function formatDay(timeMs: number): string {
   const date = new Date(timeMs);
   return `${date.getDate()} ${MONTHS[date.getMonth()]}`;
 }

@@ -122,6 +122,10 @@ export const losses = list(
     'keys-on-device',
     'other-key',
     'oldest-keys',
+    'device-data',
+    'unsaved-data',
+    'backed-up-data',
+    'other-key-backups',
   ]),
 );
 

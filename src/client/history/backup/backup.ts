@@ -28,7 +28,7 @@ type Items = Iterable<Item> | AsyncIterable<Item>;
 /** Waits for the earlier backups of this process. One that ended after a later one would put older data in its place. */
 export async function backUp(session: Session, given: Items, options: BackupOptions = {}): Promise<BackedUp> {
   const { setup, signal } = session;
-  const { replaces = [], restoring = false } = options;
+  const { replaces = [], restoring = false, policy } = options;
   if (!Array.isArray(replaces) || !replaces.every(isObjectId))
     fail('malformed', '"replaces" must be a list of ids of snapshots');
   const marks = options.marks === undefined ? undefined : parseMarks(options.marks);
@@ -39,7 +39,7 @@ export async function backUp(session: Session, given: Items, options: BackupOpti
   const { device, sources } = await inTurn(`start of a backup ${keyId}`, () => readActivity(setup), signal);
   const unmarked = new UnmarkedRules(session, sources, replaces);
   const rules = marks
-    ? new MarkedRules(setup, { marks, replaces, restoring, device: setup.device ?? device }, unmarked)
+    ? new MarkedRules(setup, { marks, replaces, restoring, policy, device: setup.device ?? device }, unmarked)
     : unmarked;
   // An app may open a history for each call, so only the state tells that two are the same.
   return inTurn(
@@ -59,7 +59,7 @@ async function run(
   session: Session,
   given: Items,
   rules: LineageRules,
-  { skipUnreadable = false, repack = false }: BackupOptions,
+  { skipUnreadable = false, repack = false, policy }: BackupOptions,
 ): Promise<BackedUp> {
   await checkPrimitives(session.setup.primitives);
   const { keyChecked, lockedOut } = await checkKeyForBackup(session);
@@ -74,6 +74,7 @@ async function run(
     const found = await findReusable(session, atStart, lastTry ?? (await checkpoints.load()), rules);
     const reusable = repack ? withoutPacks(found) : found;
     const { bases, descent } = reusable;
+    if (policy && reusable.base && lacksPacks(atStart, reusable.base)) policy.onMissingPacks();
     const { size } = items;
     if ([...items.values()].some(({ mayBeFolder }) => mayBeFolder))
       items = await collect(withFilesOfFolders(items, reusable.lastCopies()), session.setup.format);
@@ -117,6 +118,10 @@ async function run(
     `${TRIES} times, the storage did not list or keep the packs of this backup`,
   );
 }
+
+/** Tells whether the listing shows damage that no check has noted yet. */
+const lacksPacks = ({ inventory }: Catalogue, { chunks }: Manifest): boolean =>
+  !chunks.every((chunk) => inventory.holds(chunk) || inventory.damaged.has(chunk.pack));
 
 function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uploaded) {
   const { isDefault, continues, held } = lineage;

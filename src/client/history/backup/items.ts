@@ -103,6 +103,9 @@ export class Unreadable extends Error {
   }
 }
 
+/** Why an item with `onlyIfStored` is skipped. */
+export const NO_ROOM = 'the storage has no room for it';
+
 /** Undefined if the item has none. */
 export type Fingerprint = string | undefined | Unreadable;
 

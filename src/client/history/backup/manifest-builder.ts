@@ -15,7 +15,7 @@ import { free } from '../memory.ts';
 import { readChunks } from '../read-chunks.ts';
 import type { Session } from '../session.ts';
 import type { Item, SkippedItem } from '../types.ts';
-import { contentOf, type Fingerprint, fingerprintOf, Unreadable } from './items.ts';
+import { contentOf, type Fingerprint, fingerprintOf, NO_ROOM, Unreadable } from './items.ts';
 import type { Packer } from './packer.ts';
 import type { Reusable } from './reuse.ts';
 
@@ -143,7 +143,7 @@ export class ManifestBuilder {
       this.#buffer.subarray(0, chunkBytesOf(inPlace)),
       this.#session.signal,
     )) {
-      this.#addRow(await this.#store(content, item));
+      this.#addRow(await this.#store(content, item, item.onlyIfStored));
       bytes += content.length;
       this.#session.advance('bytes', content.length);
     }
@@ -165,12 +165,13 @@ export class ManifestBuilder {
     withinLimit('chunks', this.#rows.add(chunk) + 1);
   }
 
-  async #store(content: Uint8Array, item: Item): Promise<Chunk> {
+  async #store(content: Uint8Array, item: Item, onlyIfStored = false): Promise<Chunk> {
     const hash = await this.#session.hash(this.#keys.current, content);
     let found = this.#find(hash);
     for (const epoch of this.#reusable.earlier)
       found ??= this.#find(await this.#session.hash(epoch, content));
     if (found !== undefined) return found;
+    if (onlyIfStored) throw new Unreadable(NO_ROOM);
     const chunk = await this.#packer.add(hash, content, item.inPlace ? 'pages' : 'files', item.compress);
     this.#added.add(chunk);
     return chunk;

@@ -57,6 +57,7 @@ export async function findReusable(
   const bases = await readBases(
     catalogue,
     read,
+    descent.kept ?? [],
     ({ id, record }) => record?.digest === own || descent.sources.includes(id),
   );
   const tables = bases.flatMap(({ manifest }) => tablesOf(manifest));
@@ -138,17 +139,19 @@ function baseReader({ entries, keys }: Catalogue, reader: ManifestReader, own: s
   };
 }
 
-/** Reads the device's sources, and then the newest trusted manifest that opens, and the default. */
+/** Reads the device's sources, and then the newest trusted manifest that opens, the default, and those that are kept. */
 async function readBases(
   { entries, ancestry }: Catalogue,
   read: ReadBaseWithParts,
+  kept: readonly string[],
   isSource: (entry: Entry) => boolean,
 ): Promise<BaseWithParts[]> {
   const sources: BaseWithParts[] = [];
   const others: BaseWithParts[] = [];
   for (const entry of entries) {
     const isNewest = sources.length + others.length === 0;
-    if (!(isNewest || isSource(entry) || entry.id === ancestry.defaultId)) continue;
+    if (!(isNewest || isSource(entry) || entry.id === ancestry.defaultId || kept.includes(entry.id)))
+      continue;
     const base = await read(entry.id);
     if (base !== undefined) (isSource(entry) ? sources : others).push(base);
   }

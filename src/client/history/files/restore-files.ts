@@ -6,7 +6,7 @@ import { inTurn } from '../../vault/call-queue.ts';
 import { inBackground, mapConcurrently } from '../concurrency.ts';
 import type { RestoreOptions, Snapshot } from '../snapshot.ts';
 import type { FailedItem, ItemInfo, Restored } from '../types.ts';
-import type { FileSystem } from './file-system.ts';
+import type { FileInfo, FileSystem } from './file-system.ts';
 
 export const STAGING = '.holdfast-partial';
 /** So many files wait for the disk while the download goes on. */
@@ -17,7 +17,6 @@ export const LOG_SUFFIXES = ['-wal', '-journal'];
 /** With these, a file system refuses one name or file, and may take the others. */
 const REFUSALS = ['ENAMETOOLONG', 'EINVAL', 'EILSEQ', 'EFBIG', 'ENOENT'];
 
-const refuseTaken = (): never => fail('path', 'another file is in its place');
 export const parentOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')));
 
 /** @param codes the errors that are ignored, by default all */
@@ -40,12 +39,25 @@ async function buffered(pieces: AsyncIterable<Uint8Array>): Promise<AsyncIterabl
   return again();
 }
 
+/** Lets a caller take part in placing each file. */
+export interface Placement {
+  /** Asked just before a file gets its name. */
+  isWanted(name: string): boolean;
+  mayOverwrite(name: string, there: FileInfo): boolean;
+  /** The file has its name, and the snapshot's content. */
+  onPlaced(name: string): void;
+}
+
+interface FolderRestoreOptions extends RestoreOptions {
+  readonly placement?: Placement;
+}
+
 /** @param root an absolute path */
 export function restoreFiles(
   files: FileSystem,
   snapshot: Snapshot,
   root: string,
-  options: RestoreOptions,
+  options: FolderRestoreOptions,
 ): Promise<Restored> {
   return inTurn(
     `restore to ${root}`,
@@ -59,7 +71,7 @@ class FolderRestore {
   readonly #snapshot: Snapshot;
   readonly #root: string;
   readonly #staging: string;
-  readonly #options: RestoreOptions;
+  readonly #options: FolderRestoreOptions;
   /** Known to be folders, and no links. */
   readonly #folders: Set<string>;
   /** The items to download, and from where on. */
@@ -68,7 +80,7 @@ class FolderRestore {
   readonly #placed = new Set<string>();
   readonly #placing: Promise<void>[] = [];
 
-  constructor(files: FileSystem, snapshot: Snapshot, root: string, options: RestoreOptions) {
+  constructor(files: FileSystem, snapshot: Snapshot, root: string, options: FolderRestoreOptions) {
     this.#files = files;
     this.#snapshot = snapshot;
     this.#root = root;
@@ -131,11 +143,11 @@ class FolderRestore {
     this.#makeFolder(parentOf(path));
     this.#refuseLogs(name);
     const there = this.#files.find(path);
-    if (there !== undefined) {
-      if (there.kind !== 'file' || there.bytes !== bytes || (await compare(path)) !== bytes) refuseTaken();
-      this.#placed.add(name);
+    if (there?.kind === 'file' && there.bytes === bytes && (await compare(path)) === bytes) {
+      this.#notePlaced(name);
       return this.#files.syncFile(path);
     }
+    this.#requireFreePlace(name, there);
     const hasPart = hasParts && this.#files.find(this.#partOf(name))?.kind === 'file';
     const offset = hasPart ? await compare(this.#partOf(name)) : 0;
     this.#offsets.set(name, offset);
@@ -173,9 +185,21 @@ class FolderRestore {
     if (this.#files.find(part)?.bytes !== bytes) fail('path', 'another process restores into this folder');
     // Without a pause between the two, because some file systems give two names the same place.
     const path = `${this.#root}/${name}`;
-    if (this.#files.find(path) !== undefined) refuseTaken();
+    if (this.#options.placement?.isWanted(name) === false) return;
+    this.#requireFreePlace(name, this.#files.find(path));
     this.#files.rename(part, path);
+    this.#notePlaced(name);
+  }
+
+  #requireFreePlace(name: string, there: FileInfo | undefined): void {
+    if (there === undefined || (there.kind === 'file' && this.#options.placement?.mayOverwrite(name, there)))
+      return;
+    fail('path', 'another file is in its place');
+  }
+
+  #notePlaced(name: string): void {
     this.#placed.add(name);
+    this.#options.placement?.onPlaced(name);
   }
 
   /** Two processes that share this file write the same bytes to the same places. */

@@ -53,6 +53,11 @@ export class Epoch {
     return `${id}.${toHex(this.#derive(`tombstone ${id}`, 16))}`;
   }
 
+  /** The name which shows devices with an earlier key that there is another. */
+  get keyMarker(): string {
+    return `${this.#signed(`${this.keyId}-${'0'.repeat(8)}-${'0'.repeat(24)}`)}.key`;
+  }
+
   #signed(stem: string): string {
     return `${stem}-${toHex(this.#derive(`id ${stem}`, 8))}`;
   }

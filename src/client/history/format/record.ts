@@ -23,6 +23,12 @@ export const MARK_LENGTH = { min: 16, max: 64 };
 /** In UTC, so that all devices agree. */
 export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);
 
+/** The item that is a SQLite database, and the size of its pages in use. */
+export interface DatabaseSize {
+  readonly name: string;
+  readonly bytes: number;
+}
+
 /** How a snapshot relates to those that were there when it was made. */
 export interface Lineage {
   readonly device: string;
@@ -35,6 +41,7 @@ export interface Lineage {
   readonly marks?: readonly string[];
   /** The ancestors that it does not continue until the app confirms a loss. */
   readonly held?: readonly string[];
+  readonly database?: DatabaseSize;
   /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
   readonly shared?: { readonly manifests: string; readonly lastPack: string };
 }
@@ -60,6 +67,7 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   rivals: v.array(v.text(ID_LENGTH)),
   marks: v.exactOptional(v.array(v.string())),
   held: v.exactOptional(v.array(v.text(ID_LENGTH))),
+  database: v.exactOptional(v.object({ name: v.string(), bytes: v.int(0) })),
   shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
 });
 

@@ -1,8 +1,17 @@
 /** What a snapshot lacks beside its parent. Only names and sizes count. */
-import { type Manifest, sizeOf } from '../format/manifest.ts';
+import type { DatabaseSize } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
 
-export function goneFrom(parent: Manifest, next: Manifest): GoneItem[] {
+export interface SizedItem {
+  readonly name: string;
+  readonly bytes: number;
+}
+
+interface Sizes {
+  readonly items: ReadonlyMap<string, SizedItem>;
+}
+
+export function goneFrom(parent: Sizes, next: Sizes): GoneItem[] {
   const gone: GoneItem[] = [];
   for (const { name, bytes } of parent.items.values()) {
     const left = next.items.get(name);
@@ -12,9 +21,48 @@ export function goneFrom(parent: Manifest, next: Manifest): GoneItem[] {
   return gone;
 }
 
-export function isMostOf(parent: Manifest, gone: readonly GoneItem[]): boolean {
-  const { items, bytes } = sizeOf(parent);
+export const bytesOf = (items: Iterable<SizedItem>): number =>
+  [...items].reduce((sum, { bytes }) => sum + bytes, 0);
+
+export function isMostOf({ items }: Sizes, gone: readonly GoneItem[]): boolean {
   const goneItems = gone.filter(({ isAbsent }) => isAbsent).length;
-  const goneBytes = gone.reduce((sum, item) => sum + item.bytes, 0);
-  return 2 * goneItems > items || 2 * goneBytes > bytes;
+  return 2 * goneItems > items.size || 2 * bytesOf(gone) > bytesOf(items.values());
+}
+
+export interface Measured extends Sizes {
+  readonly database: DatabaseSize | undefined;
+}
+
+export interface MeasuredLoss {
+  readonly gone: readonly GoneItem[];
+  readonly isLarge: boolean;
+  /** The items that are absent or empty now, with the sizes that they had. */
+  readonly files: readonly SizedItem[];
+  /** Much is gone from inside items that are still there, so only a restore of the whole parent undoes it. */
+  readonly needsRollback: boolean;
+}
+
+/** Compares two snapshots without the items that the app has deleted. A database counts by its pages in use. */
+export function measureLoss(
+  parent: Measured,
+  next: Measured,
+  isDeleted: (name: string) => boolean,
+): MeasuredLoss {
+  const before = new Map<string, SizedItem>([...parent.items].filter(([name]) => !isDeleted(name)));
+  const after = new Map<string, SizedItem>(next.items);
+  let isDatabaseHalved = false;
+  if (parent.database && next.database?.name === parent.database.name && before.has(parent.database.name)) {
+    before.set(parent.database.name, parent.database);
+    after.set(next.database.name, next.database);
+    // Beside many photos, even a whole database is less than half of the bytes.
+    isDatabaseHalved = 2 * next.database.bytes < parent.database.bytes;
+  }
+  const gone = goneFrom({ items: before }, { items: after });
+  const isLeft = ({ name }: GoneItem): boolean => Boolean(after.get(name)?.bytes);
+  return {
+    gone,
+    isLarge: isDatabaseHalved || isMostOf({ items: before }, gone),
+    files: gone.filter((item) => !isLeft(item)).map(({ name, bytes }) => ({ name, bytes })),
+    needsRollback: isDatabaseHalved || isMostOf({ items: before }, gone.filter(isLeft)),
+  };
 }

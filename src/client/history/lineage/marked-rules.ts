@@ -1,17 +1,22 @@
 /** Applies the rules of marks to one backup (docs/spec/history.md, "Lineage"). */
+import type { BackupPolicy } from '../backup/policy.ts';
 import type { Catalogue } from '../catalogue.ts';
 import { union } from '../device-state.ts';
 import { foldersOf } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
 import type { GoneItem } from '../types.ts';
-import { goneFrom, isMostOf } from './gone.ts';
-import { ancestorsOf, lineageByMarks, markOf, refuseUsedMark } from './marks.ts';
+import { goneFrom, measureLoss } from './gone.ts';
+import { ancestorsOf, lineageByMarks, lineageOf, markOf, refuseUsedMark } from './marks.ts';
 import type { Base, Contents, Descent, Judgement, LineageRules, ReadBase } from './rules.ts';
+
+/** Each manifest that a backup reads takes time and memory. */
+const PINNED_BASES_MAX = 3;
 
 interface MarkedCall {
   readonly marks: readonly string[];
   readonly replaces: readonly string[];
   readonly restoring: boolean;
+  readonly policy: BackupPolicy | undefined;
   readonly device: string;
 }
 
@@ -72,17 +77,23 @@ export class MarkedRules implements LineageRules {
   }
 
   async descentIn(catalogue: Catalogue, read: ReadBase): Promise<Descent> {
-    const { marks, restoring, device } = this.#call;
+    const { marks, restoring, policy, device } = this.#call;
     refuseUsedMark(catalogue, marks, device);
     const parents = await readParents(catalogue, marks, read);
     const unreported = await readUnreported(this.#setup, read);
     const older = withoutMarked(catalogue);
     const unmarked = await this.#unmarked.descentIn(older, read);
+    const pending = restoring
+      ? parents.bases.flatMap(({ manifest }) => [...manifest.items.keys()])
+      : (policy?.awaited ?? []);
+    const { held = [] } = lineageOf(ancestorsOf(catalogue, marks)[0]) ?? {};
+    const pinned = catalogue.keys.newestFirst(catalogue.pins.map(({ snapshot }) => snapshot));
     // Attack: the thief knows the marks. But what the device has chosen to restore is its data, whoever made it.
-    const copies = parents.bases.filter(({ isBelieved }) => isBelieved || restoring);
+    const copies = parents.bases.filter(({ isBelieved }) => isBelieved || pending.length > 0);
     return {
       sources: [...parents.ids, ...unmarked.sources],
-      pending: restoring ? parents.bases.flatMap(({ manifest }) => [...manifest.items.keys()]) : [],
+      kept: [...held, ...pinned.slice(0, PINNED_BASES_MAX)],
+      pending,
       lastCopiesIn: (bases) => [
         ...copies.map(({ manifest }) => manifest),
         ...unmarked.lastCopiesIn(bases.filter(({ id }) => older.entries.some((entry) => entry.id === id))),
@@ -92,31 +103,41 @@ export class MarkedRules implements LineageRules {
   }
 
   async #judge(catalogue: Catalogue, contents: Contents, past: Past): Promise<Judgement> {
-    const { marks, restoring, device } = this.#call;
+    const { marks, restoring, policy, device } = this.#call;
     const { manifest } = contents;
     refuseUsedMark(catalogue, marks, device);
     const unmarked = await past.unmarked.judge(withoutMarked(catalogue), contents);
     const parent = measureOf(past, unmarked.lineage.continues, contents);
-    const gone = parent ? goneFrom(parent.manifest, manifest) : [];
+    const before = catalogue.entries.find(({ id }) => id === parent?.id)?.record?.content;
+    const database = before?.lineage?.database ?? (parent && (await policy?.databaseIn(parent.id)));
+    const { gone, isLarge, ...loss } = measureLoss(
+      { items: parent?.manifest.items ?? new Map(), database },
+      { items: manifest.items, database: policy?.database },
+      (name) => policy?.isDeleted(name) ?? false,
+    );
     const skipped = new Set(contents.skipped.map(({ name }) => name));
     // Nobody has deleted an item whose copy could not be kept, or one that a restore has half written.
     const isUnintended = ({ name }: GoneItem): boolean =>
       restoring || [name, ...foldersOf(name)].some((path) => skipped.has(path));
-    const holdsParent = parent !== undefined && (isMostOf(parent.manifest, gone) || gone.some(isUnintended));
+    const holds = isLarge || gone.some(isUnintended) ? past.parents.ids : [];
     const lineage = lineageByMarks(catalogue, {
       ...this.#call,
-      hasSkipped: skipped.size > 0,
-      holds: holdsParent ? past.parents.ids : [],
+      // `Backups` merges nothing, and a full quota must not keep the person from replacing a snapshot.
+      hasSkipped: skipped.size > 0 && policy === undefined,
+      holds,
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
     const goneBefore = past.unreported.flatMap((base) => goneFrom(base.manifest, manifest));
     return {
-      lineage,
+      lineage: { ...lineage, ...(policy?.database && { database: policy.database }) },
       gone: [...new Map([...gone, ...goneBefore].map((item) => [item.name, item])).values()],
       beforeRecord: async (id) => {
         await unmarked.beforeRecord(id);
-        if (parent !== undefined && gone.length > 0)
+        if (parent === undefined || gone.length === 0) return;
+        if (policy)
+          await policy.onLoss({ ...loss, snapshot: parent.id, timeMs: before?.timeMs, held: holds });
+        else
           await this.#setup.activity.update(({ unreported = [] }) => ({
             unreported: union(unreported, [parent.id]),
           }));

@@ -21,7 +21,7 @@ interface Candidate {
   readonly hasRestoredUnmarked: boolean;
 }
 
-const lineageOf = (entry: Entry | undefined): Lineage | undefined =>
+export const lineageOf = (entry: Entry | undefined): Lineage | undefined =>
   entry?.status === 'ok' ? entry.record?.content.lineage : undefined;
 
 export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];

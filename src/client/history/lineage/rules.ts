@@ -39,6 +39,8 @@ export interface Judgement {
 export interface Descent {
   /** The snapshots whose data the device has had. */
   readonly sources: readonly string[];
+  /** The held and pinned snapshots. Their data may come back, as when a memory card is put in again. */
+  readonly kept?: readonly string[];
   /** Whether the device has finished a restore of one of them since its last backup. */
   readonly hasRestored?: boolean;
   /** The items that a restore has yet to bring. */

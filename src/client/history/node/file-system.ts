@@ -26,6 +26,7 @@ import { promisify } from 'node:util';
 import { syncFolder } from '../../node/files.ts';
 import type { FileInfo, FileSystem } from '../files/file-system.ts';
 import { free } from '../memory.ts';
+import { copyDatabaseFile } from './copy-database-file.ts';
 
 const PIECE_BYTES = 1 << 20;
 const WRITE_BYTES = 256 << 10;
@@ -121,6 +122,7 @@ export const nodeFileSystem: FileSystem = {
   makeFolders,
   read: readPieces,
   write: writeFrom,
+  copy: copyDatabaseFile,
   rename: (from, to) => renameSync(from, to),
   remove: (path) => (find(path)?.kind === 'folder' ? rmdirSync(path) : rmSync(path, { force: true })),
   syncFile,

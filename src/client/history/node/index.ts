@@ -1,7 +1,8 @@
 /**
- * Files and folders for a history: `@holdfast/client/history/node`.
+ * `openBackups`, and files and folders for a history: `@holdfast/client/history/node`.
  * @module client-history-node
  */
+export { type NodeBackupsOptions, openBackups } from './backups.ts';
 export { fileItem } from './file-item.ts';
 export { folderStorage } from './folder-storage.ts';
 export { nodePrimitives } from './primitives.ts';

@@ -6,6 +6,7 @@ import type { Manifest } from '../format/manifest.ts';
 import { type Extents, ManifestReader } from '../manifest-reader.ts';
 import { type Folder, type Listing, type Session, subjectOf, unlessDamaged } from '../session.ts';
 import type { Pruned } from '../types.ts';
+import { activePins, PIN_DAYS, type Pin } from './pins.ts';
 import { foreignManifests, sharedPacks } from './shared-packs.ts';
 
 export interface Removal {
@@ -194,6 +195,15 @@ export class Collector {
       session,
       'floors',
       markers.filter((name) => floor !== undefined && keys.isBefore(subjectOf(name), floor)),
+    );
+
+    const isRemoved = ({ snapshot }: Pin): boolean => this.#removed.has(snapshot);
+    const active = activePins(catalogue, PIN_DAYS, session.setup.clock());
+    const ended = catalogue.pins.filter((pin) => isRemoved(pin) || !active.includes(pin));
+    await deleteAll(
+      session,
+      'floors',
+      ended.map(({ name }) => name),
     );
 
     const checkpoints = [...(await session.list('checkpoints')).keys()];

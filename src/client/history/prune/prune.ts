@@ -7,6 +7,7 @@ import type { Folder, Listing, Session } from '../session.ts';
 import { FOLDERS } from '../storage/storage.ts';
 import type { Pruned, PruneOptions, Usage } from '../types.ts';
 import { Collector, deleteAll, freedOf } from './collector.ts';
+import { activePins } from './pins.ts';
 import { chooseRemoval } from './retention.ts';
 
 const isCount = (value: number): boolean => Math.floor(value) === value && value >= 0;
@@ -20,13 +21,13 @@ export async function prune(session: Session, options: Partial<PruneOptions> = {
   await checkKeyForPrune(session);
   const catalogue = await readCurrentCatalogue(session);
   const collector = new Collector(session, catalogue);
-  return collector.run(
-    await chooseRemoval(catalogue, { keep, keepDays, keepRivals }, collector),
-    dropUnfinished,
-  );
+  const pins = activePins(catalogue, keepDays, session.setup.clock());
+  const removal = await chooseRemoval(catalogue, { keep, keepDays, keepRivals, pins }, collector);
+  return collector.run(removal, dropUnfinished);
 }
 
-async function readForDeletion(session: Session): Promise<Catalogue> {
+/** Reads the catalogue, and then has a fleet confirm the key. */
+export async function readForDeletion(session: Session): Promise<Catalogue> {
   const catalogue = await readCatalogue(session);
   await requireConfirmedKey(session);
   // Without the vault's earlier keys, a part of this history would look like another.
@@ -39,14 +40,23 @@ export async function deleteSnapshot(session: Session, id: string): Promise<Prun
   if (!isObjectId(id)) fail('malformed', '"id" must be that of a snapshot, as "list" gives it');
   const catalogue = await readForDeletion(session);
   if (!catalogue.tombstones.has(id)) chooseEntry(catalogue, id);
-  const others = catalogue.entries.filter((entry) => entry.id !== id);
+  return deleteSnapshots(session, catalogue, [id]);
+}
+
+/** @param catalogue from `readForDeletion` */
+export function deleteSnapshots(
+  session: Session,
+  catalogue: Catalogue,
+  ids: readonly string[],
+): Promise<Pruned> {
+  const others = catalogue.entries.filter(({ id }) => !ids.includes(id));
   const newestKey = keyIdOf(others[0]?.id ?? '');
   if (
     newestKey !== keyIdOf(catalogue.entries[0]?.id ?? '') &&
     others.some(({ status }) => status === 'untrusted')
   )
     fail('not-allowed', 'only this snapshot marks others as untrusted: delete those first');
-  return new Collector(session, catalogue).run({ expired: [], deleted: [id] }, false);
+  return new Collector(session, catalogue).run({ expired: [], deleted: ids }, false);
 }
 
 async function listAll(session: Session): Promise<Map<Folder, Listing>> {

@@ -4,6 +4,7 @@ import { markOf } from '../lineage/marks.ts';
 import { isContinuedInContent, rankRivals } from '../unmarked/index.ts';
 import type { Collector, Removal } from './collector.ts';
 import { type Health, lastOfEachDay } from './days.ts';
+import type { Pin } from './pins.ts';
 
 const UNMARKED_RIVALS_KEPT = 10;
 
@@ -11,6 +12,8 @@ interface Policy {
   readonly keep: number;
   readonly keepDays: number;
   readonly keepRivals: number | undefined;
+  /** The pins that still hold. */
+  readonly pins: readonly Pin[];
 }
 
 function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Health {
@@ -34,13 +37,14 @@ function healthIn(catalogue: Catalogue, read: Pick<Collector, 'extentsOf'>): Hea
 
 export async function chooseRemoval(
   catalogue: Catalogue,
-  { keep, keepDays, keepRivals }: Policy,
+  { keep, keepDays, keepRivals, pins }: Policy,
   read: Pick<Collector, 'extentsOf' | 'manifestOf'>,
 ): Promise<Removal> {
   const { entries, keys, ancestry, expectedRivals } = catalogue;
   const health = healthIn(catalogue, read);
   const { isGood } = health;
   const daily = await lastOfEachDay(catalogue, keepDays, health);
+  const spared = new Set([...daily, ...pins.map(({ snapshot }) => snapshot)]);
   /** One with marks goes only when the app says so. One whose record does not open may have marks. */
   const isBounded = (entry: Entry): boolean =>
     keepRivals !== undefined || (entry.record ? markOf(entry) === undefined : !entries.some(markOf));
@@ -60,12 +64,12 @@ export async function chooseRemoval(
     const isOld = floor !== undefined || catalogue.isBelowFloor(id);
     if (isOld && !continued.has(id) && (await isContinuedInContent(catalogue, entry, continued, read)))
       continued.add(id);
-    const expires = isOld && !daily.has(id) && (continued.has(id) || isWorthless(entry));
+    const expires = isOld && !spared.has(id) && (continued.has(id) || isWorthless(entry));
     const counts = !expires && (await isGood(entry));
     if (counts || continued.has(id))
       for (const ancestor of [id, ...ancestry.continuedBy(id)]) continued.add(ancestor);
     if (expires) expired.push(id);
-    else if (isOld && id !== ancestry.defaultId && !daily.has(id) && isBounded(entry)) rivals.push(entry);
+    else if (isOld && id !== ancestry.defaultId && !spared.has(id) && isBounded(entry)) rivals.push(entry);
     else if (!isOld && counts && ++goodCount === keep) floor = id;
   }
   if (floor === undefined) return { expired: [], deleted: [] };

@@ -1,0 +1,173 @@
+/** Carries out the person's answer to an alert about their data. */
+import { type ActionResult, type Loss, STATE_CHANGED } from '../../backup-account/results.ts';
+import { counted } from '../../backup-account/state/messages.ts';
+import type { Catalogue } from '../../history/catalogue.ts';
+import { union } from '../../history/device-state.ts';
+import type { Call } from '../call.ts';
+import { removePartialFiles } from '../local/settle.ts';
+import { Space } from '../remote/space.ts';
+import { backupOf, filesOf } from '../state/messages.ts';
+import { requireConsent } from '../state/problems.ts';
+import {
+  type BackupRecord,
+  type Change,
+  withAwaited,
+  withDeleted,
+  withLosses,
+  withReplaced,
+} from '../state/record.ts';
+import type { AnswerId, DataAlert } from '../state/types.ts';
+import { backUp } from './back-up.ts';
+import { requireOtherKeysGivenUp } from './erase.ts';
+import { noteRemoved, snapshotsIn } from './maintenance.ts';
+import { beginRestore, finishRestore } from './restore.ts';
+
+type Accept = readonly Loss[] | undefined;
+type Handler = (call: Call, alert: DataAlert, accept: Accept) => Promise<ActionResult>;
+
+/** Far more than the snapshots that are kept. */
+const DISMISSED_MAX = 256;
+
+const DONE: ActionResult = { kind: 'done', message: '' };
+
+async function backUpNow(call: Call): Promise<ActionResult> {
+  const { kind, message, problem } = await backUp(call);
+  return problem && kind !== 'done' && kind !== 'partial'
+    ? { kind: 'unavailable', ...problem }
+    : { kind: 'done', message };
+}
+
+/** Forgets when the quota last refused an upload, so that the next backup tries all files. */
+const withQuotaUnknown = ({ full }: BackupRecord): Change => ({ full: full && { ...full, refusedAtMs: 0 } });
+
+const retry: Handler = async (call, alert) => {
+  if (alert.kind !== 'unrestored-files') return call.update(withQuotaUnknown).then(() => backUpNow(call));
+  await call.update(({ awaited }) => ({ awaited: awaited.map((group) => ({ ...group, hasEnded: false })) }));
+  return finishRestore(call);
+};
+
+const dismiss: Handler = async (call, alert) => {
+  const ids = alert.kind === 'damaged-backups' ? alert.snapshotIds : [alert.id];
+  await call.update(({ dismissed }) => ({ dismissed: union(dismissed, ids).slice(-DISMISSED_MAX) }));
+  return DONE;
+};
+
+const verify: Handler = async (call) => {
+  const remote = await call.remoteForBackup();
+  const damaged = snapshotsIn((await remote.history.check(call.control)).damage);
+  await call.update(() => ({ damaged, isCheckDue: false }));
+  return damaged.length > 0 ? backUpNow(call) : { kind: 'done', message: 'All your backups are intact.' };
+};
+
+const restore: Handler = async (call, alert, accept) => {
+  if (alert.kind === 'vanished-files') {
+    const names = new Set(alert.names);
+    // The latest loss of a file has its latest content.
+    const groups = [...call.record.losses].reverse().map(({ snapshot, files }) => ({
+      snapshot,
+      files: files.filter(({ name }) => names.delete(name)),
+    }));
+    await call.update((record) => withAwaited(record, groups));
+  } else await beginRestore(call, 'snapshotId' in alert ? alert.snapshotId : call.record.last?.id, accept);
+  const result = await finishRestore(call);
+  // A new device then gets the restored data, and the alerts are up to date.
+  await backUp(call);
+  return result;
+};
+
+/** @returns what the person is asked, and what then changes */
+function planGiveUp(alert: DataAlert): readonly [string, (record: BackupRecord) => Change] | undefined {
+  switch (alert.kind) {
+    case 'vanished-files':
+    case 'unrestored-files':
+      return [
+        `${filesOf(alert.names)} will leave your backups for good.`,
+        (record) => withDeleted(record, alert.names),
+      ];
+    case 'vanished-data':
+      return [
+        `What has vanished since ${backupOf(alert.timeMs)} will leave your backups for good.`,
+        (record) =>
+          withLosses(record, (loss) =>
+            loss.snapshot === alert.snapshotId ? { ...loss, needsRollback: false } : loss,
+          ),
+      ];
+    case 'other-backup':
+      return [
+        `All that is in ${backupOf(alert.timeMs)}, and not on this device, will be lost for good.`,
+        (record) => ({
+          ...withReplaced(record, [alert.snapshotId]),
+          conflicts: record.conflicts.filter(({ id }) => id !== alert.snapshotId),
+        }),
+      ];
+    default:
+      return undefined;
+  }
+}
+
+const giveUp: Handler = async (call, alert, accept) => {
+  const plan = planGiveUp(alert);
+  if (plan === undefined) return STATE_CHANGED;
+  const [message, change] = plan;
+  requireConsent('backed-up-data', message, accept);
+  await (await call.remoteForBackup()).confirmKey();
+  await call.update(change);
+  removePartialFiles(call);
+  // Only a snapshot tells other devices of the decision. If this one fails, the next does.
+  await backUp(call);
+  return DONE;
+};
+
+/** Lists a conflicting snapshot, and those of its ancestors that no other data descends from. */
+function exclusiveTo({ record }: Call, { ancestry, pins, records }: Catalogue, id: string): string[] {
+  const others = [...ancestry.heads, ...pins.map(({ snapshot }) => snapshot)].filter((other) => other !== id);
+  const needed = ancestry.withAncestors([...others, record.last?.id ?? '']);
+  return [...ancestry.withAncestors([id])].filter((other) => records.has(other) && !needed.has(other));
+}
+
+const deleteBackups: Handler = async (call, alert, accept) => {
+  const { ids = [], hasPinned = false } = call.record.full?.earlier ?? {};
+  const pinned = hasPinned ? ' They include what a restore has replaced or brought in the last 30 days.' : '';
+  const message =
+    alert.kind === 'other-backup'
+      ? `All that is in ${backupOf(alert.timeMs)} and its earlier days, and not on this device, will be deleted for good.`
+      : `${counted(ids.length, 'earlier backup', 'earlier backups')} will be deleted for good, so you cannot go back to an earlier day.${pinned}`;
+  requireConsent('backed-up-data', message, accept);
+  const remote = await call.remoteForBackup();
+  const pruned = await remote.delete(async (session, catalogue) =>
+    alert.kind === 'other-backup'
+      ? exclusiveTo(call, catalogue, alert.snapshotId)
+      : (await new Space(session, catalogue).earlierSnapshots(hasPinned)).filter((id) => ids.includes(id)),
+  );
+  await noteRemoved(call, pruned);
+  return retry(call, alert, accept);
+};
+
+const deleteOtherKeyBackups: Handler = async (call, alert, accept) => {
+  const remote = await call.remoteForBackup();
+  const keyIds = await requireOtherKeysGivenUp(remote, accept);
+  if (keyIds.length > 0) await remote.history.deleteHistory({ keyId: keyIds, ...remote.quietly });
+  return retry(call, alert, accept);
+};
+
+const HANDLERS: Readonly<Record<AnswerId, Handler>> = {
+  retry,
+  dismiss,
+  verify,
+  restore,
+  'give-up': giveUp,
+  'delete-backups': deleteBackups,
+  'delete-other-key-backups': deleteOtherKeyBackups,
+};
+
+/** @param alert undefined if it is gone, or now names other data */
+export async function answer(
+  call: Call,
+  alert: DataAlert | undefined,
+  id: AnswerId,
+  accept: Accept,
+): Promise<ActionResult> {
+  return alert?.answers.some((offered) => offered.id === id)
+    ? HANDLERS[id](call, alert, accept)
+    : STATE_CHANGED;
+}

@@ -1,0 +1,55 @@
+/** The routine around a backup: the key's marker, pins, retention and checks. */
+import { DAY_MS } from '#protocol/base';
+import { union } from '../../history/device-state.ts';
+import type { Damage, Pruned, PruneOptions } from '../../history/types.ts';
+import type { Call } from '../call.ts';
+import type { Remote } from '../remote/remote.ts';
+import { withoutSnapshots } from '../state/record.ts';
+
+const RETENTION = { keep: 7, keepDays: 30 };
+export const WEEK_MS = 7 * DAY_MS;
+const CHECK_BYTES_PER_WEEK = 10e6;
+
+/** Stops the devices that have an earlier key, without waiting for a backup under this one. */
+export async function markKey(call: Call, remote: Remote): Promise<void> {
+  if (call.record.markedKey === remote.keyId || (await call.account.keysForRestore()).length < 2) return;
+  await remote.markKey();
+  await call.update(() => ({ markedKey: remote.keyId }), true);
+}
+
+export async function writePins(call: Call, remote: Remote): Promise<void> {
+  const ids = call.record.unpinned;
+  if (ids.length === 0) return;
+  await remote.pin(ids);
+  await call.update(({ unpinned }) => ({ unpinned: unpinned.filter((id) => !ids.includes(id)) }));
+}
+
+export const noteRemoved = (call: Call, { removed }: Pruned): Promise<void> =>
+  call.update((record) => withoutSnapshots(record, removed));
+
+export async function prune(
+  call: Call,
+  remote: Remote,
+  options: Pick<PruneOptions, 'dropUnfinished'> = {},
+): Promise<Pruned> {
+  await writePins(call, remote);
+  const pruned = await remote.history.prune({ ...RETENTION, ...options, ...remote.quietly });
+  await noteRemoved(call, pruned);
+  return pruned;
+}
+
+export const snapshotsIn = (damage: readonly Damage[]): string[] =>
+  union(
+    [],
+    damage.map(({ snapshot }) => snapshot),
+  );
+
+/** Verifies some of the contents once a week. @param isDue checks now @returns the snapshots that it found damaged */
+export async function checkIfDue(call: Call, remote: Remote, isDue: boolean): Promise<readonly string[]> {
+  await call.update(({ checkedAtMs = call.clock() }) => ({ checkedAtMs }));
+  if (!isDue && Math.abs(call.clock() - (call.record.checkedAtMs ?? 0)) < WEEK_MS) return [];
+  const budgetBytes = call.options.checkBytesPerWeek ?? CHECK_BYTES_PER_WEEK;
+  const found = snapshotsIn((await remote.history.check({ budgetBytes, ...remote.quietly })).damage);
+  await call.update(({ damaged }) => ({ damaged: union(damaged, found), checkedAtMs: call.clock() }));
+  return found;
+}

@@ -1,0 +1,132 @@
+/** Backs up as much as the quota takes: the database first, and then the new files that fit. */
+import { fail } from '#protocol/base';
+import { bytesOf, type SizedItem } from '../../history/lineage/gone.ts';
+import type { Call } from '../call.ts';
+import type { PreparedData } from '../local/app-data.ts';
+import { conflictsIn } from '../remote/comparisons.ts';
+import type { Remote } from '../remote/remote.ts';
+import { Space } from '../remote/space.ts';
+import { hasCode } from '../state/problems.ts';
+import type { FullQuota } from '../state/record.ts';
+import { prune, WEEK_MS } from './maintenance.ts';
+import { replacedFor, type Saved, type SnapshotOptions, saveSnapshot, sizeOfFile } from './snapshot.ts';
+
+/** A try that the quota refuses wastes all that it has uploaded. With more room than this, it is made once a week. */
+const WASTED_BYTES_MAX = 16e6;
+/** For a manifest, a record, and the padding of packs. */
+const OVERHEAD_BYTES = 150e3;
+/** The room that new files leave for the coming days' messages. */
+const RESERVE = { bytes: 1e6, partOfDatabase: 1 / 4 };
+
+const NOTHING_NEEDED = { leftOut: [], neededBytes: 0, otherKeyBytes: 0 };
+
+/** Makes a snapshot. If the quota refuses it, that is noted, and its uploads are deleted. */
+export async function trySnapshot(
+  call: Call,
+  remote: Remote,
+  data: PreparedData,
+  options: SnapshotOptions,
+): Promise<Saved | undefined> {
+  try {
+    return await saveSnapshot(call, remote, data, options);
+  } catch (error) {
+    if (!hasCode(error, 'disk-full')) throw error;
+  }
+  const limitBytes = await remote.usedBytes();
+  await call.update(({ full = NOTHING_NEEDED }) => ({
+    full: { ...full, limitBytes, refusedAtMs: call.clock() },
+  }));
+  await prune(call, remote, { dropUnfinished: true });
+  return undefined;
+}
+
+export const roomIn = async (call: Call, remote: Remote): Promise<number> =>
+  Math.max(0, (call.record.full?.limitBytes ?? 0) - (await remote.usedBytes()));
+
+const sizesOf = (call: Call, names: readonly string[]): SizedItem[] =>
+  names.map((name) => ({ name, bytes: sizeOfFile(call, name) ?? 0 }));
+
+/** Takes the smallest files first. */
+function fitting(files: readonly SizedItem[], roomBytes: number): Set<string> {
+  const chosen = new Set<string>();
+  let leftBytes = roomBytes;
+  for (const { name, bytes } of [...files].sort((first, second) => first.bytes - second.bytes)) {
+    leftBytes -= bytes;
+    if (leftBytes >= 0) chosen.add(name);
+  }
+  return chosen;
+}
+
+/** @param mayProbe whether to find out if the quota has grown */
+async function addFiles(
+  call: Call,
+  remote: Remote,
+  data: PreparedData,
+  partial: Saved,
+  mayProbe: boolean,
+): Promise<Saved> {
+  const files = sizesOf(call, partial.leftOut);
+  const roomBytes = await roomIn(call, remote);
+  const isProbeDue =
+    roomBytes <= WASTED_BYTES_MAX || Math.abs(call.clock() - (call.record.full?.refusedAtMs ?? 0)) >= WEEK_MS;
+  if (bytesOf(files) <= roomBytes || (mayProbe && isProbeDue)) {
+    const complete = await trySnapshot(call, remote, data, {});
+    if (complete) return complete;
+  }
+  const reserveBytes = RESERVE.bytes + RESERVE.partOfDatabase * data.usedBytes;
+  const chosen = fitting(files, (await roomIn(call, remote)) - reserveBytes);
+  if (chosen.size === 0) return partial;
+  return (await trySnapshot(call, remote, data, { mayUpload: (name) => chosen.has(name) })) ?? partial;
+}
+
+/** Finds the earlier snapshots whose deletion frees enough. Pinned ones are added only if the others do not. */
+async function findEarlier(call: Call, space: Space, lackingBytes: number): Promise<FullQuota['earlier']> {
+  const { losses, awaited } = call.record;
+  const needed = [...losses, ...awaited].map(({ snapshot }) => snapshot);
+  for (const hasPinned of [false, true]) {
+    const ids = (await space.earlierSnapshots(hasPinned)).filter((id) => !needed.includes(id));
+    if (ids.length > 0 && (await space.bytesFreedBy(ids)) >= Math.max(1, lackingBytes))
+      return { ids, hasPinned };
+  }
+  return undefined;
+}
+
+/** Notes what the alert says and offers. @param partial undefined if not even the database fits */
+async function noteShortage(
+  call: Call,
+  remote: Remote,
+  data: PreparedData,
+  partial: Saved | undefined,
+): Promise<void> {
+  const catalogue = await remote.catalogue();
+  const space = new Space(await remote.session(), catalogue);
+  const leftOut = partial?.leftOut ?? [];
+  const contentBytes = partial
+    ? bytesOf(sizesOf(call, leftOut))
+    : await space.bytesToUpdate(call.record.last?.id, call.layout.main.name, call.files.read(data.file));
+  const neededBytes = contentBytes + OVERHEAD_BYTES;
+  const earlier = await findEarlier(call, space, neededBytes - (await roomIn(call, remote)));
+  const { bytes: otherKeyBytes } = await remote.otherKeys();
+  await call.update(({ full }) => ({
+    full: full && { ...full, leftOut, neededBytes, earlier, otherKeyBytes },
+    // Another device's backup may be what fills the quota.
+    ...(!partial && { conflicts: conflictsIn(catalogue, data.marks, replacedFor(call, data)) }),
+  }));
+}
+
+/** @throws `disk-full` if not even the database fits */
+export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
+  const wasFull = call.record.full !== undefined;
+  let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
+  // Twice, because what an interrupted backup has left may be in the way of the first.
+  for (let tries = 0; tries < 2; tries += 1)
+    saved ??= await trySnapshot(call, remote, data, { mayUpload: () => false });
+  if (saved?.leftOut.length) {
+    const { hasMetDamage } = saved;
+    saved = await addFiles(call, remote, data, saved, wasFull);
+    saved = { ...saved, hasMetDamage: hasMetDamage || saved.hasMetDamage };
+  }
+  if (saved?.leftOut.length === 0) await call.update(() => ({ full: undefined }));
+  else await noteShortage(call, remote, data, saved);
+  return saved ?? fail('disk-full', 'the quota has no room for the changes in the database');
+}

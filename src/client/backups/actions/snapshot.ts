@@ -1,0 +1,133 @@
+/** Makes one snapshot of the app's data, and notes what the person must be asked about it. */
+import { fail } from '#protocol/base';
+import { NO_ROOM } from '../../history/backup/items.ts';
+import type { BackupPolicy, ReportedLoss } from '../../history/backup/policy.ts';
+import { union } from '../../history/device-state.ts';
+import { itemOfFile } from '../../history/files/file-item.ts';
+import type { SizedItem } from '../../history/lineage/gone.ts';
+import { unlessDamaged } from '../../history/session.ts';
+import type { BackedUp, Item } from '../../history/types.ts';
+import type { Call } from '../call.ts';
+import { listFiles, type PreparedData } from '../local/app-data.ts';
+import { databaseIn, lossSince } from '../remote/comparisons.ts';
+import type { Remote } from '../remote/remote.ts';
+import { namesIn, withoutLostFiles } from '../state/record.ts';
+
+export interface SnapshotOptions {
+  /** Of the files for which this is false, only content that the storage has already is taken. */
+  readonly mayUpload?: (name: string) => boolean;
+  readonly repack?: boolean;
+}
+
+export interface Saved {
+  readonly id: string;
+  /** The files for which there was no room. */
+  readonly leftOut: readonly string[];
+  readonly unreadable: readonly string[];
+  /** The listing lacked a pack of the snapshot before. */
+  readonly hasMetDamage: boolean;
+}
+
+/** Returns the ids that the person has given up for this very data. */
+export const replacedFor = ({ record }: Call, { marks }: PreparedData): string[] =>
+  record.replaced.filter(({ mark }) => marks.includes(mark)).map(({ id }) => id);
+
+/** @returns undefined if it is gone, and 0 if it cannot be looked at */
+export function sizeOfFile({ files, layout }: Call, name: string): number | undefined {
+  try {
+    return files.find(layout.pathOf(name))?.bytes;
+  } catch {
+    return 0;
+  }
+}
+
+function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
+  return call.update(({ losses, unpinned }) => {
+    const files = loss.files.filter(({ name }) => !call.isDeleted(name));
+    if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
+    return {
+      losses: [...losses.filter(({ snapshot }) => snapshot !== loss.snapshot), { ...loss, files }],
+      unpinned: union(unpinned, [loss.snapshot]),
+    };
+  });
+}
+
+async function collectItems(call: Call, data: PreparedData, { mayUpload }: SnapshotOptions) {
+  const { files, layout, database, options } = call;
+  const list = listFiles(call);
+  const items: Item[] = [
+    { ...itemOfFile(files, layout.main.name, data.file), inPlace: database !== undefined },
+  ];
+  for await (const item of list.itemsIn(layout.folder, { compress: options.compressFiles ?? true }))
+    items.push(mayUpload?.(item.name) === false ? { ...item, onlyIfStored: true } : item);
+  return { items, unlisted: [...list.misnamed.map(({ name }) => name), ...list.irregular] };
+}
+
+export async function saveSnapshot(
+  call: Call,
+  remote: Remote,
+  data: PreparedData,
+  options: SnapshotOptions = {},
+): Promise<Saved> {
+  const { name: mainName } = call.layout.main;
+  const { deleted, awaited } = call.record;
+  const replaces = replacedFor(call, data);
+  const { items, unlisted } = await collectItems(call, data, options);
+  let hasMetDamage = false;
+  const policy: BackupPolicy = {
+    awaited: namesIn(awaited),
+    database: call.database && { name: mainName, bytes: data.usedBytes },
+    isDeleted: (name) => call.isDeleted(name),
+    databaseIn: async (id) => call.database && databaseIn(remote, id, mainName).catch(unlessDamaged),
+    onLoss: async (loss) => (replaces.includes(loss.snapshot) ? undefined : noteLoss(call, loss)),
+    onMissingPacks() {
+      hasMetDamage = true;
+    },
+  };
+  const result = await remote.history.backup(items, {
+    ...call.control,
+    ...{ marks: data.marks, replaces, policy, repack: options.repack ?? false, skipUnreadable: true },
+  });
+  const main = result.skipped.find(({ name }) => name === mainName);
+  if (main !== undefined) fail('device-storage', `${data.file} cannot be read: ${main.why}`);
+
+  // One that is gone by now is awaited, or was deleted during the backup.
+  const skipped = result.skipped.filter(({ name }) => sizeOfFile(call, name) !== undefined);
+  const leftOut = skipped.filter(({ why }) => why === NO_ROOM).map(({ name }) => name);
+  const unreadable = [...skipped.filter(({ why }) => why !== NO_ROOM).map(({ name }) => name), ...unlisted];
+  await noteResult(call, remote, result, { items, unreadable, deleted });
+  return { id: result.id, leftOut, unreadable, hasMetDamage };
+}
+
+interface Listed {
+  readonly items: readonly Item[];
+  readonly unreadable: readonly string[];
+  /** The deletions that were named before the files were listed. */
+  readonly deleted: readonly string[];
+}
+
+async function noteResult(call: Call, remote: Remote, result: BackedUp, listed: Listed): Promise<void> {
+  const { id, held = [], rivals, skipped, missing, checkDue } = result;
+  const { losses, replaced } = call.record;
+  const explained = new Set([...losses.flatMap((loss) => loss.held), ...replaced.map((other) => other.id)]);
+  const inherited: ReportedLoss[] = [];
+  for (const other of held) if (!explained.has(other)) inherited.push(await lossSince(remote, other, id));
+
+  const saved = new Set(listed.items.map(({ name }) => name));
+  for (const { name } of skipped) saved.delete(name);
+  const isBack = ({ name, bytes }: SizedItem): boolean =>
+    saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name)));
+  // This snapshot has the last copy of such a file, so the next one will be the first to lack it.
+  const stillCopied = skipped
+    .filter(({ name, kept }) => kept && call.isDeleted(name))
+    .map(({ name }) => name);
+  await call.update((record) => ({
+    last: { id, timeMs: call.clock() },
+    deleted: [...record.deleted.slice(listed.deleted.length), ...stillCopied],
+    ...withoutLostFiles({ ...record, losses: [...record.losses, ...inherited] }, isBack),
+    conflicts: rivals.filter((rival) => !held.includes(rival.id)),
+    unreadable: listed.unreadable,
+    damaged: union(record.damaged, missing),
+    isCheckDue: checkDue,
+  }));
+}

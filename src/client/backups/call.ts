@@ -1,0 +1,117 @@
+/** One call of `Backups`: the device's files and record, the account, and the history under each key. */
+import { fail } from '#protocol/base';
+import { BackupAccount } from '../backup-account/backup-account.ts';
+import type { FileSystem } from '../history/files/file-system.ts';
+import { RETRY_DELAYS_MS } from '../history/retry.ts';
+import type { HistoryCallOptions, HistoryOptions } from '../history/types.ts';
+import { Database } from './local/database.ts';
+import type { Layout } from './local/layout.ts';
+import type { RecordStore } from './local/record-store.ts';
+import type { BackupsOptions } from './options.ts';
+import { Remote } from './remote/remote.ts';
+import { hasCode } from './state/problems.ts';
+import { type BackupRecord, type Change, matcherOf } from './state/record.ts';
+
+/** What a platform adds to the app's options. */
+export interface BackupsPlatform {
+  /** Makes a path absolute, with `/` between its parts and none at its end. */
+  locate(path: string, base?: string): string;
+  files(signal?: AbortSignal): FileSystem;
+  readonly primitives: NonNullable<HistoryOptions['primitives']>;
+  /** Where this device keeps its name, and the cache of one account's history. */
+  stateOf(accountId: string): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>>;
+  /** Runs the work while no other process uses the folder. */
+  withLock?<T>(work: () => Promise<T>, signal: AbortSignal | undefined): Promise<T>;
+}
+
+/** What all calls of one object share. */
+export interface Setup {
+  readonly options: BackupsOptions;
+  readonly platform: BackupsPlatform;
+  readonly layout: Layout;
+  readonly store: RecordStore;
+}
+
+export class Call implements Setup {
+  readonly options: BackupsOptions;
+  readonly platform: BackupsPlatform;
+  readonly layout: Layout;
+  readonly store: RecordStore;
+  readonly account: BackupAccount;
+  /** The signal and the progress. */
+  readonly control: HistoryCallOptions;
+  readonly files: FileSystem;
+  readonly database: Database | undefined;
+  readonly clock: () => number;
+  #deleted = { names: [] as readonly string[], matches: matcherOf([]) };
+
+  constructor({ options, platform, layout, store }: Setup, control: HistoryCallOptions) {
+    const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
+    const { signal } = control;
+    this.options = options;
+    this.platform = platform;
+    this.layout = layout;
+    this.store = store;
+    this.account = account;
+    this.control = control;
+    this.files = platform.files(signal);
+    this.database =
+      database && new Database(database, layout.main.path, { files: this.files, signal, pausesMs });
+    this.clock = BackupAccount.runnerOf(account).clock;
+  }
+
+  get record(): BackupRecord {
+    return this.store.record;
+  }
+
+  /** Saves a change, also after an abort. @param isOptional as for `RecordStore.update` */
+  async update(change: (record: BackupRecord) => Change, isOptional = false): Promise<void> {
+    // The app may be deleting the folder.
+    if (this.account.state.screen === 'signed-out') fail('aborted', 'the person has signed out');
+    await this.store.update(this.platform.files(), change, isOptional);
+  }
+
+  /** Tells whether the app has deleted this file on purpose, even during this call. */
+  isDeleted(name: string): boolean {
+    const names = this.record.deleted;
+    if (this.#deleted.names !== names) this.#deleted = { names, matches: matcherOf(names) };
+    return this.#deleted.matches(name);
+  }
+
+  /** Refreshes the account if that is due. @returns the key, if backups may be made */
+  async #keyForBackup(): Promise<string | undefined> {
+    const prepared = await this.account.prepareBackup(this.control).catch(unlessLoginFailed);
+    return prepared ? prepared.key : this.account.exportKey();
+  }
+
+  /** Refreshes the account if that is due. @returns the current key first, if `hasCurrent` */
+  async keysForRestore(): Promise<{ readonly keys: readonly string[]; readonly hasCurrent: boolean }> {
+    await this.account.refreshIfDue(this.control).catch(unlessLoginFailed);
+    return { keys: await this.account.keysForRestore(), hasCurrent: this.account.state.screen === 'on' };
+  }
+
+  /** Opens the history of the current key. @throws `not-found` unless backups may be made */
+  async remoteForBackup(): Promise<Remote> {
+    const key = await this.#keyForBackup();
+    return this.remoteOf(
+      key ?? fail('not-found', `the account gives no key on the screen ${this.account.state.screen}`),
+    );
+  }
+
+  /** @param isCurrent if not, the history is only read, and neither the fleet nor the device's state is used */
+  async remoteOf(key: string, isCurrent = true): Promise<Remote> {
+    const { remote: storage, device, retryDelaysMs } = this.options;
+    const { reading } = (await BackupAccount.runnerOf(this.account).peek()).notes;
+    const options: HistoryOptions = {
+      ...{ storage, key, device, primitives: this.platform.primitives, clock: this.clock },
+      ...(retryDelaysMs && { retryDelaysMs }),
+      ...(isCurrent && reading && this.platform.stateOf(reading.account)),
+    };
+    return new Remote(options, isCurrent ? this.account : undefined, this.control);
+  }
+}
+
+/** For `catch`: an outage of the app's login must stop a backup no more than one of the fleet. */
+function unlessLoginFailed(error: unknown): undefined {
+  if (hasCode(error, 'aborted', 'configuration', 'alarm')) throw error;
+}

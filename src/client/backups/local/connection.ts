@@ -1,0 +1,80 @@
+/** Runs statements on the app's connection, whether its driver is synchronous or not. */
+import { fail, HoldfastError } from '#protocol/base';
+import type { Query } from '../options.ts';
+
+/** SQLite's own words for SQLITE_CORRUPT. A wrong key of SQLCipher gives others. */
+const CORRUPTION = /database disk image is malformed|malformed database schema/i;
+
+/** Work that yields each result which may be a promise, and gets its value back. */
+export type Steps<T> = Generator<unknown, T, unknown>;
+
+/** Waits only for promises. So with a synchronous driver, no code of the app runs between two statements. */
+export async function runSteps<T>(steps: Steps<T>): Promise<T> {
+  let step = steps.next();
+  while (!step.done) {
+    const { value } = step;
+    step =
+      typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
+        ? await (value as PromiseLike<unknown>).then(
+            (result) => steps.next(result),
+            (error) => steps.throw(error),
+          )
+        : steps.next(value);
+  }
+  return step.value;
+}
+
+export class Connection {
+  readonly #query: Query;
+
+  constructor(query: Query) {
+    this.#query = query;
+  }
+
+  *rows(sql: string): Steps<string[][]> {
+    let rows: unknown;
+    try {
+      rows = yield this.#query(sql);
+    } catch (error) {
+      if (error instanceof HoldfastError && error.code === 'aborted') throw error;
+      const code = CORRUPTION.test(String(error)) ? 'store-damaged' : 'store-unavailable';
+      fail(code, `the app's database refuses "${sql}": ${String(error)}`, {}, error);
+    }
+    if (!Array.isArray(rows) || rows.some((row) => typeof row !== 'object' || row === null))
+      return fail('configuration', '"query" must return a list of rows, also for a statement that has none');
+    return rows.map((row) => Object.values(row).map(String));
+  }
+
+  *column(sql: string, index = 0): Steps<string[]> {
+    return (yield* this.rows(sql)).map((row) => row[index] ?? '');
+  }
+
+  *number(sql: string): Steps<number> {
+    return Number((yield* this.column(sql))[0]);
+  }
+
+  /** Commits also after a failure, so that it discards no write of an app that has used the lent connection. */
+  *transaction<T>(work: Steps<T>): Steps<T> {
+    // If this fails, the open transaction may be the app's, and must be left alone.
+    yield* this.rows('BEGIN IMMEDIATE');
+    try {
+      return yield* work;
+    } finally {
+      yield* this.#commit();
+    }
+  }
+
+  *#commit(): Steps<void> {
+    try {
+      yield* this.rows('COMMIT');
+    } catch (error) {
+      // The app's next writes would otherwise join a transaction that nobody commits.
+      try {
+        yield* this.rows('ROLLBACK');
+      } catch {
+        // SQLite has ended the transaction itself.
+      }
+      throw error;
+    }
+  }
+}

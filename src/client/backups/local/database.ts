@@ -1,0 +1,136 @@
+/** Marks the app's database and copies its file, on the connection that the app lends. */
+import { fail } from '#protocol/base';
+import type { FileSystem } from '../../history/files/file-system.ts';
+import { MARK_LENGTH } from '../../history/format/record.ts';
+import { withRetries } from '../../history/retry.ts';
+import type { AppDatabase, Query } from '../options.ts';
+import { Connection, runSteps, type Steps } from './connection.ts';
+import { lend } from './lend.ts';
+
+const OWN_TABLE = 'holdfast_marks';
+/** The samples of release 0.7 kept their marks here, and devices with that release look nowhere else. */
+const OLD_TABLE = 'marks';
+/** Another connection may write between the checkpoint and the lock. */
+const CHECKPOINTS_PER_LOAN = 10;
+
+export interface MarkedData {
+  /** The oldest first. */
+  readonly marks: readonly string[];
+  /** The size of the pages in use. */
+  readonly usedBytes: number;
+}
+
+const isMark = (text: string): boolean => text.length >= MARK_LENGTH.min && text.length <= MARK_LENGTH.max;
+
+/** Returns none if the app has a table of its own with this name. */
+function* marksIn(connection: Connection, table: string): Steps<string[]> {
+  if (String(yield* connection.column(`PRAGMA main.table_info(${table})`, 1)) !== 'id,mark') return [];
+  const marks = yield* connection.column(`SELECT mark FROM main.${table} ORDER BY id`);
+  return marks.every(isMark) ? marks : [];
+}
+
+function* addMark(connection: Connection): Steps<void> {
+  const table = (yield* marksIn(connection, OLD_TABLE)).length > 0 ? OLD_TABLE : OWN_TABLE;
+  yield* connection.rows(
+    `CREATE TABLE IF NOT EXISTS main.${table} (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)`,
+  );
+  yield* connection.rows(`INSERT INTO main.${table} (mark) VALUES (hex(randomblob(12)))`);
+}
+
+function* describe(connection: Connection): Steps<MarkedData> {
+  const marks = [...(yield* marksIn(connection, OWN_TABLE)), ...(yield* marksIn(connection, OLD_TABLE))];
+  const pages = yield* connection.number('PRAGMA main.page_count');
+  const freePages = yield* connection.number('PRAGMA main.freelist_count');
+  const pageBytes = yield* connection.number('PRAGMA main.page_size');
+  return { marks: [...new Set(marks)], usedBytes: (pages - freePages) * pageBytes };
+}
+
+interface Surroundings {
+  readonly files: FileSystem;
+  readonly signal: AbortSignal | undefined;
+  readonly pausesMs: readonly number[];
+}
+
+export class Database {
+  readonly #app: AppDatabase;
+  readonly #files: FileSystem;
+  readonly #path: string;
+  readonly #signal: AbortSignal | undefined;
+  readonly #pausesMs: readonly number[];
+
+  constructor(app: AppDatabase, path: string, { files, signal, pausesMs }: Surroundings) {
+    this.#app = app;
+    this.#path = path;
+    this.#files = files;
+    this.#signal = signal;
+    this.#pausesMs = pausesMs;
+  }
+
+  /**
+   * Checks the database, adds a mark, and copies its file page for page. The copy is never opened, so it needs no key,
+   * collation or function of the app.
+   * @throws `store-damaged` if it is corrupt; `store-unavailable` if it stays busy, or a statement fails
+   */
+  async markAndCopy(copy: string): Promise<MarkedData> {
+    await this.#whenFree((connection) => this.#checkAndMark(connection));
+    return this.#whenFree((connection) => this.#copy(connection, copy));
+  }
+
+  /** Rebuilds the file, so that it has nothing of deleted rows. */
+  async vacuum(): Promise<void> {
+    await this.#whenFree((connection) => connection.rows('VACUUM'));
+  }
+
+  /** Borrows the connection for the work, and again after a pause while the database is unavailable. */
+  #whenFree<T>(work: (connection: Connection) => Steps<T>): Promise<T> {
+    const borrow = (): Promise<T> =>
+      lend(
+        'withConnection',
+        (use) => this.#app.withConnection(use),
+        (query: Query) => runSteps(work(new Connection(query))),
+      );
+    return withRetries(borrow, this.#pausesMs, this.#signal);
+  }
+
+  *#checkAndMark(connection: Connection): Steps<void> {
+    const [opened = ''] = yield* connection.column('PRAGMA database_list', 2);
+    // Links and mounts give one file several paths.
+    if (!this.#files.find(opened) || this.#files.stat(opened).stamp !== this.#files.stat(this.#path).stamp)
+      fail(
+        'configuration',
+        `the lent connection has opened ${JSON.stringify(opened)}, and not ${this.#path}`,
+      );
+    const findings = yield* connection.column('PRAGMA main.quick_check(1)');
+    if (String(findings) !== 'ok') fail('store-damaged', `the app's database is corrupt: ${findings}`);
+    yield* connection.transaction(addMark(connection));
+  }
+
+  *#copy(connection: Connection, copy: string): Steps<MarkedData> {
+    for (let tries = 0; tries < CHECKPOINTS_PER_LOAN; tries += 1) {
+      const isBlocked = (yield* connection.number('PRAGMA main.wal_checkpoint(TRUNCATE)')) === 1;
+      if (isBlocked) break;
+      const copied = yield* connection.transaction(this.#copyLocked(connection, copy));
+      if (copied !== undefined) return copied;
+    }
+    return fail('store-unavailable', 'a transaction on another connection keeps the write-ahead log in use');
+  }
+
+  /** @returns undefined if the write-ahead log is not empty */
+  *#copyLocked(connection: Connection, copy: string): Steps<MarkedData | undefined> {
+    const files = this.#files;
+    const stampNow = (): string =>
+      `${files.stat(this.#path).stamp} ${files.find(`${this.#path}-wal`)?.bytes ?? 0}`;
+    if (files.find(`${this.#path}-wal`)?.bytes) return undefined;
+    const stamp = stampNow();
+    const changes = yield* connection.number('SELECT total_changes()');
+    const data = yield* describe(connection);
+    files.remove(copy);
+    yield files.copy(this.#path, copy);
+    if (changes !== (yield* connection.number('SELECT total_changes()')) || stamp !== stampNow())
+      fail(
+        'store-unavailable',
+        'the app has written to the connection while it was lent: lock it in "withConnection"',
+      );
+    return data;
+  }
+}

@@ -1,0 +1,63 @@
+/** Where the app's data and the SDK's own files are on the device. Pure. */
+import { fail } from '#protocol/base';
+import { parentOf } from '../../history/files/restore-files.ts';
+
+/** No backup has a folder of this name. It is in the app's folder, so that it moves and is deleted with the data. */
+const OWN_FOLDER = '.holdfast-backups';
+
+/** Holds the marks of an app without a database. */
+export const MARKS_FILE = '.holdfast-marks';
+
+export const SIDECAR_SUFFIXES = ['-wal', '-journal', '-shm'];
+
+/** The file that has the marks. A restore brings it first. */
+export interface MainFile {
+  /** Its name in a snapshot. */
+  readonly name: string;
+  readonly path: string;
+}
+
+export class Layout {
+  readonly folder: string;
+  readonly main: MainFile;
+  /** Has the record. */
+  readonly own: string;
+  /** Beside the main file: a rename does not cross file systems, and a copy belongs on no memory card. */
+  readonly temporary: string;
+
+  /** Takes absolute paths with `/` between their parts. */
+  constructor(folder: string, database: string | undefined) {
+    const path = database ?? `${folder}/${MARKS_FILE}`;
+    const root = path.startsWith(`${folder}/`) ? folder : parentOf(path);
+    this.folder = folder;
+    this.main = { name: path.slice(root.length + 1), path };
+    this.own = `${folder}/${OWN_FOLDER}`;
+    this.temporary = `${root}/${OWN_FOLDER}/temporary`;
+  }
+
+  get copy(): string {
+    return `${this.temporary}/copy`;
+  }
+
+  stagingFor(snapshot: string): string {
+    return `${this.temporary}/${snapshot}`;
+  }
+
+  pathOf(name: string): string {
+    return `${this.folder}/${name}`;
+  }
+
+  /** @throws `configuration` for a path outside the folder */
+  nameOf(path: string): string {
+    if (path === this.main.path) return this.main.name;
+    if (!path.startsWith(`${this.folder}/`))
+      fail('configuration', `${path} is not in the folder ${this.folder}`);
+    return path.slice(this.folder.length + 1);
+  }
+
+  /** Tells whether the file at this path is backed up and restored as it is. */
+  isPlainFile(path: string): boolean {
+    const isMain = ['', ...SIDECAR_SUFFIXES].some((suffix) => path === this.main.path + suffix);
+    return !isMain && !`${path.slice(this.folder.length)}/`.includes(`/${OWN_FOLDER}/`);
+  }
+}

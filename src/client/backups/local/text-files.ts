@@ -1,0 +1,64 @@
+/** Small files and temporary folders, on any platform. */
+import { concatBytes, fromUtf8, utf8 } from '#protocol/base';
+import type { FileSystem } from '../../history/files/file-system.ts';
+import { parentOf } from '../../history/files/restore-files.ts';
+
+async function* piecesOf(text: string): AsyncGenerator<Uint8Array> {
+  yield utf8(text);
+}
+
+async function readBytes(files: FileSystem, path: string): Promise<Uint8Array | undefined> {
+  if (files.find(path)?.kind !== 'file') return undefined;
+  const pieces: Uint8Array[] = [];
+  for await (const piece of files.read(path)) pieces.push(new Uint8Array(piece));
+  return concatBytes(...pieces);
+}
+
+/** Returns the intact lines of a file that has one JSON value on each. A power cut may have torn the others. */
+export async function readJsonLines(files: FileSystem, path: string): Promise<unknown[]> {
+  // Expo replaces a file by removing it first.
+  const bytes = (await readBytes(files, path)) ?? (await readBytes(files, `${path}.new`)) ?? new Uint8Array();
+  const values: unknown[] = [];
+  for (let start = 0, end = bytes.indexOf(10); end >= 0; start = end + 1, end = bytes.indexOf(10, start)) {
+    try {
+      values.push(JSON.parse(fromUtf8(bytes.subarray(start, end))));
+    } catch {
+      // The line is torn.
+    }
+  }
+  return values;
+}
+
+export async function readAscii(files: FileSystem, path: string): Promise<string> {
+  return String.fromCharCode(...((await readBytes(files, path)) ?? []));
+}
+
+const linesOf = (values: readonly unknown[]): string =>
+  values.map((value) => `${JSON.stringify(value)}\n`).join('');
+
+/** After a crash there is the old file or the new one. */
+export async function writeJsonLines(
+  files: FileSystem,
+  path: string,
+  values: readonly unknown[],
+): Promise<void> {
+  for (const changed of files.makeFolders(parentOf(path))) await files.syncFolder(changed);
+  // It may be the only version, after Expo was interrupted.
+  if (files.find(`${path}.new`) && !files.find(path)) files.rename(`${path}.new`, path);
+  files.remove(`${path}.new`);
+  await files.write(`${path}.new`, 0, piecesOf(linesOf(values)));
+  await files.syncFile(`${path}.new`);
+  files.rename(`${path}.new`, path);
+  await files.syncFolder(parentOf(path));
+}
+
+/** Does not wait for the disk. */
+export function appendJsonLines(files: FileSystem, path: string, values: readonly unknown[]): Promise<void> {
+  return files.write(path, files.find(path)?.bytes ?? 0, piecesOf(linesOf(values)));
+}
+
+export function removeTree(files: FileSystem, path: string): void {
+  if (files.find(path)?.kind === 'folder')
+    for (const entry of files.list(path)) removeTree(files, `${path}/${entry}`);
+  files.remove(path);
+}

@@ -1,0 +1,65 @@
+/** Compares the device's data with snapshots, where no backup has told the result. */
+import type { ReportedLoss } from '../../history/backup/policy.ts';
+import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
+import type { DatabaseSize } from '../../history/format/record.ts';
+import { measureLoss } from '../../history/lineage/gone.ts';
+import { ancestorsOf, lineageOf } from '../../history/lineage/marks.ts';
+import { unlessDamaged } from '../../history/session.ts';
+import type { SnapshotInfo } from '../../history/types.ts';
+import type { Remote } from './remote.ts';
+
+const HEADER = { magic: 'SQLite format 3\0', pageSizeAt: 16, freePagesAt: 36 };
+
+/** Lists the latest snapshots that data with these marks does not descend from. */
+export function conflictsIn(
+  catalogue: Catalogue,
+  marks: readonly string[],
+  replaced: readonly string[],
+): SnapshotInfo[] {
+  const { ancestry, entries } = catalogue;
+  const own = ancestry.withAncestors([...ancestorsOf(catalogue, marks).map(({ id }) => id), ...replaced]);
+  return entries
+    .filter(({ id }) => ancestry.heads.includes(id) && !own.has(id))
+    .map((entry) => describeEntry(catalogue, entry));
+}
+
+/** Reads the pages in use from the header of a stored database. An encrypted one counts with its whole size. */
+export async function databaseIn(
+  remote: Remote,
+  id: string,
+  name: string,
+): Promise<DatabaseSize | undefined> {
+  const snapshot = await remote.history.open({ id, partial: true, ...remote.quietly });
+  const item = snapshot.items.find((candidate) => candidate.name === name);
+  if (item === undefined) return undefined;
+  for await (const start of snapshot.stream(name, remote.quietly)) {
+    if (String.fromCharCode(...start.subarray(0, HEADER.magic.length)) !== HEADER.magic) break;
+    const header = new DataView(start.buffer, start.byteOffset, start.length);
+    // The largest size does not fit into the field, and is stored as 1.
+    const pageBytes =
+      header.getUint16(HEADER.pageSizeAt) === 1 ? 65_536 : header.getUint16(HEADER.pageSizeAt);
+    return { name, bytes: item.bytes - pageBytes * header.getUint32(HEADER.freePagesAt) };
+  }
+  return { name, bytes: item.bytes };
+}
+
+/** Describes why a snapshot is held, for a device that did not see the loss happen. */
+export async function lossSince(remote: Remote, held: string, latest: string): Promise<ReportedLoss> {
+  const { entries } = await remote.catalogue();
+  async function measure(id: string) {
+    const snapshot = await remote.history.open({ id, partial: true, ...remote.quietly }).catch(unlessDamaged);
+    const entry = entries.find((candidate) => candidate.id === id);
+    const items = new Map(snapshot?.items.map((item) => [item.name, item]));
+    return { items, database: lineageOf(entry)?.database, timeMs: entry?.record?.content.timeMs };
+  }
+  const before = await measure(held);
+  const { files, needsRollback } = measureLoss(before, await measure(latest), () => false);
+  // Without missing files, the database was emptied and has grown again.
+  return {
+    snapshot: held,
+    timeMs: before.timeMs,
+    held: [held],
+    files,
+    needsRollback: needsRollback || files.length === 0,
+  };
+}

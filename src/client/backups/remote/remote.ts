@@ -1,0 +1,92 @@
+/** A history as `Backups` uses it: under the account's key, with pins, and within one call. */
+import { fail } from '#protocol/base';
+import type { BackupAccount } from '../../backup-account/backup-account.ts';
+import { type Catalogue, nextSequence, readCatalogue } from '../../history/catalogue.ts';
+import { begin, type History, historyOver, type Setups, setupsOf } from '../../history/history.ts';
+import { requireConfirmedKey } from '../../history/key-check.ts';
+import { pinName } from '../../history/prune/pins.ts';
+import { deleteSnapshots, readForDeletion } from '../../history/prune/prune.ts';
+import type { Session } from '../../history/session.ts';
+import type { HistoryCallOptions, HistoryOptions, Pruned } from '../../history/types.ts';
+
+/** Answers a history's questions through the account, so that its state and alerts learn of a rotation too. */
+function vaultOf(account: BackupAccount, key: string): NonNullable<HistoryOptions['vault']> {
+  return {
+    async checkKey(_, call) {
+      const { screen, problem } = await account.refresh(call);
+      if (problem !== undefined) fail('unreachable', problem.detail);
+      if (screen === 'off') return 'nothing';
+      return screen === 'on' && (await account.keysForRestore())[0] === key ? 'current' : 'replaced';
+    },
+    earlierKeys: async (_, call) => (await account.vault(call)).earlierKeys(key, call),
+  };
+}
+
+export class Remote {
+  readonly history: History;
+  readonly keyId: string;
+  readonly #setups: Setups;
+  readonly #control: HistoryCallOptions;
+
+  constructor(options: HistoryOptions, account: BackupAccount | undefined, control: HistoryCallOptions) {
+    const vault = account && vaultOf(account, String(options.key));
+    this.#setups = setupsOf({ ...options, vault, format: 2, isKeyChecked: true });
+    this.#control = control;
+    this.history = historyOver(this.#setups);
+    this.keyId = this.#setups.writing.keys.current.keyId;
+  }
+
+  /** For what is not worth showing as progress. */
+  get quietly(): HistoryCallOptions {
+    return { signal: this.#control.signal };
+  }
+
+  session(): Promise<Session> {
+    return begin(this.#setups.reading, this.quietly);
+  }
+
+  async catalogue(): Promise<Catalogue> {
+    return readCatalogue(await this.session());
+  }
+
+  /** Makes each device with another key ask the fleet before its next backup. */
+  async markKey(): Promise<void> {
+    const session = await this.session();
+    await session.mark('floors', session.setup.keys.current.keyMarker);
+  }
+
+  async pin(snapshots: readonly string[]): Promise<void> {
+    const session = await this.session();
+    const catalogue = await readCatalogue(session);
+    const nowMs = session.setup.clock();
+    for (const id of snapshots)
+      await session.mark('floors', pinName(id, catalogue.keys, nextSequence(catalogue), nowMs));
+  }
+
+  /** Asks the fleet now. @throws `unreachable`, `superseded`, `not-found` */
+  async confirmKey(): Promise<void> {
+    await requireConfirmedKey(await this.session());
+  }
+
+  /** Deletes snapshots once the fleet has confirmed the key. @param choose gets what the storage has by then */
+  async delete(
+    choose: (session: Session, catalogue: Catalogue) => Promise<readonly string[]>,
+  ): Promise<Pruned> {
+    const session = await begin(this.#setups.writing, this.quietly);
+    const catalogue = await readForDeletion(session);
+    return deleteSnapshots(session, catalogue, await choose(session, catalogue));
+  }
+
+  /** Returns the ids of the keys that this history does not open, and how much they store. */
+  async otherKeys(): Promise<{ readonly keyIds: readonly string[]; readonly bytes: number }> {
+    const others = (await this.history.usage(this.quietly)).others.filter(({ bytes }) => bytes > 0);
+    return {
+      keyIds: others.map(({ keyId }) => keyId),
+      bytes: others.reduce((sum, { bytes }) => sum + bytes, 0),
+    };
+  }
+
+  async usedBytes(): Promise<number> {
+    return (await this.history.usage(this.quietly)).bytes;
+  }
+}

@@ -1,0 +1,90 @@
+/** Computes the state of `Backups` from the record and the account, and tells subscribers of each change. */
+import type { Setup } from './call.ts';
+import { alertsOf, isOverdue, type Situation } from './state/alerts.ts';
+import type { BackupRecord } from './state/record.ts';
+import type { BackupsState } from './state/types.ts';
+
+const OVERDUE_DAYS = 3;
+/** A backup becomes overdue without any event. */
+const CHECK_INTERVAL_MS = 600_000;
+
+type Restoring = BackupsState['restoring'];
+
+function restoringIn({ chosen, awaited }: BackupRecord): Restoring {
+  if (chosen?.isOverData === false) return 'database';
+  return awaited.some(({ hasEnded }) => !hasEnded) ? 'files' : undefined;
+}
+
+function stateOf(situation: Situation, restoring: Restoring): BackupsState {
+  const { record, isBusy } = situation;
+  return {
+    alerts: alertsOf(situation),
+    ...(record.last && { lastBackupAtMs: record.last.timeMs }),
+    // A running backup has noted in advance that it was interrupted.
+    ...(record.problem && !isBusy && { problem: record.problem }),
+    ...(restoring && { restoring }),
+    isBusy,
+  };
+}
+
+export class BackupsPublisher {
+  /** What the note of a sample of release 0.7 says, until a call has taken that restore over. */
+  oldRestore: Restoring;
+  readonly #setup: Setup;
+  readonly #clock: () => number;
+  #last: { readonly inputs: readonly unknown[]; readonly state: BackupsState } | undefined;
+
+  constructor(setup: Setup, clock: () => number) {
+    this.#setup = setup;
+    this.#clock = clock;
+  }
+
+  get situation(): Situation {
+    const { options, store } = this.#setup;
+    const { record, isBusy } = store;
+    const { account, overdueDays = OVERDUE_DAYS } = options;
+    return {
+      record,
+      isBusy,
+      account: account.state,
+      isOverdue: isOverdue(record, overdueDays, this.#clock()),
+    };
+  }
+
+  /** The same object until something changes, as React demands. */
+  get state(): BackupsState {
+    const { situation, oldRestore } = this;
+    const inputs = [...Object.values(situation), oldRestore];
+    const last = this.#last;
+    if (last?.inputs.every((input, at) => input === inputs[at])) return last.state;
+    const next = stateOf(situation, restoringIn(situation.record) ?? oldRestore);
+    const state = last && JSON.stringify(last.state) === JSON.stringify(next) ? last.state : next;
+    this.#last = { inputs, state };
+    return state;
+  }
+
+  /** @param load reads the record */
+  subscribe(listener: (state: BackupsState) => void, load: () => Promise<unknown>): () => void {
+    const { options, store } = this.#setup;
+    let reported = this.state;
+    const report = (): void => {
+      if (!store.listeners.has(onChange) || this.state === reported) return;
+      reported = this.state;
+      listener(reported);
+    };
+    // Later, so that a listener that throws cannot interrupt a backup.
+    const onChange = (): void => void Promise.resolve().then(report);
+    listener(reported);
+    store.listeners.add(onChange);
+    const unsubscribe = options.account.subscribe(onChange);
+    const timer = setInterval(onChange, CHECK_INTERVAL_MS);
+    // A subscription must not keep a Node program from ending.
+    (timer as { unref?: () => void }).unref?.();
+    void load().then(onChange, onChange);
+    return () => {
+      store.listeners.delete(onChange);
+      unsubscribe();
+      clearInterval(timer);
+    };
+  }
+}

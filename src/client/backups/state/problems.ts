@@ -1,0 +1,53 @@
+/** Turns the errors of a backup or a restore into what the person is told. Pure. */
+import { type Code, HoldfastError } from '#protocol/base';
+import {
+  type ActionResult,
+  type DataLoss,
+  type Loss,
+  Outcome,
+  problemOf,
+} from '../../backup-account/results.ts';
+import type { AccountProblem } from '../../backup-account/state/types.ts';
+import { isRetryable } from '../../transport/retryable.ts';
+
+const NO_KEY = 'This device lacks your current key. Open your backup settings to continue.';
+
+const MESSAGES: Readonly<Partial<Record<Code, string>>> = {
+  aborted: 'The last try was interrupted. Keep the app open until it has finished.',
+  'disk-full': 'Your backup storage is full.',
+  missing: 'This device has no data to back up.',
+  'not-found': NO_KEY,
+  superseded: NO_KEY,
+  'store-damaged': 'The data on this device is damaged.',
+  'store-unavailable': 'The app’s database is busy, or cannot be opened. Restart the app, and try again.',
+  'storage-unfaithful': 'The backup storage is damaged.',
+  'too-large': 'This device has more data than a backup can hold.',
+};
+
+export const hasCode = (error: unknown, ...codes: readonly Code[]): error is HoldfastError =>
+  error instanceof HoldfastError && codes.includes(error.code);
+
+export function backupProblemOf(error: unknown): AccountProblem {
+  // The key may well be current: the fleet did not answer.
+  if (hasCode(error, 'superseded') && isRetryable(error))
+    return problemOf(new HoldfastError('unreachable', error.message));
+  const problem = problemOf(error);
+  return { ...problem, message: MESSAGES[problem.code] ?? problem.message };
+}
+
+/** Ends an action with the result `refused`. */
+export function refuse(reason: string, message: string): never {
+  throw new Outcome({ kind: 'refused', reason, message });
+}
+
+/** Ends an action with the result `confirm`, unless the person has accepted this loss. */
+export function requireConsent(loss: DataLoss, message: string, accepted: readonly Loss[] = []): void {
+  if (!accepted.includes(loss)) throw new Outcome({ kind: 'confirm', losses: [...accepted, loss], message });
+}
+
+/** @throws `aborted` and `configuration`, which are for the developer */
+export function actionResultOf(error: unknown): ActionResult {
+  if (error instanceof Outcome) return error.result;
+  if (hasCode(error, 'aborted', 'configuration')) throw error;
+  return { kind: 'unavailable', ...backupProblemOf(error) };
+}

@@ -1,0 +1,25 @@
+/** What `Backups` knows of the app's data, and a low-level caller does not. */
+import type { DatabaseSize } from '../format/record.ts';
+import type { MeasuredLoss } from '../lineage/gone.ts';
+
+export interface ReportedLoss extends Pick<MeasuredLoss, 'files' | 'needsRollback'> {
+  /** The last snapshot from before it. */
+  readonly snapshot: string;
+  readonly timeMs: number | undefined;
+  /** The snapshots that are held because of it. */
+  readonly held: readonly string[];
+}
+
+export interface BackupPolicy {
+  /** The items that a restore has yet to bring. They keep their copies. */
+  readonly awaited: readonly string[];
+  readonly database: DatabaseSize | undefined;
+  /** Tells whether the app has deleted this item on purpose. */
+  isDeleted(name: string): boolean;
+  /** Measures the database in a snapshot whose record lacks its size. */
+  databaseIn(snapshot: string): Promise<DatabaseSize | undefined>;
+  /** Called before the snapshot is published, so that no interruption hides the loss. */
+  onLoss(loss: ReportedLoss): Promise<void>;
+  /** Called if the listing lacks a pack of the snapshot before. */
+  onMissingPacks(): void;
+}

@@ -1,0 +1,35 @@
+/** Copies the file of an open SQLite database, without a pause and without releasing its locks. */
+import { closeSync, fstatSync, openSync, readSync, statSync, writeFileSync } from 'node:fs';
+
+const PIECE_BYTES = 1 << 20;
+
+/**
+ * A process that closes any descriptor of a file loses all its POSIX locks on it. Another process could then delete the
+ * write-ahead log under the app. So a descriptor stays open until its path names another file.
+ */
+const descriptors = new Map<string, number>();
+
+function descriptorOf(path: string): number {
+  const kept = descriptors.get(path);
+  if (kept !== undefined && fstatSync(kept).ino === statSync(path).ino) return kept;
+  const opened = openSync(path, 'r');
+  if (kept !== undefined) closeSync(kept);
+  descriptors.set(path, opened);
+  return opened;
+}
+
+export function copyDatabaseFile(from: string, to: string): void {
+  const source = descriptorOf(from);
+  const target = openSync(to, 'wx', 0o600);
+  try {
+    const buffer = Buffer.allocUnsafeSlow(PIECE_BYTES);
+    for (let at = 0, length = 1; length > 0; at += length) {
+      length = readSync(source, buffer, 0, PIECE_BYTES, at);
+      writeFileSync(target, buffer.subarray(0, length));
+    }
+  } finally {
+    closeSync(target);
+    // Windows has no such locks, and replaces no file that is open.
+    if (process.platform === 'win32' && descriptors.delete(from)) closeSync(source);
+  }
+}

@@ -1,0 +1,49 @@
+/** A pin is an empty object that keeps a snapshot from expiring for 30 days (docs/spec/history.md, "Retention"). */
+import { toHex } from '#protocol/base';
+import { u32 } from '#protocol/fields';
+import type { Keyring } from '../format/epoch.ts';
+import { dayOf, type SnapshotRecord } from '../format/record.ts';
+
+export const PIN_DAYS = 30;
+
+const PIN = /^(.+)\.pin-([0-9a-f]{16}-[0-9a-f]{8})-(\d+)$/;
+
+export interface Pin {
+  /** Its name in the folder of the floors. */
+  readonly name: string;
+  readonly snapshot: string;
+  /** The start of the id that the next snapshot was to get. */
+  readonly position: string;
+  readonly day: number;
+}
+
+export function pinName(snapshot: string, keys: Keyring, nextSequence: number, nowMs: number): string {
+  const position = `${keys.current.keyId}-${toHex(u32.write(nextSequence))}`;
+  return `${snapshot}.pin-${position}-${Math.max(0, dayOf(nowMs))}`;
+}
+
+export function parsePins(names: readonly string[]): Pin[] {
+  return names.flatMap((name) => {
+    const [, snapshot, position, day] = PIN.exec(name) ?? [];
+    return snapshot && position ? [{ name, snapshot, position, day: Number(day) }] : [];
+  });
+}
+
+interface Pinned {
+  readonly pins: readonly Pin[];
+  readonly keys: Keyring;
+  readonly entries: readonly {
+    readonly id: string;
+    readonly status: string;
+    readonly record?: { readonly content: SnapshotRecord };
+  }[];
+}
+
+/** Returns the pins that still hold. One wrong clock must not end a pin, so the days with a later snapshot count too. */
+export function activePins({ pins, entries, keys }: Pinned, keepDays: number, nowMs: number): Pin[] {
+  return pins.filter(({ position, day }) => {
+    const later = entries.filter(({ id, status }) => status === 'ok' && keys.isBefore(position, id));
+    const laterDays = new Set(later.map(({ record }) => dayOf(record?.content.timeMs ?? 0)));
+    return dayOf(nowMs) <= day + PIN_DAYS || laterDays.size <= Math.min(PIN_DAYS, keepDays);
+  });
+}
