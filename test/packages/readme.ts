@@ -2,6 +2,7 @@
  * Turns the samples of docs/integrate into programs. What the samples leave open,
  * such as the login, comes from the environment. They need the types of Node.
  */
+import { oldSamples } from '../client/history/samples.ts';
 import { codeBlocks } from '../docs/pages.ts';
 
 const [FIRST_OF_ACCOUNT = '', ...TASKS_OF_ACCOUNT] = codeBlocks('docs/integrate/sdk.md', 'ts');
@@ -88,9 +89,8 @@ const hasAll = String(await allKeys(vault, key)) === String([key, third, second,
 console.log(JSON.stringify([isSafe, hasAll, await mayBackUp(vault, third), await mayBackUp(vault, key)]));
 `;
 
-/** The samples of history.md and the messenger's backups, with the fleet in memory. */
-export const historyDocument = (): string => `${codeBlocks('docs/integrate/history.md', 'ts').join('\n')}
-${codeBlocks('docs/integrate/history-erase.md', 'ts').join('\n')}
+/** The samples of release 0.7 and the messenger's backups, with the fleet in memory. */
+export const historyDocument = (): string => `${oldSamples('history', 'history-erase')}
 ${codeBlocks('docs/integrate/history-server.md', 'ts').join('\n')}
 ${codeBlocks('docs/integrate/delete-account.md', 'ts').join('\n')}
 import { MemoryFleet } from '@holdfast/client/testing';

@@ -3,14 +3,14 @@ import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { sequenceOf } from '../../../src/client/history/format/epoch.ts';
 import { ALL, Phone } from './marked.ts';
-import { importPage, newFolder } from './samples.ts';
+import { importOldPage, newFolder } from './samples.ts';
 import { absent, contentOf, KEY, noise, Site } from './site.ts';
 import { deviceWithCuts } from './stories.ts';
 
 async function afterDeletion() {
   const app = {
-    ...(await importPage('history', 'history-erase')),
-    ...(await importPage('history-databases')),
+    ...(await importOldPage('history', 'history-erase')),
+    ...(await importOldPage('history-databases')),
   };
   const site = new Site();
   const home = newFolder();

@@ -13,7 +13,7 @@ import type { HistoryProgress } from '../../../src/client/history/index.ts';
 import { fileItem, restoreToFolder } from '../../../src/client/history/node/index.ts';
 import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { end } from '../../end.ts';
-import { importPage, newFolder } from './samples.ts';
+import { importOldPage, newFolder } from './samples.ts';
 import { contentOf, digestOf, KEY, MIB, noise, photos, Site } from './site.ts';
 
 const CREATE = 'PRAGMA journal_mode=WAL; CREATE TABLE messages (text);';
@@ -61,7 +61,7 @@ it('stores no mixture of two states, and keeps the last copy of what it cannot r
 });
 
 it("SQLite's recipe has what is in the log, and a restore reports another log", async () => {
-  const { copySqlite } = await importPage('history-databases');
+  const { copySqlite } = await importOldPage('history-databases');
   const { path, phone } = withFile();
   using database = new DatabaseSync(path);
   const uploads: number[] = [];
@@ -86,7 +86,7 @@ it("SQLite's recipe has what is in the log, and a restore reports another log", 
 it.runIf(existsSync('/usr/bin/sqlcipher'))(
   "SQLCipher's recipe uploads only changed pages, and the vault has the key",
   async () => {
-    const { copySqlcipher, keepDatabaseKey, databaseKeyOf } = await importPage('history-databases');
+    const { copySqlcipher, keepDatabaseKey, databaseKeyOf } = await importOldPage('history-databases');
     const { path, phone } = withFile();
     const unlock = (key: Uint8Array) => `PRAGMA key="x'${Buffer.from(key).toString('hex')}'";`;
     const shell = spawn('sqlcipher', ['-bail', path]);

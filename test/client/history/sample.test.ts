@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { BackedUp, HistoryStorage } from '../../../src/client/history/index.ts';
 import { DAY_MS, idsOf, Phone } from './marked.ts';
-import { importPage, importSample, newFolder } from './samples.ts';
+import { importOldPage, importSample, newFolder } from './samples.ts';
 import { KEY, noise, Site } from './site.ts';
 import { cutAfter } from './stories.ts';
 
@@ -12,8 +12,8 @@ afterEach(() => void vi.useRealTimers());
 
 async function phoneOf(site: Site, ...photos: string[]) {
   const app = {
-    ...(await importPage('history', 'history-erase')),
-    ...(await importPage('history-databases')),
+    ...(await importOldPage('history', 'history-erase')),
+    ...(await importOldPage('history-databases')),
   };
   const home = newFolder();
   const media = `${home}/data/media`;

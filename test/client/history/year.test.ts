@@ -1,4 +1,4 @@
-/** A generated year of one person's phones, whose app is the sample of docs/integrate/history.md. */
+/** A generated year of one person's phones, whose app is the sample of release 0.7. */
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -7,7 +7,7 @@ import type { BackedUp, History } from '../../../src/client/history/index.ts';
 import { runs } from '../../sweep.ts';
 import { DAY_MS, idsOf } from './marked.ts';
 import { Dice } from './network.ts';
-import { importPage, newFolder } from './samples.ts';
+import { importOldPage, newFolder } from './samples.ts';
 import { digestOf, noise, restored, Site } from './site.ts';
 import { cutAfter } from './stories.ts';
 
@@ -75,7 +75,7 @@ class Year {
   readonly events = new Set<string>();
   readonly #site = new Site();
   readonly #dice: Dice;
-  readonly #app: Awaited<ReturnType<typeof importPage>>;
+  readonly #app: Awaited<ReturnType<typeof importOldPage>>;
   /** What the person has backed up, and not deleted. */
   readonly #owed = new Map<string, string>();
   /** The id of each day's last snapshot. */
@@ -343,8 +343,8 @@ it.each(SEEDS)(
   { timeout: 900_000 },
   async (seed) => {
     const year = new Year(seed, {
-      ...(await importPage('history')),
-      ...(await importPage('history-databases')),
+      ...(await importOldPage('history')),
+      ...(await importOldPage('history-databases')),
     });
     for (let day = 1; day <= DAYS; day += 1) await year.live(day);
     expect([...year.events]).toEqual(expect.arrayContaining(['backup cut', 'restore cut', 'rival']));

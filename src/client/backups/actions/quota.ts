@@ -1,6 +1,7 @@
 /** Backs up as much as the quota takes: the database first, and then the new files that fit. */
 import { fail } from '#protocol/base';
 import { bytesOf, type SizedItem } from '../../history/lineage/gone.ts';
+import { foreignManifests } from '../../history/prune/shared-packs.ts';
 import type { Call } from '../call.ts';
 import type { PreparedData } from '../local/app-data.ts';
 import { conflictsIn } from '../remote/comparisons.ts';
@@ -18,6 +19,7 @@ const OVERHEAD_BYTES = 150e3;
 /** The room that new files leave for the coming days' messages. */
 const RESERVE = { bytes: 1e6, partOfDatabase: 1 / 4 };
 
+const WITHOUT_NEW_FILES: SnapshotOptions = { mayUpload: () => false };
 const NOTHING_NEEDED = { leftOut: [], neededBytes: 0, otherKeyBytes: 0 };
 
 /** Makes a snapshot. If the quota refuses it, that is noted, and its uploads are deleted. */
@@ -116,11 +118,14 @@ async function noteShortage(
 
 /** @throws `disk-full` if not even the database fits */
 export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
+  // Beside another key's snapshots, no prune deletes a pack that is older than the first record under this key.
+  if (call.record.last === undefined && foreignManifests(await remote.catalogue()).length > 0)
+    await trySnapshot(call, remote, data, WITHOUT_NEW_FILES);
   const wasFull = call.record.full !== undefined;
   let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
   // Twice, because what an interrupted backup has left may be in the way of the first.
   for (let tries = 0; tries < 2; tries += 1)
-    saved ??= await trySnapshot(call, remote, data, { mayUpload: () => false });
+    saved ??= await trySnapshot(call, remote, data, WITHOUT_NEW_FILES);
   if (saved?.leftOut.length) {
     const { hasMetDamage } = saved;
     saved = await addFiles(call, remote, data, saved, wasFull);

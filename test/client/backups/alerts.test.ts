@@ -1,0 +1,336 @@
+/** What a backup in the background notes for the person, and what each answer does. */
+import { mkdirSync, renameSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it, vi } from 'vitest';
+import type { BackupsState } from '../../../src/client/history/index.ts';
+import { stride } from '../../sweep.ts';
+import { DAY_MS, HOUR_MS, World } from './world.ts';
+
+describe('vanished files', () => {
+  it('raise an alert that outlasts a restart, and come back even after a day of hourly backups', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const names = phone.shoot('today', 3);
+    const { digests } = phone;
+    await phone.live(1, 'new', HOUR_MS);
+    phone.remove(names[0]!);
+    phone.write(names[1]!, '');
+    const { urgentAlerts } = await phone.live(9, 'new', HOUR_MS);
+    expect(urgentAlerts).toMatchObject([{ kind: 'vanished-files', names: names.slice(0, 2) }]);
+    phone.restart();
+    expect((await phone.backups.status()).alerts).toContainEqual(urgentAlerts[0]);
+    expect(await phone.answer('vanished-files', 'restore')).toMatchObject({ kind: 'done' });
+    expect([phone.digests, phone.kinds]).toEqual([digests, []]);
+  });
+
+  it('are reported after a kill at any step of the backup that finds them gone', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    for (let steps = 0, isKilled = true; isKilled; steps += stride(2)) {
+      const [name] = phone.shoot(`step${steps}`, 1) as [string];
+      await phone.backups.backUp();
+      phone.remove(name);
+      isKilled = await phone.killedAfter(steps, () => phone.backups.backUp());
+      await phone.backups.backUp();
+      expect(phone.alerts, `step ${steps}`).toMatchObject([{ kind: 'vanished-files', names: [name] }]);
+      await phone.backups.noteDeleted([name]);
+    }
+  });
+
+  it('raise no alert if the app names them, before or after the backup, however many they are', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(100e3);
+    const [late, ...named] = phone.photos as [string];
+    await phone.backups.noteDeleted(named.map((name) => join(phone.folder, name)));
+    phone.remove(late, ...named);
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ names: [late] }]);
+    await phone.backups.noteDeleted([late]);
+    await phone.live(33);
+    expect([phone.kinds, (await world.find('old')).photos]).toEqual([[], 0]);
+  });
+
+  it('raise an alert if a file of a name that was once deleted comes again, and vanishes', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await phone.backups.noteDeleted(['media']);
+    phone.remove('media');
+    await phone.live(1);
+    const names = phone.shoot('old', 1);
+    await phone.live(1);
+    phone.remove(...names);
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ names }]);
+  });
+
+  it('raise no alert if the app names and deletes one while a backup runs', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const [name] = phone.photos as [string];
+    world.bucket.hook = async () => {
+      world.bucket.hook = undefined;
+      await phone.backups.noteDeleted([name]);
+      phone.remove(name);
+    };
+    expect(await phone.live(1)).toMatchObject({ kind: 'done' });
+    await phone.live(2);
+    expect([phone.kinds, (await world.find('old')).byDefault.photos]).toEqual([[], 49]);
+  });
+
+  it('are not uploaded again when the memory card is back, and the alert ends by itself', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(100e3);
+    await phone.live(9);
+    const { usedBytes, uploadedBytes } = world.bucket;
+    const [media, card] = [join(phone.folder, 'media'), join(phone.folder, '../card')];
+    renameSync(media, card);
+    await phone.live(1);
+    expect(phone.kinds).toEqual(['vanished-files']);
+    renameSync(card, media);
+    await phone.live(2);
+    expect(world.bucket.uploadedBytes - uploadedBytes).toBeLessThan(usedBytes / 5);
+    expect(phone.kinds).toEqual([]);
+    expect((await phone.backups.list()).filter(({ isRival }) => isRival)).toEqual([]);
+  });
+
+  it('stay in the storage after a large loss until the person answers, also on the next phone', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const { digests } = old;
+    old.remove('media');
+    await old.live(35);
+    const phone = await world.phone();
+    await phone.restore();
+    await phone.live(1);
+    expect(phone.kinds).toEqual(['vanished-files']);
+    await phone.answer('vanished-files', 'restore');
+    expect([phone.digests, phone.kinds]).toEqual([digests, []]);
+  });
+
+  it('are given up only as far as the person has seen them', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.remove(phone.photos[0]!);
+    await phone.live(1);
+    const { id } = phone.alert('vanished-files');
+    expect(await phone.backups.answer(id, 'give-up')).toMatchObject({
+      kind: 'confirm',
+      message: expect.stringMatching(/^1 file will/),
+    });
+    phone.remove(phone.photos[0]!);
+    await phone.live(1);
+    expect(await phone.backups.answer(id, 'give-up', { accept: ['backed-up-data'] })).toMatchObject({
+      kind: 'state-changed',
+    });
+    expect(phone.alert('vanished-files')).toMatchObject({ names: { length: 2 } });
+  });
+});
+
+describe('an emptied database', () => {
+  it.each([5e3, 200e3])(
+    'is reported beside photos of %d bytes, and its last snapshot stays until the answer',
+    async (bytes) => {
+      const world = new World();
+      const phone = await world.usedPhone(bytes);
+      phone.say('import', 5000);
+      await phone.live(1);
+      phone.database.exec('DELETE FROM messages');
+      expect((await phone.live(1, 'new', HOUR_MS)).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
+      phone.say('regrown', 9000);
+      await phone.live(34);
+      expect(phone.kinds).toEqual(['vanished-data']);
+      expect(await phone.answer('vanished-data', 'restore')).toMatchObject({ kind: 'done' });
+      expect([phone.count('import'), phone.kinds]).toEqual([5000, []]);
+      expect((await world.find('import')).byDefault.messages).toBe(5000);
+      expect((await world.find('regrown')).messages).toBe(9000);
+    },
+  );
+
+  it('expires from the backups once the person says that they deleted it', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.database.exec('DELETE FROM messages');
+    await phone.live(1);
+    await phone.answer('vanished-data', 'give-up');
+    await phone.live(32);
+    expect([phone.kinds, (await world.find('old')).messages]).toEqual([[], 0]);
+  });
+
+  it('is not reported if less than half of its pages become free', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.database.exec('DELETE FROM messages WHERE rowid < 1300');
+    await phone.live(1);
+    expect(phone.kinds).toEqual([]);
+  });
+});
+
+describe('another device’s backup', () => {
+  it('stays until the person keeps this device’s data, which then is the default', async () => {
+    const world = new World();
+    await world.usedPhone();
+    const phone = await world.phone();
+    await phone.live(2);
+    expect(phone.answersTo('other-backup')).toEqual(['restore', 'give-up']);
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'confirm' });
+    await phone.answer('other-backup', 'give-up');
+    expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 40]);
+    await phone.live(31);
+    expect([phone.kinds, (await world.find('old')).messages]).toEqual([[], 0]);
+  });
+
+  it('is not urgent while this device has the default, and a restore without an id asks which one', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const phone = await world.phone();
+    await phone.restore();
+    await phone.live(1);
+    expect((await old.live(1, 'late')).urgentAlerts).toMatchObject([
+      { kind: 'other-backup', isDefault: true },
+    ]);
+    expect((await phone.live(1)).urgentAlerts).toEqual([]);
+    expect(phone.kinds).toEqual(['other-backup']);
+    expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'several-backups' });
+  });
+
+  it('cannot be given up while it may have the last copy of vanished files', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const phone = await world.phone();
+    await phone.restore();
+    phone.remove('media');
+    await phone.live(1);
+    await old.live(1, 'late');
+    await phone.live(1);
+    expect(phone.answersTo('other-backup')).toEqual(['restore']);
+    const result = await phone.backups.answer(phone.alert('other-backup').id, 'give-up', {
+      accept: ['backed-up-data'],
+    });
+    expect(result).toMatchObject({ kind: 'state-changed' });
+  });
+
+  it('is given up only after a fresh answer of the fleet', async () => {
+    const world = new World();
+    await world.usedPhone();
+    const phone = await world.phone();
+    await phone.live(1);
+    world.fleet.stop(1, 2);
+    expect(await phone.answer('other-backup', 'give-up')).toMatchObject({ kind: 'unavailable' });
+    expect(phone.kinds).toEqual(['other-backup']);
+  });
+});
+
+describe('a damaged storage', () => {
+  it('is reported by the next backup if it has lost a pack, and that backup restores', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.objects.delete(
+      world.bucket.namesIn('packs').find((name) => world.bucket.objects.get(name)!.length > 200e3)!,
+    );
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [{ kind: 'damaged-backups' }] });
+    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    expect((await world.history().check({ id })).damage).toEqual([]);
+    await phone.answer('damaged-backups', 'dismiss');
+    await phone.live(8);
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('is found by the weekly check if a pack has changed, and the same run makes an intact snapshot', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    for (const name of world.bucket.namesIn('packs'))
+      if (world.bucket.objects.get(name)!.length > 200e3) world.bucket.corrupt(name);
+    await phone.live(5);
+    expect(phone.kinds).toEqual([]);
+    expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'damaged-backups' }]);
+    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    expect((await world.history().check({ id })).damage).toEqual([]);
+  });
+
+  it('is reported if it hides a snapshot', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.objects.delete(world.bucket.namesIn('snapshots')[0]!);
+    expect((await phone.live(1)).urgentAlerts).toMatchObject([
+      { kind: 'damaged-backups', snapshotIds: { length: 1 } },
+    ]);
+  });
+});
+
+describe('no backup for three days', () => {
+  it('raises an alert with the cause of the last failure', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.failAfter(0);
+    expect(await phone.live(2)).toMatchObject({ kind: 'failed', isRetryable: true, urgentAlerts: [] });
+    expect((await phone.live(1)).urgentAlerts).toMatchObject([
+      { kind: 'no-recent-backup', message: expect.stringMatching(/unavailable/) },
+    ]);
+    world.bucket.hook = undefined;
+    expect(await phone.answer('no-recent-backup', 'retry')).toMatchObject({ kind: 'done' });
+    expect(phone.backups.state).not.toHaveProperty('problem');
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('says so if the system kills each backup, or never starts one', async () => {
+    const world = new World();
+    const phone = await world.phone();
+    phone.say('new', 1);
+    await phone.backups.status();
+    world.fleet.advance(3 * DAY_MS);
+    expect(phone.alert('no-recent-backup').message).toMatch(/not made a backup yet.*background/);
+    await phone.killedAfter(12, () => phone.backups.backUp());
+    await phone.backups.status();
+    expect(phone.alert('no-recent-backup').message).toMatch(/interrupted/);
+  });
+});
+
+describe('the result of a backup', () => {
+  it('has the urgent alerts of the key, also if it is aborted', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await world.fleet.openBackupAccount('dana').requestReset();
+    world.fleet.advance(2 * DAY_MS);
+    const controller = new AbortController();
+    world.bucket.hook = () => controller.abort();
+    expect(await phone.backups.backUp({ signal: controller.signal })).toMatchObject({
+      kind: 'failed',
+      isRetryable: true,
+      urgentAlerts: [{ kind: 'pending-change', actions: ['cancelPendingChanges'], answers: [] }],
+    });
+  });
+
+  it('is partial if a file is a link or has an impossible name, and the alert can be dismissed', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    mkdirSync(join(phone.folder, '../elsewhere'));
+    symlinkSync('../elsewhere', join(phone.folder, 'videos'));
+    phone.write('a\\b', 'text');
+    expect(await phone.live(1)).toMatchObject({
+      kind: 'partial',
+      urgentAlerts: [{ names: ['a\\b', 'videos'] }],
+    });
+    await phone.answer('unreadable-files', 'dismiss');
+    expect(await phone.live(1)).toMatchObject({ kind: 'partial', urgentAlerts: [] });
+  });
+});
+
+describe('a subscription', () => {
+  it('gets each change until it ends, and the state is the same object in between', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.restart();
+    const states: BackupsState[] = [];
+    const unsubscribe = phone.backups.subscribe((state) => states.push(state));
+    await vi.waitUntil(() => states.at(-1)?.lastBackupAtMs && !states.at(-1)?.isBusy);
+    phone.remove(phone.photos[0]!);
+    await phone.live(1);
+    await vi.waitUntil(() => states.at(-1) === phone.backups.state);
+    expect(states.filter(({ isBusy, problem }) => isBusy && problem)).toEqual([]);
+    expect(states.at(-1)?.alerts[0]).toMatchObject({ kind: 'vanished-files' });
+    unsubscribe();
+    const { length } = states;
+    await phone.live(1);
+    expect(states).toHaveLength(length);
+  });
+});

@@ -1,0 +1,286 @@
+/** The copy of the app's database, with the manual's sample, Node's own files and real drivers. */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { DatabaseSync } from 'node:sqlite';
+import { setImmediate } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { AppDatabase, Query } from '../../../src/client/history/index.ts';
+import { openBackups } from '../../../src/client/history/node/index.ts';
+import { stride } from '../../sweep.ts';
+import { newFolder } from '../history/samples.ts';
+import { agreeing, countIn } from './phone.ts';
+import { World } from './world.ts';
+
+const FILL = `CREATE TABLE messages (tag, body);
+  WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 2000)
+  INSERT INTO messages SELECT 'old', hex(randomblob(500)) FROM n;`;
+const INSERT = "INSERT INTO messages VALUES ('new', 1)";
+
+async function appWith(world: World, folder: string, database: Partial<AppDatabase> | undefined) {
+  const { account } = await world.phone();
+  return openBackups({
+    ...{ account, folder, remote: world.bucket.storage(), stateFolder: newFolder(), retryDelaysMs: [0] },
+    database: database && {
+      path: 'messages.db',
+      withConnection: () => undefined,
+      whileClosed: (replace) => replace(),
+      ...database,
+    },
+  });
+}
+
+/** @param wrap changes how the connection is lent */
+async function plainApp(journal: string, wrap = (query: Query) => query) {
+  const [world, folder] = [new World(), newFolder()];
+  const path = join(folder, 'messages.db');
+  const db = new DatabaseSync(path, { timeout: 100 });
+  onTestFinished(() => db.close());
+  db.exec(`PRAGMA journal_mode = ${journal}; PRAGMA synchronous = OFF; ${FILL}`);
+  const backups = await appWith(world, folder, {
+    withConnection: (use) => use(wrap((sql) => db.prepare(sql).all())),
+  });
+  const inBackup = async <T>(look: (database: DatabaseSync) => T) =>
+    world.withDatabaseOf(await world.history().open(), look);
+  return { world, folder, path, db, backups, inBackup };
+}
+
+describe.each(['WAL', 'DELETE', 'PERSIST'])('with journal_mode %s', (journal) => {
+  it('a backup loses no write that the app makes on the same connection, in any turn of the event loop', async () => {
+    const { db, backups, inBackup } = await plainApp(journal);
+    let [written, isRunning] = [0, true];
+    const writer = (async () => {
+      for (; isRunning; written += 1) {
+        db.exec(`BEGIN; ${INSERT}; ${INSERT}; COMMIT`);
+        await (written % 4 === 0 ? setImmediate() : undefined);
+      }
+    })();
+    expect(await backups.backUp()).toMatchObject({ kind: 'done' });
+    isRunning = false;
+    await writer;
+    expect(countIn(db, 'new')).toBe(2 * written);
+    expect((await inBackup((copy) => countIn(copy, 'new'))) % 2).toBe(0);
+  });
+
+  it('a backup ends beside a thread that writes on another connection, and has whole transactions', async () => {
+    const { db, path, backups, inBackup } = await plainApp(journal);
+    db.exec('PRAGMA busy_timeout = 60000');
+    const writer = new Worker(
+      `const { parentPort } = require('node:worker_threads');
+      const db = new (require('node:sqlite').DatabaseSync)(${JSON.stringify(path)}, { timeout: 60000 });
+      let written = 0;
+      db.exec('PRAGMA synchronous = OFF');
+      const timer = setInterval(() => (db.exec("BEGIN IMMEDIATE; ${INSERT}; ${INSERT}; COMMIT"), written += 2), 5);
+      parentPort.once('message', () => (clearInterval(timer), db.close(), parentPort.postMessage(written)));
+      parentPort.postMessage(0);`,
+      { eval: true, execArgv: ['--no-warnings'] },
+    );
+    await once(writer, 'message');
+    for (let left = 3; left > 0; left -= 1) {
+      expect(await backups.backUp()).toMatchObject({ kind: 'done' });
+      expect(
+        await inBackup((copy) => [countIn(copy, 'new') % 2, copy.prepare('PRAGMA integrity_check').get()]),
+      ).toEqual([0, { integrity_check: 'ok' }]);
+    }
+    writer.postMessage('stop');
+    const [written] = await once(writer, 'message');
+    expect(countIn(db, 'new')).toBe(written);
+  });
+
+  it('a write on the lent connection during the copy is kept, and that copy is not backed up', async () => {
+    let written = 0;
+    const { db, backups, world } = await plainApp(journal, (query) => async (sql) => {
+      if (sql.includes('page_size')) written += (await query(`${INSERT} RETURNING 1`)).length;
+      return query(sql);
+    });
+    expect(await backups.backUp()).toMatchObject({
+      kind: 'failed',
+      problem: { detail: expect.stringMatching(/while it was lent/) },
+    });
+    expect([countIn(db, 'new'), db.isTransaction, world.bucket.namesIn('snapshots')]).toEqual([
+      written,
+      false,
+      [],
+    ]);
+  });
+});
+
+describe('a backup', () => {
+  it('leaves a transaction of the app alone, and fails until it has ended', async () => {
+    const { db, backups } = await plainApp('WAL');
+    db.exec(`BEGIN; ${INSERT}`);
+    expect(await backups.backUp()).toMatchObject({ kind: 'failed', isRetryable: true });
+    db.exec('COMMIT');
+    expect([countIn(db, 'new'), await backups.backUp()]).toMatchObject([1, { kind: 'done' }]);
+  });
+
+  it.each(['WAL', 'DELETE'])(
+    'leaves no transaction open if a reader blocks it, with journal_mode %s',
+    async (journal) => {
+      const { db, path, backups } = await plainApp(journal);
+      using reader = new DatabaseSync(path);
+      reader.exec('BEGIN; SELECT count(*) FROM messages');
+      expect(await backups.backUp()).toMatchObject({
+        kind: 'failed',
+        problem: { code: 'store-unavailable' },
+      });
+      expect(db.isTransaction).toBe(false);
+    },
+  );
+
+  it('keeps the locks of this process, so that a reader in another discards no later write', async () => {
+    const { db, path, backups } = await plainApp('WAL');
+    await backups.backUp();
+    const program = `const db = new (require('node:sqlite').DatabaseSync)(process.argv[1]);
+      console.log(db.prepare("SELECT count(*) AS n FROM messages WHERE tag = 'new'").get().n + ''); db.close()`;
+    const countElsewhere = () =>
+      execFileSync(process.execPath, ['--no-warnings', '-e', program, path], { encoding: 'utf8' });
+    expect(countElsewhere()).toBe('0\n');
+    db.exec(INSERT);
+    expect(countElsewhere()).toBe('1\n');
+  });
+
+  it('works with the app’s own function in an index, and beside its own table "marks"', async () => {
+    const { db, backups, world } = await plainApp('WAL');
+    db.function('folded', { deterministic: true }, (text) => String(text).toLowerCase());
+    db.exec(`CREATE INDEX by_tag ON messages (folded(tag));
+      CREATE TABLE marks (id INTEGER PRIMARY KEY, mark TEXT NOT NULL); INSERT INTO marks VALUES (1, 'B+')`);
+    for (let left = 2; left > 0; left -= 1)
+      expect(await backups.backUp()).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    expect(db.prepare('SELECT mark FROM marks').all()).toEqual([{ mark: 'B+' }]);
+    expect((await world.history().list()).filter(({ isRival }) => isRival)).toEqual([]);
+  });
+
+  it.each<[string, (query: Query) => AppDatabase['withConnection'], RegExp]>([
+    [
+      'lends another file',
+      () => (use) => use((sql) => new DatabaseSync(':memory:').prepare(sql).all()),
+      /has opened ""/,
+    ],
+    ['never lends its connection', () => () => undefined, /must call its argument/],
+    ['returns no rows', () => (use) => use(() => undefined as never), /must return a list of rows/],
+  ])('throws if the app %s', async (_, lending, message) => {
+    const { world, folder, db } = await plainApp('WAL');
+    const backups = await appWith(world, folder, { withConnection: lending((sql) => db.prepare(sql).all()) });
+    await expect(backups.backUp()).rejects.toMatchObject({
+      code: 'configuration',
+      message: expect.stringMatching(message),
+    });
+  });
+
+  it('leaves no copy of a message on the device, and after a kill none beyond the next start', async () => {
+    const phone = await new World().usedPhone();
+    const secret = 'the spare key is under the pot';
+    phone.database.exec(`INSERT INTO messages VALUES ('secret', '${secret}')`);
+    for (let steps = 0, isKilled = true; isKilled; steps += stride(4)) {
+      isKilled = await phone.killedAfter(steps, () => phone.backups.backUp());
+      if (isKilled) await phone.backups.status();
+      const paths = readdirSync(phone.folder, { recursive: true, encoding: 'utf8' }).map((name) =>
+        join(phone.folder, name),
+      );
+      expect(paths.filter((path) => statSync(path).isFile() && readFileSync(path).includes(secret))).toEqual([
+        phone.path,
+      ]);
+    }
+  });
+
+  it('takes turns with one of another object for the same folder', async () => {
+    const { world, folder, db, backups } = await plainApp('WAL');
+    const other = await appWith(world, folder, {
+      withConnection: (use) => use((sql) => db.prepare(sql).all()),
+    });
+    const results = await Promise.all([backups.backUp(), other.backUp(), backups.backUp()]);
+    expect(results).toMatchObject(Array(3).fill({ kind: 'done', urgentAlerts: [] }));
+  });
+});
+
+describe('the layout of the data', () => {
+  it('may have the database outside the folder', async () => {
+    const world = new World();
+    const [old, next] = [newFolder(), newFolder()];
+    using db = new DatabaseSync(join(old, 'chat.sqlite'));
+    db.exec(FILL);
+    mkdirSync(join(old, 'files'));
+    writeFileSync(join(old, 'files/cat.jpg'), 'a cat');
+    const withConnection: AppDatabase['withConnection'] = (use) => use((sql) => db.prepare(sql).all());
+    await (
+      await appWith(world, join(old, 'files'), { path: join(old, 'chat.sqlite'), withConnection })
+    ).backUp();
+    await (
+      await appWith(world, join(next, 'files'), { path: join(next, 'databases/chat.sqlite') })
+    ).restore();
+    using restored = new DatabaseSync(join(next, 'databases/chat.sqlite'));
+    expect([countIn(restored, 'old'), readFileSync(join(next, 'files/cat.jpg'), 'utf8')]).toEqual([
+      2000,
+      'a cat',
+    ]);
+  });
+
+  it('may have no database', async () => {
+    const world = new World();
+    const [old, next] = [newFolder(), newFolder()];
+    const [first, second] = [await appWith(world, old, undefined), await appWith(world, next, undefined)];
+    expect(await first.backUp()).toMatchObject({ kind: 'skipped' });
+    writeFileSync(join(old, 'notes.txt'), 'first');
+    writeFileSync(join(old, 'restoring'), 'a file of the app');
+    await first.backUp();
+    writeFileSync(join(next, 'notes.txt'), 'other');
+    expect(await second.restore()).toMatchObject({ kind: 'confirm' });
+    await agreeing((options) => second.restore(options));
+    expect(['notes.txt', 'restoring'].map((name) => readFileSync(join(next, name), 'utf8'))).toEqual([
+      'first',
+      'a file of the app',
+    ]);
+    await second.backUp();
+    expect(second.state.alerts.filter(({ answers }) => answers.length > 0)).toEqual([]);
+  });
+
+  it('refuses a snapshot without the app’s database', async () => {
+    const { world, backups } = await plainApp('WAL');
+    await backups.backUp();
+    expect(await (await appWith(world, newFolder(), { path: 'other.db' })).restore()).toMatchObject({
+      reason: 'no-database',
+    });
+  });
+});
+
+/** Drives SQLCipher's shell, as an asynchronous driver would. */
+function sqlcipher(path: string) {
+  const shell = spawn('stdbuf', ['-oL', 'sqlcipher', '-batch', '-bail', path], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  onTestFinished(() => void shell.kill());
+  const lines = createInterface({ input: shell.stdout })[Symbol.asyncIterator]();
+  async function query(sql: string): Promise<string[][]> {
+    shell.stdin.write(`${sql};\nSELECT 'end';\n`);
+    const rows: string[][] = [];
+    for (let line = await lines.next(); line.value !== 'end'; line = await lines.next())
+      rows.push(line.value.split('|'));
+    return rows;
+  }
+  shell.stdin.write(`PRAGMA key = "x'${'17'.repeat(32)}'";\n`);
+  return { query };
+}
+
+it('SQLCipher’s database is backed up by its changed pages, and restores', async () => {
+  const world = new World();
+  const [old, next] = [newFolder(), newFolder()];
+  const { query } = sqlcipher(join(old, 'messages.db'));
+  await query(`PRAGMA journal_mode = WAL; ${FILL}`);
+  const backups = await appWith(world, old, { withConnection: (use) => use(query) });
+  await backups.backUp();
+  const before = world.bucket.uploadedBytes;
+  await query(INSERT);
+  expect(await backups.backUp()).toMatchObject({ kind: 'done' });
+  expect(world.bucket.uploadedBytes - before).toBeLessThan(before / 5);
+  await (await appWith(world, next, {})).restore();
+  expect(readFileSync(join(next, 'messages.db')).includes('SQLite format')).toBe(false);
+  expect((await sqlcipher(join(next, 'messages.db')).query('SELECT count(*) FROM messages')).at(-1)).toEqual([
+    '2001',
+  ]);
+  await query('DELETE FROM messages');
+  expect((await backups.backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
+});

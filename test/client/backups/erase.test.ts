@@ -1,0 +1,161 @@
+/** `erase` removes deleted data from the storage, and nothing else. */
+import { describe, expect, it } from 'vitest';
+import { stride } from '../../sweep.ts';
+import { agreeing, type Phone } from './phone.ts';
+import { World } from './world.ts';
+
+const SECRET = 'the spare key is under the pot';
+const erase = (phone: Phone) => agreeing((options) => phone.backups.erase(options));
+
+async function withDeletedSecret(world: World): Promise<Phone> {
+  const phone = await world.usedPhone(20e3);
+  phone.database.exec(`INSERT INTO messages VALUES ('secret', '${SECRET}')`);
+  phone.say('later', 100);
+  await phone.live(1);
+  phone.database.exec("DELETE FROM messages WHERE tag = 'secret'");
+  await phone.live(1);
+  return phone;
+}
+
+const hasSecret = async (world: World): Promise<boolean> =>
+  Buffer.from(await (await world.history().open()).read('messages.db')).includes(SECRET);
+
+describe('erase', () => {
+  it('asks before it sends anything', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.failAfter(0);
+    expect(await phone.backups.erase()).toMatchObject({ kind: 'confirm', losses: ['backed-up-data'] });
+  });
+
+  it('leaves one snapshot that shares no pack with earlier ones, and has nothing of a deleted row', async () => {
+    const world = new World();
+    const phone = await withDeletedSecret(world);
+    expect(await hasSecret(world)).toBe(true);
+    const packs = world.bucket.namesIn('packs');
+    expect(await erase(phone)).toMatchObject({ kind: 'done' });
+    expect(world.bucket.namesIn('packs').filter((name) => packs.includes(name))).toEqual([]);
+    expect(await world.find('old')).toMatchObject({
+      snapshots: 1,
+      byDefault: { messages: 3000, photos: 50 },
+    });
+    await phone.live(1);
+    expect([await hasSecret(world), phone.kinds]).toEqual([false, []]);
+  });
+
+  it('takes what its own VACUUM frees for no loss', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.database.exec('UPDATE messages SET body = substr(body, 1, 45)');
+    await phone.live(1);
+    expect([await erase(phone), phone.kinds]).toMatchObject([{ kind: 'done' }, []]);
+  });
+
+  it.each([
+    ['files have vanished since the last backup', (phone: Phone) => phone.remove(phone.photos[0]!)],
+    ['a migration has emptied the database', (phone: Phone) => phone.database.exec('DELETE FROM messages')],
+    [
+      'another device has backed up',
+      async (_: Phone, world: World) => (await world.phone()).live(1, 'other'),
+    ],
+  ])('deletes nothing if %s', async (_, event) => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await event(phone, world);
+    const snapshots = world.bucket.namesIn('snapshots');
+    expect(await erase(phone)).toMatchObject({ kind: 'refused', reason: 'open-alerts' });
+    expect(world.bucket.namesIn('snapshots')).toEqual(expect.arrayContaining(snapshots));
+    expect(phone.kinds).toHaveLength(1);
+  });
+
+  it('deletes nothing if files vanish between its two backups', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const [name] = phone.photos as [string];
+    world.bucket.hook = (verb, object) =>
+      verb === 'put' && object.startsWith('snapshots/') && phone.remove(name);
+    expect(await erase(phone)).toMatchObject({ reason: 'open-alerts' });
+    expect((await world.find('old')).photos).toBe(50);
+  });
+
+  it('deletes and uploads nothing without the fleet', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const objects = [...world.bucket.objects.keys()];
+    world.fleet.stop(1, 2);
+    expect(await erase(phone)).toMatchObject({ kind: 'unavailable' });
+    expect([...world.bucket.objects.keys()]).toEqual(objects);
+  });
+
+  it('deletes nothing if the storage damages the new copy', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const before = world.bucket.namesIn('packs');
+    world.bucket.hook = (verb, name) => {
+      if (verb !== 'get' || before.includes(name) || !(world.bucket.objects.get(name)!.length > 200e3))
+        return;
+      before.push(name);
+      world.bucket.corrupt(name);
+    };
+    expect(await erase(phone)).toMatchObject({ reason: 'damaged' });
+    expect((await world.history().check()).intact.length).toBeGreaterThan(1);
+  });
+
+  it('leaves no file out at a full quota, and keeps the earlier days if they would not make room', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(100e3);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 2e6;
+    expect(await erase(phone)).toMatchObject({ reason: 'storage-full' });
+    phone.shoot('video', 1, 4e6);
+    expect(await erase(phone)).toMatchObject({ reason: 'storage-full' });
+    expect((await world.find('old')).snapshots).toBeGreaterThan(2);
+  });
+
+  it('deletes the earlier days first if that makes room for the new copy', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(40e3);
+    const film = phone.shoot('film', 1, 6e6);
+    await phone.live(1);
+    await phone.backups.noteDeleted(film);
+    phone.remove(...film);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
+    expect(await erase(phone)).toMatchObject({ kind: 'done' });
+    expect([(await world.find('old')).snapshots, phone.kinds]).toEqual([1, []]);
+  });
+
+  it('does not say that it is done if another device backs up meanwhile', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const other = await world.phone();
+    world.bucket.hook = async (verb, name) => {
+      if (verb !== 'delete' || !name.startsWith('snapshots/')) return;
+      world.bucket.hook = undefined;
+      await other.live(1, 'other');
+    };
+    expect(await erase(phone)).toMatchObject({ reason: 'other-device' });
+    expect((await world.find('other')).messages).toBe(20);
+  });
+
+  it('asks apart before it deletes the backups of another key', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await agreeing((options) => phone.account.turnOff(options));
+    await phone.account.turnOn({ passcode: '271828' });
+    expect(await phone.backups.erase({ accept: ['backed-up-data'] })).toMatchObject({
+      losses: ['backed-up-data', 'other-key-backups'],
+    });
+    expect(await erase(phone)).toMatchObject({ kind: 'done' });
+    expect(world.bucket.namesIn('snapshots')).toHaveLength(1);
+  });
+
+  it('leaves a backup that restores after a kill at any step, and finishes when it is called again', async () => {
+    for (let steps = 0, isKilled = true; isKilled; steps += stride(11)) {
+      const world = new World();
+      const phone = await withDeletedSecret(world);
+      isKilled = await phone.killedAfter(steps, () => erase(phone));
+      expect((await world.find('old')).byDefault, `step ${steps}`).toEqual({ messages: 3000, photos: 50 });
+      expect(await erase(phone), `step ${steps}`).toMatchObject({ kind: 'done' });
+      expect(await hasSecret(world)).toBe(false);
+    }
+  });
+});

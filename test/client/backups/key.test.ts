@@ -1,0 +1,148 @@
+/** When backups ask the fleet, and how they follow a rotation or a sign-out. */
+import { existsSync } from 'node:fs';
+import { describe, expect, it, vi } from 'vitest';
+import { agreeing } from './phone.ts';
+import { HOUR_MS, World } from './world.ts';
+
+const markersIn = (world: World) => world.bucket.namesIn('floors').filter((name) => name.endsWith('.key'));
+
+describe('the cost of a backup', () => {
+  it('is no request to the fleet until a refresh is due', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await phone.account.refresh();
+    phone.fleetRequests = 0;
+    await phone.live(10, 'new', 4 * HOUR_MS);
+    expect(phone.fleetRequests).toBe(0);
+    await phone.live(1);
+    expect(phone.fleetRequests).toBeGreaterThan(0);
+  });
+
+  it('is one check of the budget in a week', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(200e3);
+    phone.options = { checkBytesPerWeek: 5e6 };
+    phone.restart();
+    const downloads: number[] = [];
+    for (let day = 0; day < 14; day += 1) {
+      const before = world.bucket.downloadedBytes;
+      await phone.live(1);
+      downloads.push(world.bucket.downloadedBytes - before);
+    }
+    expect(downloads.filter((bytes) => bytes > 1.5e6)).toHaveLength(2);
+    expect(Math.max(...downloads)).toBeLessThan(6e6);
+  });
+});
+
+describe('an outage', () => {
+  it('of the fleet stops no backup, and no restore on a phone that has the key', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const phone = await world.phone();
+    world.fleet.stop(1, 2, 3);
+    expect(await old.live(3)).toMatchObject({ kind: 'done' });
+    expect(await phone.restore()).toMatchObject({ kind: 'done' });
+    expect(phone.count('new')).toBe(60);
+  });
+
+  it('of the app’s login stops no backup', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.login = () => Promise.reject(new Error('offline'));
+    phone.restart();
+    expect(await phone.live(3)).toMatchObject({ kind: 'done' });
+  });
+});
+
+describe('a rotation', () => {
+  it('stops the old phone before any backup under the new key, although no refresh is due there', async () => {
+    const world = new World();
+    const stolen = await world.usedPhone();
+    const phone = await world.phone();
+    await stolen.account.refresh();
+    expect(markersIn(world)).toEqual([]);
+    const snapshots = world.bucket.namesIn('snapshots');
+    await phone.account.reportLostDevice('271828');
+    await vi.waitUntil(() => markersIn(world).length === 1);
+    expect(await stolen.live(1, 'late', HOUR_MS)).toMatchObject({
+      kind: 'skipped',
+      urgentAlerts: [{ kind: 'key-replaced' }],
+    });
+    expect(world.bucket.namesIn('snapshots')).toEqual(snapshots);
+  });
+
+  it('has its marker written by the next backup if the storage was down, even on a phone without data', async () => {
+    const world = new World();
+    await world.usedPhone();
+    const phone = await world.phone();
+    world.bucket.failAfter(0);
+    await phone.account.reportLostDevice('271828');
+    phone.restart();
+    await phone.backups.backUp();
+    expect(markersIn(world)).toEqual([]);
+    world.bucket.hook = undefined;
+    await phone.backups.backUp();
+    expect(markersIn(world)).toHaveLength(1);
+  });
+
+  it('keeps the earlier snapshots, uploads no file again, and asks for a check', async () => {
+    const world = new World();
+    const old = await world.usedPhone(50e3);
+    const phone = await world.phone();
+    await phone.account.reportLostDevice('271828');
+    await phone.restore();
+    expect(phone.digests).toEqual(old.digests);
+    const before = world.bucket.uploadedBytes;
+    await phone.live(1);
+    expect(world.bucket.uploadedBytes - before).toBeLessThan(300e3);
+    expect(phone.kinds).toEqual(['check-due']);
+    expect(await phone.answer('check-due', 'verify')).toEqual({
+      kind: 'done',
+      message: 'All your backups are intact.',
+    });
+    await phone.live(1);
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('keeps a phone with the old key from erasing, even without the marker', async () => {
+    const world = new World();
+    const stolen = await world.usedPhone();
+    const other = world.fleet.openBackupAccount('dana');
+    await other.unlock({ key: world.key });
+    await other.reportLostDevice('271828');
+    const objects = [...world.bucket.objects.keys()];
+    expect(await agreeing((options) => stolen.backups.erase(options))).toMatchObject({ code: 'superseded' });
+    expect([...world.bucket.objects.keys()]).toEqual(objects);
+  });
+
+  it('lets backups go on once the fleet says that an unknown key is not the account’s', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.objects.set(
+      `floors/${'a'.repeat(16)}-00000000-${'0'.repeat(24)}-${'0'.repeat(16)}.key`,
+      new Uint8Array(),
+    );
+    world.fleet.stop(1, 2);
+    expect(await phone.live(1, 'new', HOUR_MS)).toMatchObject({ kind: 'failed', isRetryable: true });
+    world.fleet.start(1, 2);
+    expect(await phone.live(1, 'new', HOUR_MS)).toMatchObject({ kind: 'done' });
+  });
+});
+
+describe('a sign-out', () => {
+  it('ends a running backup, which then writes nothing into the deleted folder', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.remove(phone.photos[0]!);
+    world.bucket.hook = async () => {
+      world.bucket.hook = undefined;
+      await agreeing((options) => phone.account.signOut(options));
+      phone.close();
+      phone.remove('');
+    };
+    const snapshots = world.bucket.namesIn('snapshots');
+    expect(await phone.live(1)).toMatchObject({ kind: 'failed', urgentAlerts: [] });
+    expect([existsSync(phone.folder), world.bucket.namesIn('snapshots')]).toEqual([false, snapshots]);
+    expect(phone.backups.state).toEqual({ alerts: [], isBusy: false });
+  });
+});

@@ -1,0 +1,237 @@
+/** A messenger with real files and a real SQLite database, whose process can be killed at any step. */
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { onTestFinished } from 'vitest';
+import { Backups } from '../../../src/client/backups/backups.ts';
+import { RecordStore } from '../../../src/client/backups/local/record-store.ts';
+import type { FileSystem } from '../../../src/client/history/files/file-system.ts';
+import {
+  type AnswerId,
+  type BackupAlert,
+  type BackupsOptions,
+  memoryStorage,
+} from '../../../src/client/history/index.ts';
+import { nodePlatform } from '../../../src/client/history/node/backups.ts';
+import { nodeFileSystem } from '../../../src/client/history/node/file-system.ts';
+import {
+  type ActionResult,
+  type BackupAccount,
+  type ConfirmOptions,
+  HoldfastError,
+  memoryTexts,
+} from '../../../src/client/index.ts';
+import { newFolder } from '../history/samples.ts';
+import { digestOf, noise } from '../history/site.ts';
+import type { World } from './world.ts';
+
+const SCHEMA = 'CREATE TABLE IF NOT EXISTS messages (tag, body)';
+const WRITES = ['write', 'copy', 'rename', 'remove'] as const;
+
+/** Accepts whatever the action asks to confirm. */
+export async function agreeing(action: (options: ConfirmOptions) => Promise<ActionResult>) {
+  let result = await action({});
+  while (result.kind === 'confirm') result = await action({ accept: result.losses });
+  return result;
+}
+
+export class Phone {
+  readonly folder = join(newFolder(), 'data');
+  readonly path = join(this.folder, 'messages.db');
+  account!: BackupAccount;
+  backups!: Backups;
+  options: Partial<BackupsOptions> = {};
+  /** Runs before each write to a file. */
+  onWrite: ((path: string) => void) | undefined;
+  fleetRequests = 0;
+  login: (() => Promise<string>) | undefined;
+  readonly #world: World;
+  readonly #stores = { storage: memoryTexts(), keyStore: memoryTexts() };
+  readonly #state = memoryTexts();
+  readonly #cache = memoryStorage();
+  #connection: DatabaseSync | undefined;
+  #process = { stepsLeft: Number.POSITIVE_INFINITY };
+
+  constructor(world: World) {
+    this.#world = world;
+    onTestFinished(() => this.close());
+    this.restart();
+  }
+
+  /** Starts a new process, which has only what the old one has saved. */
+  restart(): void {
+    this.close();
+    this.#process.stepsLeft = -1;
+    const process = { stepsLeft: Number.POSITIVE_INFINITY };
+    this.#process = process;
+    const step = (isCounted = true) => {
+      if (isCounted) process.stepsLeft -= 1;
+      if (process.stepsLeft < 0) throw new HoldfastError('aborted', 'the process is dead');
+    };
+    RecordStore.at(`${this.folder}/.holdfast-backups/record`).forget();
+    const { fleet, bucket } = this.#world;
+    const { fetch } = fleet.optionsFor('dana');
+    this.account = fleet.openBackupAccount('dana', {
+      ...this.#stores,
+      ...(this.login && { login: this.login }),
+      patienceMs: 200,
+      fetch: (...request) => {
+        this.fleetRequests += 1;
+        return fetch(...request);
+      },
+    });
+    const options: BackupsOptions = {
+      account: this.account,
+      remote: bucket.storage((verb) => step(verb !== 'list')),
+      folder: this.folder,
+      retryDelaysMs: [0],
+      database: {
+        path: 'messages.db',
+        withConnection: (use) =>
+          use((sql) => {
+            step(/^(BEGIN|COMMIT|INSERT|VACUUM)/.test(sql));
+            return this.database.prepare(sql).all();
+          }),
+        whileClosed: (replace) => {
+          this.close();
+          return replace();
+        },
+      },
+      ...this.options,
+    };
+    const files = this.#filesWith(step);
+    const state = {
+      getItem: this.#state.getItem,
+      setItem: (name: string, text: string) => {
+        step();
+        return this.#state.setItem(name, text);
+      },
+    };
+    const { locate, primitives } = nodePlatform(options);
+    this.backups = new Backups(options, {
+      locate,
+      primitives,
+      files: () => files,
+      stateOf: () => ({ state, stateName: 'main', cache: this.#cache }),
+    });
+  }
+
+  /** Syncs nothing, because a kill loses no page of the system's cache. */
+  #filesWith(step: () => void): FileSystem {
+    const files = { ...nodeFileSystem, syncFile: async () => undefined, syncFolder: async () => undefined };
+    for (const name of WRITES)
+      files[name] = (path: string, ...more: never[]) => {
+        const write = () => {
+          step();
+          if (name === 'write' || name === 'copy') this.onWrite?.(path);
+          return (nodeFileSystem[name] as (...all: unknown[]) => Promise<void>)(path, ...more);
+        };
+        return name === 'write' ? Promise.resolve().then(write) : write();
+      };
+    return files;
+  }
+
+  /** Kills the process after so many steps of the work, and starts another. @returns whether the work was interrupted */
+  async killedAfter(steps: number, work: () => Promise<unknown>): Promise<boolean> {
+    this.#process.stepsLeft = steps;
+    await work().catch((error) => (this.#process.stepsLeft < 0 ? undefined : Promise.reject(error)));
+    const isKilled = this.#process.stepsLeft < 0;
+    this.restart();
+    return isKilled;
+  }
+
+  /** Opens it on first use, and creates it if there is none. */
+  get database(): DatabaseSync {
+    if (this.#connection === undefined) {
+      mkdirSync(this.folder, { recursive: true });
+      const opened = new DatabaseSync(this.path);
+      this.#connection = opened;
+      opened.exec(`PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; ${SCHEMA}`);
+    }
+    return this.#connection;
+  }
+
+  close(): void {
+    this.#connection?.close();
+    this.#connection = undefined;
+  }
+
+  say(tag: string, count: number): void {
+    this.database.exec(`${SCHEMA}; WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count})
+      INSERT INTO messages SELECT '${tag}', hex(randomblob(80)) FROM n`);
+  }
+
+  count(tag: string): number {
+    return countIn(this.database, tag);
+  }
+
+  /** Adds photos whose content follows from their name. @returns their names */
+  shoot(tag: string, count: number, bytes = 5000): string[] {
+    const names = Array.from({ length: count }, (_, at) => `media/${tag}-${1000 + at}.jpg`);
+    for (const name of names) this.write(name, noise(name, bytes));
+    return names;
+  }
+
+  write(name: string, content: Uint8Array | string): void {
+    mkdirSync(dirname(join(this.folder, name)), { recursive: true });
+    writeFileSync(join(this.folder, name), content);
+  }
+
+  remove(...names: string[]): void {
+    for (const name of names) rmSync(join(this.folder, name), { recursive: true, force: true });
+  }
+
+  get photos(): string[] {
+    const media = join(this.folder, 'media');
+    return existsSync(media) ? readdirSync(media).map((name) => `media/${name}`) : [];
+  }
+
+  get digests(): Record<string, string> {
+    return Object.fromEntries(
+      this.photos.map((name) => [name, digestOf(readFileSync(join(this.folder, name)))]),
+    );
+  }
+
+  /** Gets 20 messages and backs up, so many times. @returns the last result */
+  async live(times: number, tag = 'new', stepMs = 86_400_000) {
+    for (let left = times; ; left -= 1) {
+      this.#world.fleet.advance(stepMs);
+      this.say(tag, 20);
+      const result = await this.backups.backUp();
+      if (left === 1) return result;
+    }
+  }
+
+  /** Those about the data. */
+  get alerts(): BackupAlert[] {
+    return this.backups.state.alerts.filter(({ answers }) => answers.length > 0);
+  }
+
+  get kinds(): string[] {
+    return this.alerts.map(({ kind }) => kind);
+  }
+
+  alert(kind: BackupAlert['kind']): BackupAlert {
+    const found = this.alerts.find((alert) => alert.kind === kind);
+    if (found === undefined) throw new Error(`no alert ${kind} among: ${this.kinds}`);
+    return found;
+  }
+
+  answersTo(kind: BackupAlert['kind']): AnswerId[] {
+    return this.alert(kind).answers.map(({ id }) => id);
+  }
+
+  answer(kind: BackupAlert['kind'], answer: AnswerId): Promise<ActionResult> {
+    const { id } = this.alert(kind);
+    return agreeing((options) => this.backups.answer(id, answer, options));
+  }
+
+  restore(id?: string): Promise<ActionResult> {
+    return agreeing((options) => this.backups.restore({ ...options, id }));
+  }
+}
+
+export function countIn(database: DatabaseSync, tag: string): number {
+  if (!database.prepare("SELECT 1 FROM sqlite_master WHERE name = 'messages'").get()) return 0;
+  return Number(database.prepare('SELECT count(*) AS n FROM messages WHERE tag = ?').get(tag)?.['n']);
+}

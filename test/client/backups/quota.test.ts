@@ -1,0 +1,188 @@
+/** At a full quota the messages are still backed up, and the person is offered only what makes room. */
+import { describe, expect, it } from 'vitest';
+import { agreeing } from './phone.ts';
+import { DAY_MS, World } from './world.ts';
+
+describe('a video that does not fit', () => {
+  it('is left out, while messages and small photos are backed up and the earlier days stay', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await phone.live(4, 'early');
+    world.bucket.quotaBytes = world.bucket.usedBytes + 4e6;
+    const names = phone.shoot('video', 1, 8e6);
+    phone.shoot('new', 3);
+    const days = await phone.backups.list();
+    expect(await phone.live(2)).toMatchObject({
+      kind: 'partial',
+      urgentAlerts: [{ kind: 'storage-full', names }],
+    });
+    expect((await world.find('new')).byDefault).toEqual({ messages: 40, photos: 3 });
+    expect((await phone.backups.list()).map(({ id }) => id)).toEqual(
+      expect.arrayContaining(days.map(({ id }) => id)),
+    );
+    expect(phone.answersTo('storage-full')).toEqual(['retry']);
+
+    world.bucket.quotaBytes += 9e6;
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    expect((await world.find('video')).byDefault.photos).toBe(1);
+  });
+
+  it('is tried again only once a week if a try wastes much, or when the person asks', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.quotaBytes = 25e6;
+    phone.shoot('video', 1, 30e6);
+    await phone.live(1);
+    const before = world.bucket.uploadedBytes;
+    await phone.live(6);
+    expect(world.bucket.uploadedBytes - before).toBeLessThan(2e6);
+    await phone.live(1);
+    expect(world.bucket.uploadedBytes - before).toBeGreaterThan(15e6);
+    world.bucket.quotaBytes = 50e6;
+    await phone.answer('storage-full', 'retry');
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('keeps the last copy of a file that has grown, and files that the storage has under any name', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    world.bucket.quotaBytes = world.bucket.usedBytes + 700e3;
+    const grown = phone.shoot('old', 1, 3e6);
+    phone.write('media/old-copy.jpg', await (await world.history().open()).read('media/old-1001.jpg'));
+    await phone.live(1);
+    expect(phone.alerts).toMatchObject([{ kind: 'storage-full', names: grown }]);
+    expect((await world.find('old')).byDefault.photos).toBe(51);
+  });
+});
+
+describe('a full quota', () => {
+  it('is freed of what an interrupted upload has left, without a question', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const video = phone.shoot('video', 1, 12e6);
+    world.bucket.failAfter(0, () => world.bucket.usedBytes > 7e6);
+    await phone.live(1);
+    world.bucket.hook = undefined;
+    world.bucket.quotaBytes = world.bucket.usedBytes + 100e3;
+    phone.remove(...video);
+    phone.shoot('next', 10, 200e3);
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+  });
+
+  it('offers to delete the earlier days if that makes room, after a confirmation and a fresh answer of the fleet', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const film = phone.shoot('film', 1, 6e6);
+    await phone.live(1);
+    await phone.backups.noteDeleted(film);
+    phone.remove(...film);
+    await phone.live(1);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
+    phone.shoot('video', 1, 4e6);
+    await phone.live(1);
+    expect(phone.answersTo('storage-full')).toEqual(['delete-backups', 'retry']);
+    const { length } = await phone.backups.list();
+    expect(await phone.backups.answer(phone.alert('storage-full').id, 'delete-backups')).toMatchObject({
+      kind: 'confirm',
+    });
+    world.fleet.stop(1, 2);
+    expect(await phone.answer('storage-full', 'delete-backups')).toMatchObject({ kind: 'unavailable' });
+    expect(await phone.backups.list()).toHaveLength(length);
+    world.fleet.start(1, 2);
+    expect(await phone.answer('storage-full', 'delete-backups')).toEqual({
+      kind: 'done',
+      message: 'Your data is backed up.',
+    });
+    expect([phone.kinds, (await world.find('video')).byDefault.photos]).toEqual([[], 1]);
+  });
+
+  it('does not offer the days that have the last copy of vanished files', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const film = phone.shoot('film', 1, 3e6);
+    phone.shoot('other', 1, 4e6);
+    await phone.live(1);
+    phone.remove(...film);
+    await phone.live(1);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 700e3;
+    phone.shoot('video', 1, 1.2e6);
+    await phone.live(1);
+    expect(phone.answersTo('storage-full')).toEqual(['retry']);
+  });
+
+  it('offers the earlier days when not even the changes in the database fit', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await phone.live(10);
+    world.bucket.quotaBytes = world.bucket.usedBytes;
+    expect(await phone.live(1)).toMatchObject({
+      kind: 'failed',
+      isRetryable: false,
+      urgentAlerts: [{ names: [] }],
+    });
+    await phone.answer('storage-full', 'delete-backups');
+    expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 220]);
+  });
+
+  it('names a pinned snapshot if only its deletion makes room', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    phone.say('own', 40_000);
+    await phone.restore(id);
+    await phone.live(1);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 500e3;
+    phone.shoot('video', 1, 2e6);
+    await phone.live(1);
+    const asked = await phone.backups.answer(phone.alert('storage-full').id, 'delete-backups');
+    expect(asked.message).toMatch(/what a restore has replaced/);
+    await phone.answer('storage-full', 'delete-backups');
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('offers to delete another device’s backup that leaves no room for this device’s first', async () => {
+    const world = new World();
+    await world.usedPhone(50e3);
+    world.bucket.quotaBytes = 0.8 * world.bucket.usedBytes;
+    const phone = await world.phone();
+    expect(await phone.live(1)).toMatchObject({ kind: 'failed' });
+    expect(phone.answersTo('other-backup')).toEqual(['restore', 'give-up', 'delete-backups']);
+    await phone.answer('other-backup', 'delete-backups');
+    expect([phone.kinds, (await world.find('new')).byDefault.messages]).toEqual([[], 20]);
+  });
+
+  it('deletes of another device’s backup nothing that this device’s data descends from', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const shared = await old.backups.list();
+    const phone = await world.phone();
+    await phone.restore();
+    old.shoot('late', 1, 2e6);
+    await old.live(2, 'late');
+    world.bucket.quotaBytes = world.bucket.usedBytes;
+    await phone.live(1);
+    await phone.answer('other-backup', 'delete-backups');
+    expect((await phone.backups.list()).map(({ id }) => id)).toEqual(
+      expect.arrayContaining(shared.map(({ id }) => id)),
+    );
+    expect([(await world.find('late')).messages, phone.kinds]).toEqual([0, []]);
+  });
+
+  it('offers to delete the backups from before a reset, which a device with the old key can still restore', async () => {
+    const world = new World();
+    const phone = await world.usedPhone(50e3);
+    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    await agreeing((options) => phone.account.turnOff(options));
+    world.fleet.advance(DAY_MS);
+    await phone.account.turnOn({ passcode: '271828' });
+    phone.close();
+    phone.remove('');
+    expect(await phone.restore()).toMatchObject({ kind: 'done' });
+    world.bucket.quotaBytes = world.bucket.usedBytes + 1.5e6;
+    expect(await phone.live(1)).toMatchObject({ kind: 'partial' });
+    expect((await phone.backups.list()).map((info) => info.id)).toContain(id);
+    await phone.answer('storage-full', 'delete-other-key-backups');
+    world.key = (await phone.account.exportKey())!;
+    expect([phone.kinds, (await world.find('old')).byDefault]).toEqual([[], { messages: 3000, photos: 50 }]);
+  });
+});

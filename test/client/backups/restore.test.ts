@@ -1,0 +1,427 @@
+/** Every restore ends, or refuses before it changes anything. */
+import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, it } from 'vitest';
+import { openHistory } from '../../../src/client/history/node/main.ts';
+import { stride } from '../../sweep.ts';
+import { agreeing, Phone } from './phone.ts';
+import { DAY_MS, HOUR_MS, World } from './world.ts';
+
+const LARGE = 250e3;
+const bySize = (world: World) =>
+  world.bucket
+    .namesIn('packs')
+    .sort((a, b) => world.bucket.objects.get(b)!.length - world.bucket.objects.get(a)!.length);
+
+describe('a restore on a new phone', () => {
+  it('brings the database and all files, and the next backup uploads little and raises no alert', async () => {
+    const world = new World();
+    const old = await world.usedPhone(20e3);
+    const phone = await world.phone();
+    expect(await phone.backups.restore()).toEqual({ kind: 'done', message: 'Your data is restored.' });
+    expect([phone.count('old'), phone.digests]).toEqual([3000, old.digests]);
+    const before = world.bucket.uploadedBytes;
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    expect(world.bucket.uploadedBytes - before).toBeLessThan(200e3);
+    expect(phone.backups.state).toMatchObject({ lastBackupAtMs: expect.any(Number), isBusy: false });
+    expect(phone.kinds).toEqual([]);
+  });
+
+  it('is refused without a backup, and without the key', async () => {
+    const world = new World();
+    const phone = await world.phone();
+    expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'no-backup' });
+    await world.usedPhone();
+    const locked = new Phone(world);
+    expect(await locked.restore()).toMatchObject({ kind: 'refused', reason: 'no-key' });
+    expect(await locked.backups.backUp()).toMatchObject({ kind: 'skipped' });
+    expect(existsSync(locked.path)).toBe(false);
+  });
+
+  it('is not blocked by a scheduled backup that runs before the database has arrived', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const phone = await world.phone();
+    world.bucket.failAfter(1, (verb, name) => verb === 'get' && name.startsWith('packs/'));
+    expect(await phone.restore()).toMatchObject({ kind: 'unavailable' });
+    world.bucket.hook = undefined;
+    expect(await phone.backups.backUp()).toMatchObject({ kind: 'skipped' });
+    phone.restart();
+    expect(await phone.backups.status()).toMatchObject({ restoring: 'database' });
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'done' });
+    expect([phone.count('old'), phone.digests]).toEqual([3000, old.digests]);
+  });
+
+  it('asks before it replaces a database that the app makes during the download', async () => {
+    const world = new World();
+    await world.usedPhone();
+    const phone = await world.phone();
+    world.bucket.hook = (verb, name) =>
+      verb === 'get' && name.startsWith('packs/') && phone.say('meanwhile', 1);
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'confirm', losses: ['device-data'] });
+    expect(phone.count('meanwhile')).toBeGreaterThan(0);
+  });
+
+  it('asks before it replaces a database that the app makes as it is about to close', async () => {
+    const world = new World();
+    await world.usedPhone();
+    const phone = await world.phone();
+    const whileClosed = (replace: () => Promise<void>) => {
+      phone.say('meanwhile', 1);
+      phone.close();
+      return replace();
+    };
+    phone.options = { database: { path: phone.path, withConnection: () => undefined, whileClosed } };
+    phone.restart();
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'confirm', losses: ['device-data'] });
+    expect(phone.count('meanwhile')).toBe(1);
+  });
+
+  it('is refused if the database is damaged, and an earlier snapshot then restores', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const before = new Set(world.bucket.namesIn('packs'));
+    await old.live(1);
+    for (const name of world.bucket.namesIn('packs'))
+      if (!before.has(name)) world.bucket.objects.delete(name);
+    const phone = await world.phone();
+    expect(await phone.restore()).toMatchObject({ kind: 'refused', reason: 'damaged' });
+    expect([existsSync(phone.path), phone.photos, phone.backups.state.restoring]).toEqual([
+      false,
+      [],
+      undefined,
+    ]);
+    expect(await phone.restore((await phone.backups.list())[1]!.id)).toMatchObject({ kind: 'done' });
+    expect(phone.count('old')).toBe(3000);
+  });
+
+  it('ends after a kill at any step, with all data', async () => {
+    const world = new World();
+    const old = await world.phone();
+    old.say('old', 300);
+    old.shoot('old', 4);
+    await old.live(1);
+    for (let steps = 0, isKilled = true; isKilled; steps += stride(2)) {
+      const phone = await world.phone();
+      isKilled = await phone.killedAfter(steps, () => phone.restore());
+      const { restoring } = await phone.backups.status();
+      if (restoring || !existsSync(phone.path))
+        expect(await phone.backups.restore(), `step ${steps}`).toMatchObject({ kind: 'done' });
+      expect([phone.count('old'), phone.digests, phone.kinds], `step ${steps}`).toEqual([
+        300,
+        old.digests,
+        [],
+      ]);
+    }
+  });
+
+  it('restores no file into the SDK’s own folder, and no log beside the database', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    old.close();
+    const data = new TextEncoder().encode('planted');
+    const names = ['.holdfast-backups/delivered', 'messages.db-wal', 'notes.txt'];
+    await openHistory({ key: world.key, storage: world.bucket.storage() }).backup([
+      { name: 'messages.db', data: readFileSync(old.path) },
+      ...names.map((name) => ({ name, data })),
+    ]);
+    const phone = await world.phone();
+    await phone.restore((await phone.backups.list())[0]!.id);
+    expect(names.filter((name) => existsSync(join(phone.folder, name)))).toEqual(['notes.txt']);
+  });
+});
+
+describe('an unfinished restore', () => {
+  it('lets the app use its database, and backups keep the files that have not arrived', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.halfRestored();
+    expect(phone.backups.state.restoring).toBe('files');
+    expect(phone.alert('unrestored-files')).toMatchObject({ hasEnded: false, isUrgent: false });
+    expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [] });
+    expect((await world.find('old')).byDefault).toEqual({ messages: 3000, photos: 50 });
+    expect([phone.digests, phone.kinds, phone.backups.state.restoring]).toEqual([old.digests, [], undefined]);
+  });
+
+  it('does not fetch again what it had delivered, or what the app has deleted before it arrived', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.halfRestored();
+    const [deleted, changed] = phone.photos as [string, string];
+    const expired = old.photos.find((name) => !phone.photos.includes(name))!;
+    phone.remove(deleted);
+    phone.write(changed, 'edited');
+    await phone.backups.noteDeleted([expired]);
+    phone.restart();
+    expect(await phone.backups.restore()).toEqual({ kind: 'done', message: 'Your data is restored.' });
+    expect(phone.photos).toEqual(old.photos.filter((name) => name !== deleted && name !== expired));
+    expect(readFileSync(join(phone.folder, changed), 'utf8')).toBe('edited');
+  });
+
+  it('does not place a file that the app deletes while it is being fetched', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.phone();
+    const expired = old.photos.at(-1)!;
+    world.bucket.hook = () => phone.photos.length > 0 && phone.backups.noteDeleted([expired]);
+    await phone.restore();
+    expect([phone.photos, phone.kinds]).toEqual([old.photos.slice(0, -1), []]);
+  });
+
+  it('takes a full phone for no damage', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.phone();
+    phone.onWrite = () => {
+      if (phone.photos.length > 3)
+        throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    };
+    expect(await phone.restore()).toMatchObject({ kind: 'unavailable', code: 'device-storage' });
+    expect(phone.alert('unrestored-files').message).toMatch(/free some space/);
+    phone.onWrite = undefined;
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'done' });
+    expect([phone.digests, phone.kinds]).toEqual([old.digests, []]);
+  });
+
+  it('keeps its snapshot while a former phone backs up and prunes', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const photos = old.digests;
+    const phone = await world.halfRestored();
+    await old.backups.noteDeleted(['media']);
+    old.remove('media');
+    await old.live(9, 'late', HOUR_MS);
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'done' });
+    expect(phone.digests).toEqual(photos);
+  });
+
+  it('takes the files from other snapshots if a phone that knows no pins has pruned its own', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.halfRestored();
+    for (const name of world.bucket.namesIn('floors'))
+      if (name.includes('.pin-')) world.bucket.objects.delete(name);
+    const [changed] = old.photos.filter((name) => !phone.photos.includes(name)) as [string];
+    const [{ id }] = (await old.backups.list()) as [{ id: string }];
+    const { digests } = old;
+    old.write(changed, 'another file under this name');
+    await old.live(8, 'late', HOUR_MS);
+    expect(world.bucket.namesIn('snapshots')).not.toContain(`snapshots/${id}`);
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'done' });
+    expect([phone.digests, phone.kinds]).toEqual([digests, []]);
+  });
+});
+
+describe('damaged files', () => {
+  it('do not keep a restore open, and stay in the storage until the person gives them up', async () => {
+    const world = new World();
+    await world.usedPhone(LARGE);
+    const [pack] = bySize(world) as [string];
+    const intact = world.bucket.objects.get(pack)!;
+    world.bucket.objects.delete(pack);
+    const phone = await world.phone();
+    expect(await phone.restore()).toMatchObject({
+      kind: 'done',
+      message: expect.stringMatching(/except for \d+ files/),
+    });
+    expect(phone.backups.state.restoring).toBeUndefined();
+    await phone.live(40);
+    expect(phone.kinds).toEqual(['unrestored-files', 'damaged-backups']);
+    expect(await agreeing((options) => phone.backups.erase(options))).toMatchObject({
+      reason: 'open-alerts',
+    });
+
+    world.bucket.objects.set(pack, intact);
+    expect(await phone.answer('unrestored-files', 'retry')).toEqual({
+      kind: 'done',
+      message: 'Your data is restored.',
+    });
+    expect(phone.photos).toHaveLength(50);
+  });
+
+  it('leave the backups once they are given up, without another alert', async () => {
+    const world = new World();
+    await world.usedPhone(LARGE);
+    world.bucket.corrupt(bySize(world)[0]!);
+    const phone = await world.phone();
+    await phone.restore();
+    await phone.live(1);
+    expect((await world.find('old')).byDefault.photos).toBe(50);
+    await phone.answer('unrestored-files', 'give-up');
+    await phone.live(2);
+    expect((await world.find('old')).byDefault.photos).toBe(49);
+    expect(phone.kinds).toEqual([]);
+  });
+});
+
+describe('a restore on a phone that has data', () => {
+  it('asks first, and changes nothing on the phone or in the storage', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.say('today', 5);
+    const objects = [...world.bucket.objects.keys()];
+    expect(await phone.backups.restore()).toMatchObject({ kind: 'confirm', losses: ['device-data'] });
+    expect([phone.count('today'), phone.backups.state.restoring]).toEqual([5, undefined]);
+    expect([...world.bucket.objects.keys()]).toEqual(objects);
+  });
+
+  it('keeps the replaced data for 30 days, up to the last write before the database was closed', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const phone = await world.phone();
+    const [shared] = old.photos as [string];
+    phone.write(shared, 'another photo under this name');
+    phone.shoot('own', 2);
+    phone.say('own', 5);
+    let written = 5;
+    // As long as the database is open, a message arrives with each upload.
+    world.bucket.hook = (verb) => {
+      if (verb !== 'put' || !existsSync(`${phone.path}-wal`)) return;
+      phone.say('own', 1);
+      written += 1;
+    };
+    expect(await phone.restore()).toMatchObject({ kind: 'done' });
+    world.bucket.hook = undefined;
+    expect([phone.count('own'), phone.count('old')]).toEqual([0, 3000]);
+    expect(phone.digests).toMatchObject(old.digests);
+    expect(phone.photos).toHaveLength(52);
+
+    await phone.live(30);
+    expect([(await world.find('own')).messages, phone.kinds]).toEqual([written, []]);
+    await phone.live(3);
+    expect((await world.find('own')).messages).toBe(0);
+    expect(world.bucket.namesIn('floors').filter((name) => name.includes('.pin-'))).toEqual([]);
+  });
+
+  it('overwrites no file that the app has changed since the database was replaced', async () => {
+    const world = new World();
+    const old = await world.usedPhone(LARGE);
+    const phone = await world.phone();
+    const last = old.photos.at(-1)!;
+    phone.say('own', 5);
+    phone.write(last, 'before');
+    let isWritten = false;
+    world.bucket.hook = () => {
+      if (!isWritten && phone.photos.length > 1) phone.write(last, 'after the restore began');
+      isWritten = phone.photos.length > 1;
+    };
+    await phone.restore();
+    expect(readFileSync(join(phone.folder, last), 'utf8')).toBe('after the restore began');
+    expect(phone.alert('unrestored-files')).toMatchObject({ names: [last] });
+  });
+
+  it('has either all the old data or the restored database after a kill at any step, and loses neither', async () => {
+    for (let steps = 0, isKilled = true; isKilled; steps += stride(7)) {
+      const world = new World();
+      const phone = await world.phone();
+      phone.say('old', 50);
+      phone.shoot('old', 2);
+      await phone.live(1);
+      const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+      phone.say('today', 5);
+      isKilled = await phone.killedAfter(steps, () => phone.restore());
+      if (phone.count('today') > 0 || (await phone.backups.status()).restoring) await phone.restore();
+      expect([phone.count('old'), phone.count('today')], `step ${steps}`).toEqual([50, 0]);
+      await phone.live(8, 'new', HOUR_MS);
+      expect((await world.find('today')).messages, `step ${steps}`).toBe(5);
+      expect((await phone.backups.list()).map((info) => info.id)).toContain(id);
+    }
+  });
+
+  it('refuses to replace a database that another connection still has open', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    using forgotten = new DatabaseSync(phone.path);
+    world.bucket.hook = (verb) => verb === 'put' && forgotten.exec("INSERT INTO messages VALUES ('late', 1)");
+    expect(await phone.restore()).toMatchObject({
+      kind: 'unavailable',
+      detail: expect.stringMatching(/close every connection/),
+    });
+    expect(phone.count('late')).toBeGreaterThan(0);
+  });
+
+  it('takes an outage for no reason to skip the backup of the replaced data', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    phone.say('today', 5);
+    world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('packs/'));
+    expect(await phone.restore()).toMatchObject({ kind: 'unavailable', code: 'unreachable' });
+    expect(phone.count('today')).toBe(5);
+  });
+
+  it.each([
+    ['a page', (path: string) => writeFileSync(path, readFileSync(path).fill(7, 8192, 12_288))],
+    ['its end', (path: string) => truncateSync(path, statSync(path).size >> 1)],
+  ])(
+    'replaces a database that has lost %s, once the person accepts that it is not saved',
+    async (_, damage) => {
+      const world = new World();
+      const phone = await world.usedPhone();
+      phone.close();
+      damage(phone.path);
+      expect(await phone.backups.backUp()).toMatchObject({
+        kind: 'failed',
+        urgentAlerts: [{ kind: 'corrupt-database' }],
+      });
+      const asked = await phone.backups.answer(phone.alert('corrupt-database').id, 'restore', {
+        accept: ['device-data'],
+      });
+      expect(asked).toMatchObject({ kind: 'confirm', losses: ['device-data', 'unsaved-data'] });
+      expect(await phone.answer('corrupt-database', 'restore')).toMatchObject({ kind: 'done' });
+      expect([phone.count('old'), phone.kinds]).toEqual([3000, []]);
+    },
+  );
+
+  it('asks again if a file that it overwrites does not fit into the quota', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const [id] = (await phone.backups.list()).map((info) => info.id);
+    phone.shoot('old', 1, 4e6);
+    world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
+    const result = await phone.backups.restore({ id, accept: ['device-data'] });
+    expect(result).toMatchObject({
+      kind: 'confirm',
+      message: expect.stringMatching(/^1 file .* overwritten/),
+    });
+  });
+});
+
+describe('a restored snapshot', () => {
+  it('stays for 30 days from the restore, although it is a month old and a migration empties it', async () => {
+    const world = new World();
+    const former = await world.usedPhone(60e3);
+    const phone = await world.phone();
+    await phone.live(31);
+    expect(phone.alert('other-backup')).toMatchObject({ isDefault: true, isUrgent: true });
+    await phone.answer('other-backup', 'restore');
+    expect(phone.digests).toEqual(former.digests);
+    await phone.backups.noteDeleted(['messages.db']);
+    phone.database.exec('DROP TABLE messages');
+    await phone.live(1, 'new', HOUR_MS);
+    await phone.live(29);
+    expect([(await world.find('old')).messages, phone.kinds]).toEqual([3000, []]);
+  });
+
+  it('outlasts a clock that jumps a year ahead', async () => {
+    const world = new World();
+    const old = await world.usedPhone();
+    const [{ id }] = (await old.backups.list()) as [{ id: string }];
+    await (await world.phone()).restore();
+    await old.live(1, 'new', HOUR_MS);
+    await old.live(1, 'new', 365 * DAY_MS);
+    await old.live(8, 'new', HOUR_MS);
+    expect((await old.backups.list()).map((info) => info.id)).toContain(id);
+  });
+
+  it('is not continued by a database that was made anew, although it replaced other data', async () => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    await phone.restore();
+    phone.close();
+    phone.remove('messages.db');
+    await phone.live(35);
+    expect(phone.kinds).toEqual(['other-backup']);
+    expect((await world.find('old')).byDefault.messages).toBe(3000);
+  });
+});

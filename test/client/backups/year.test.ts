@@ -1,0 +1,247 @@
+/** Generated years of one person's phones, with mishaps, kills at any step, and random answers. */
+import { existsSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import type { AnswerId, BackupAlert } from '../../../src/client/history/index.ts';
+import type { ActionResult, ConfirmOptions } from '../../../src/client/index.ts';
+import { isLong, runs } from '../../sweep.ts';
+import { Dice } from '../history/network.ts';
+import { digestOf, noise } from '../history/site.ts';
+import { dataOf, Ledger, messagesOf } from './ledger.ts';
+import type { Phone } from './phone.ts';
+import { DAY_MS, HOUR_MS, World } from './world.ts';
+
+const FIRST_SEED = Number(process.env['HOLDFAST_YEAR_SEED'] ?? 1);
+const SEEDS = Array.from({ length: isLong ? 6 : 2 }, (_, at) => FIRST_SEED + at);
+const DAYS = runs(70, 365);
+const PHOTO_BYTES = 3000;
+
+const namesIn = (alert: BackupAlert): readonly string[] => ('names' in alert ? alert.names : []);
+
+class Year {
+  readonly log: string[] = [];
+  readonly #world = new World();
+  readonly #ledger = new Ledger(this.#world);
+  readonly #dice: Dice;
+  /** The one in use first. The others are left on. */
+  #phones: Phone[] = [];
+  /** How many messages each phone had at its last backup. */
+  readonly #savedCounts = new Map<Phone, number>();
+  #serial = 0;
+
+  constructor(seed: number) {
+    this.#dice = new Dice(seed);
+  }
+
+  get #phone(): Phone {
+    return this.#phones[0]!;
+  }
+
+  #pick<T>(values: readonly T[]): T | undefined {
+    return values[this.#dice.below(values.length || 1)];
+  }
+
+  /** Runs a call, and kills one in three at a random step. */
+  async #perhapsKilled<T>(phone: Phone, call: () => Promise<T>): Promise<T | undefined> {
+    if (!this.#dice.oneIn(3)) return call();
+    const steps = this.#dice.below(this.#dice.oneIn(2) ? 50 : 200);
+    let result: T | undefined;
+    const isKilled = await phone.killedAfter(steps, async () => {
+      result = await call();
+    });
+    await phone.backups.status();
+    if (isKilled) this.log.push(`  killed after ${steps} steps`);
+    return isKilled ? undefined : result;
+  }
+
+  #use(phone: Phone): void {
+    if (phone.backups.state.restoring === 'database') return;
+    this.#serial += 1;
+    phone.say(`batch ${this.#serial}`, messagesOf(phone).length === 0 ? 1500 : 10);
+    phone.shoot(`photo${this.#serial}`, this.#dice.below(3), PHOTO_BYTES);
+  }
+
+  async #backUp(phone: Phone): Promise<void> {
+    const [messages, photos] = [messagesOf(phone), phone.photos];
+    const result = await this.#perhapsKilled(phone, () => phone.backups.backUp());
+    this.log.push(
+      `backup of phone ${this.#phones.indexOf(phone)}: ${result?.kind} ${result?.problem?.detail ?? ''} [${phone.kinds}]`,
+    );
+    expect(messagesOf(phone), 'messages after a backup').toEqual(messages);
+    for (const alert of phone.alerts)
+      if (alert.kind === 'vanished-files') this.#ledger.release(alert.names, 29);
+    if (result?.kind !== 'done' && result?.kind !== 'partial') return;
+    const leftOut = result.kind === 'partial' ? namesIn(phone.alert('storage-full')) : [];
+    await this.#ledger.expectSaved([...messages, ...photos.filter((name) => !leftOut.includes(name))]);
+    this.#savedCounts.set(
+      phone,
+      Number(phone.database.prepare('SELECT count(*) AS n FROM messages').get()?.['n']),
+    );
+  }
+
+  /**
+   * Runs an action, and accepts most of its questions.
+   * @param named releases what a question about data in the backups names
+   */
+  async #act(
+    phone: Phone,
+    action: (options: ConfirmOptions) => Promise<ActionResult>,
+    named = async (_: string) => {},
+  ) {
+    const before = messagesOf(phone);
+    let mayReplace = false;
+    let result = await this.#perhapsKilled(phone, () => action({}));
+    while (result?.kind === 'confirm' && !this.#dice.oneIn(8)) {
+      const { losses, message } = result;
+      const awaited = phone.alerts.filter(({ kind }) => kind === 'unrestored-files').flatMap(namesIn);
+      const loss = losses.at(-1);
+      if (loss === 'backed-up-data') await named(message);
+      else this.#ledger.release([...dataOf(phone), ...awaited], loss === 'device-data' ? 29 : 0);
+      mayReplace ||= loss === 'device-data';
+      result = await this.#perhapsKilled(phone, () => action({ accept: losses }));
+      const isReplaced = before.some((tag) => !messagesOf(phone).includes(tag));
+      if (isReplaced && !losses.includes('unsaved-data')) await this.#ledger.expectSaved(before, 'any');
+    }
+    if (!mayReplace && before.length > 0)
+      expect(messagesOf(phone), 'messages after an action').toEqual(before);
+    if (mayReplace) this.#savedCounts.delete(phone);
+    this.log.push(`  ${result?.kind} ${result?.message} [${phone.kinds}]`);
+  }
+
+  async #answer(phone: Phone, alert: BackupAlert, answer: AnswerId): Promise<void> {
+    this.log.push(`answer ${answer} to ${alert.kind} on phone ${this.#phones.indexOf(phone)}`);
+    await this.#act(
+      phone,
+      (options) => phone.backups.answer(alert.id, answer, options),
+      async (message) => {
+        if (alert.kind === 'storage-full')
+          return void (message.includes('last 30 days') && this.#ledger.releaseNow());
+        if (!('snapshotId' in alert)) return this.#ledger.release(namesIn(alert));
+        const inSnapshot = (await this.#ledger.snapshots()).get(alert.snapshotId) ?? [];
+        const isNamed = (name: string) => alert.kind === 'other-backup' || !name.startsWith('media/');
+        const here = dataOf(phone);
+        this.#ledger.release(inSnapshot.filter((name) => isNamed(name) && !here.includes(name)));
+      },
+    );
+  }
+
+  async #newPhone(): Promise<void> {
+    const phone = await this.#world.phone();
+    this.#phones = [phone, ...this.#phones.slice(0, this.#dice.below(2))];
+    if (!this.#dice.oneIn(4)) await this.#act(phone, (options) => phone.backups.restore(options));
+  }
+
+  async #deleteOnPurpose(): Promise<void> {
+    const names = this.#phone.photos.filter(() => this.#dice.oneIn(2));
+    await this.#phone.backups.noteDeleted(names);
+    this.#phone.remove(...names);
+    this.#ledger.release(names);
+  }
+
+  async #goBack(): Promise<void> {
+    const id = this.#pick([...(await this.#ledger.snapshots()).keys()]);
+    await this.#act(this.#phone, (options) => this.#phone.backups.restore({ ...options, id }));
+  }
+
+  async #rotate(): Promise<void> {
+    this.#serial += 1;
+    expect(
+      await this.#phone.account.reportLostDevice(`lost phone ${digestOf(`${this.#serial}`).slice(0, 9)}`),
+    ).toMatchObject({ kind: 'done' });
+    this.#world.rotateTo((await this.#phone.account.exportKey())!);
+    this.#phones = [this.#phone];
+  }
+
+  readonly #mishaps: Record<string, () => unknown> = {
+    'a new phone': () => this.#newPhone(),
+    'a deletion': () => this.#deleteOnPurpose(),
+    'a restore of some day': () => this.#goBack(),
+    'a rotation': () => this.#rotate(),
+    'a few photos vanish': () => this.#phone.remove(...this.#phone.photos.filter(() => this.#dice.oneIn(6))),
+    'all photos vanish': () => this.#phone.remove('media'),
+    'a migration empties the database': () =>
+      (this.#savedCounts.get(this.#phone) ?? 0) > 1000 &&
+      this.#phone.database.exec("DELETE FROM messages; INSERT INTO messages VALUES ('migrated', 1)"),
+    'the database is made anew': () => {
+      this.#phone.close();
+      this.#phone.remove('messages.db');
+      this.#savedCounts.delete(this.#phone);
+    },
+    'a video': () => this.#phone.shoot(`video${++this.#serial}`, 1, 900e3),
+    'a tight quota': () => {
+      this.#world.bucket.quotaBytes = this.#world.bucket.usedBytes + this.#dice.below(800) * 1000;
+    },
+    'a larger quota': () => {
+      this.#world.bucket.quotaBytes = Number.POSITIVE_INFINITY;
+    },
+    'an outage': () => this.#world.bucket.failAfter(this.#dice.below(80)),
+    'hourly backups': async () => {
+      for (let hour = 0; hour < 8; hour += 1) {
+        this.#world.fleet.advance(HOUR_MS);
+        await this.#backUp(this.#phone);
+      }
+    },
+    'an erasure': () =>
+      this.#act(
+        this.#phone,
+        (options) => this.#phone.backups.erase(options),
+        async () => this.#ledger.releaseNow(),
+      ),
+  };
+
+  async #day(day: number): Promise<void> {
+    const { fleet, bucket } = this.#world;
+    fleet.advance(DAY_MS + HOUR_MS - (fleet.nowMs % DAY_MS));
+    bucket.hook = undefined;
+    if (this.#dice.oneIn(2)) {
+      const [name, mishap] = this.#pick(Object.entries(this.#mishaps))!;
+      this.log.push(`day ${day}: ${name}`);
+      await mishap();
+    }
+    for (const phone of this.#phones.filter((_, at) => at === 0 || this.#dice.oneIn(4))) {
+      if (phone.backups.state.restoring && this.#dice.oneIn(2))
+        await this.#act(phone, (options) => phone.backups.restore(options));
+      this.#use(phone);
+      await this.#backUp(phone);
+      const alert = this.#dice.oneIn(3) ? this.#pick(phone.alerts) : undefined;
+      if (alert) await this.#answer(phone, alert, this.#pick(alert.answers)!.id);
+    }
+    await this.#ledger.expectNothingLost();
+  }
+
+  /** Without mishaps, answers end every alert, and a new phone then gets exactly the data of the one in use. */
+  async #expectRecovery(): Promise<void> {
+    const { bucket } = this.#world;
+    const phone = this.#phone;
+    Object.assign(bucket, { hook: undefined, quotaBytes: Number.POSITIVE_INFINITY });
+    if (!existsSync(phone.path)) await phone.restore();
+    for (let answers = 0; answers === 0 || phone.kinds.length > 0; answers += 1) {
+      expect(answers, `alerts that no answer ends: ${phone.kinds}`).toBeLessThan(40);
+      await phone.backups.backUp();
+      const [alert] = phone.alerts.filter(({ answers }) => answers.some(({ id }) => id !== 'restore'));
+      if (alert) await phone.answer(alert.kind, alert.answers.at(-1)!.id);
+    }
+    expect(await phone.backups.backUp()).toMatchObject({ kind: 'done' });
+    expect((await this.#world.history().check()).damage).toEqual([]);
+    const next = await this.#world.phone();
+    expect(await next.backups.restore()).toEqual({ kind: 'done', message: 'Your data is restored.' });
+    expect([messagesOf(next), next.digests]).toEqual([messagesOf(phone), phone.digests]);
+    for (const [name, digest] of Object.entries(next.digests))
+      if (name.includes('photo')) expect(digest).toBe(digestOf(noise(name, PHOTO_BYTES)));
+  }
+
+  async run(): Promise<void> {
+    this.#phones = [await this.#world.phone()];
+    this.#use(this.#phone);
+    await this.#phone.backups.backUp();
+    for (let day = 0; day < DAYS; day += 1) await this.#day(day);
+    await this.#expectRecovery();
+  }
+}
+
+it.each(SEEDS)('the storage loses only what the person has given up, with seed %d', async (seed) => {
+  const year = new Year(seed);
+  await year.run().catch((error: Error) => {
+    error.message += `\n${year.log.slice(-40).join('\n')}`;
+    throw error;
+  });
+});
