@@ -16,6 +16,7 @@ import { buildPackage, packPackage } from '../../scripts/packages/build.ts';
 import { planOf } from '../../scripts/packages/packages.ts';
 import { launchBrowsers } from '../../scripts/pages/browser.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
+import { backupsDocument } from '../client/backups/sample.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
@@ -53,6 +54,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'extras.ts'), extrasDocument());
   writeFileSync(join(project, 'lost-device.ts'), lostDeviceDocument());
   writeFileSync(join(project, 'history.ts'), historyDocument());
+  writeFileSync(join(project, 'backups.ts'), backupsDocument());
   writeFileSync(join(project, 'phone.ts'), codeBlocks('docs/integrate/react-native.md', 'ts').join('\n'));
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
@@ -129,6 +131,7 @@ describe('a program that uses the client package', () => {
         'extras.ts',
         'lost-device.ts',
         'history.ts',
+        'backups.ts',
       ],
     ),
   );
@@ -175,7 +178,7 @@ describe('a program that uses the client package', () => {
   it.each([
     ['Node 22', NODE_22, []],
     ['Deno', DENO, ['run', '--allow-all', '--no-prompt']],
-  ])('runs the samples of docs/integrate/history.md on %s', async (_, engine, args) => {
+  ])('runs the samples of release 0.7 for histories on %s', async (_, engine, args) => {
     const cwd = mkdtempSync(join(project, 'history-'));
     const { stdout } = await run(engine, [...args, '../nodenext/history.js'], { cwd });
     expect(JSON.parse(stdout)).toEqual([{ keyChecked: true, missing: [] }, [], 8192, 'a cat', 'a dog']);
@@ -280,7 +283,7 @@ describe('a program that uses the client package', () => {
     };
     await on('phone', '', 'say', 'See you at noon');
     await on('phone', '83120465\n', 'backup');
-    await expect(on('tablet', '11111111\n', 'restore')).rejects.toThrow('9 guesses left');
+    await expect(on('tablet', '11111111\n', 'restore')).rejects.toThrow('9 guesses are left');
     await on('tablet', '83120465\n', 'restore');
     expect(await on('tablet', '', 'show')).toBe('See you at noon\n');
   });

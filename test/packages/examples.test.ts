@@ -29,7 +29,7 @@ declare const trustStore: C.TrustStore, pendingStore: C.PendingStore, oldStore: 
 declare const events: C.SeenEvent[], recovered: Extract<C.Recovered, { kind: 'opened' }>, node: { identityKey: Uint8Array };
 declare const stores: Awaited<ReturnType<typeof openBrowserStores>>, web: ReturnType<typeof fetchWith>;
 declare const history: ReturnType<typeof openHistory>, snapshot: Awaited<ReturnType<typeof history.open>>;
-declare const fleet: InstanceType<typeof MemoryFleet>, account: C.BackupAccount;
+declare const fleet: InstanceType<typeof MemoryFleet>, account: C.BackupAccount, backups: ReturnType<typeof openBackups>;
 declare const authenticators: C.Authenticators, library: C.JsonAuthenticators, vault: C.Vault, profile: C.Profile;
 declare const creationOptions: PublicKeyCredentialCreationOptions, requestOptions: PublicKeyCredentialRequestOptions;
 declare const database: { get(key: string): Promise<string | undefined>; put(key: string, text: string): Promise<void> };

@@ -1,12 +1,11 @@
 /**
- * The app that the benchmark times, from its start to its exit: `app.ts backup|prune|restore STORAGE FOLDER`.
- * It prints what it has used.
+ * The app that the benchmark times, from its start to its exit: `app.ts backup|restore STORAGE FOLDER`.
+ * It prints what it has used. Its account is unlocked already, and no refresh is due.
  */
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileItem, folderStorage, restoreToFolder } from '../../../src/client/history/node/index.ts';
-import { type Item, openHistory } from '../../../src/client/history/node/main.ts';
-import { fileStorage } from '../../../src/client/node/files.ts';
+import { readFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { folderStorage, openBackups } from '../../../src/client/history/node/index.ts';
+import { fileStorage, openBackupAccount } from '../../../src/client/node/index.ts';
 
 export interface Usage {
   readonly requests: number;
@@ -25,31 +24,46 @@ function counted<A extends unknown[], R>(request: (...given: A) => R): (...given
   };
 }
 
-/** `fileItem` asks the file system what has changed, as restic does. */
-function* items(): Generator<Item> {
-  yield fileItem('messages.db', join(folder, 'messages.db'), { inPlace: true });
-  for (const name of readdirSync(join(folder, 'media'))) {
-    const path = join(folder, 'media', name);
-    yield fileItem(`media/${name}`, path, { version: '1' });
-  }
-}
-
 const mebibytes = (field: string): number =>
   Number(new RegExp(`${field}:\\s*(\\d+)`).exec(readFileSync('/proc/self/status', 'utf8'))?.[1]) / 1024;
 
 const disk = folderStorage(place);
-const storage = {
+const put: typeof disk.put = (name, bytes, call) => {
+  used.uploadedBytes += bytes.length;
+  return disk.put(name, bytes, call);
+};
+const remote = {
   ...disk,
-  put: counted(disk.put),
+  put: counted(put),
   get: counted(disk.get),
   list: counted(disk.list),
   delete: counted(disk.delete),
 };
-// A restore is on a new device.
-const device = command === 'restore' ? {} : { state: fileStorage('device'), cache: folderStorage('device') };
-const history = openHistory({ ...device, storage, format: 2, key: '42'.repeat(32) });
+const saved = fileStorage('account');
+const account = openBackupAccount({
+  profile: 'profile.json',
+  userId: 'bench',
+  login: () => '',
+  storage: saved,
+  keyStore: saved,
+});
+const backups = openBackups({
+  account,
+  remote,
+  folder,
+  // A restore is on a new device.
+  stateFolder: command === 'restore' ? `${folder}.state` : 'device',
+  database: {
+    path: 'messages.db',
+    async withConnection(use) {
+      const database = new DatabaseSync(`${folder}/messages.db`);
+      await use((sql) => database.prepare(sql).all());
+      database.close();
+    },
+    whileClosed: (replace) => replace(),
+  },
+});
 const idleMiB = mebibytes('VmRSS');
-if (command === 'backup') used.uploadedBytes = (await history.backup(items())).uploadedBytes;
-else if (command === 'prune') await history.prune({ keep: 7 });
-else await restoreToFolder(await history.open(), folder);
+const { kind, message } = await (command === 'backup' ? backups.backUp() : backups.restore());
+if (kind !== 'done' || account.state.problem) throw new Error(account.state.problem?.detail ?? message);
 console.log(JSON.stringify({ ...used, memoryMiB: Math.round(mebibytes('VmHWM') - idleMiB) } satisfies Usage));

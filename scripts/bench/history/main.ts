@@ -8,6 +8,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { buildSync } from 'esbuild';
 import express from 'express';
+import { fileStorage } from '../../../src/client/node/index.ts';
+import { MemoryFleet } from '../../../src/client/testing/index.ts';
 import { launchBrowsers } from '../../pages/browser.ts';
 import { closing, temporaryFolder } from '../cleanup.ts';
 import { logProgress, percentile, report, round } from '../report.ts';
@@ -66,6 +68,17 @@ class Site {
     writeFileSync(this.path('app.mjs'), bundle('app.ts', 'node'));
   }
 
+  /** Turns backups on at a fleet in memory. The app then finds its key, and needs no fleet. */
+  async turnOn(): Promise<void> {
+    const fleet = new MemoryFleet();
+    const { profile } = fleet.optionsFor('bench');
+    const saved = fileStorage(this.path('account'));
+    await fleet
+      .openBackupAccount('bench', { profile, storage: saved, keyStore: saved })
+      .turnOn({ passcode: '830947' });
+    writeFileSync(this.path('profile.json'), JSON.stringify(profile));
+  }
+
   path(name: string): string {
     return join(this.#temporary.folder, name);
   }
@@ -87,7 +100,7 @@ class Site {
   async restore(): Promise<Usage & Timed> {
     const target = newTarget();
     const used = await this.holdfast('restore', target);
-    await run('diff', ['-rq', this.path('data'), this.path(target)]);
+    await run('diff', ['-rq', '--exclude=.holdfast-backups', this.path('data'), this.path(target)]);
     return used;
   }
 
@@ -125,7 +138,7 @@ async function inTurns(name: string, turn: () => Promise<[Usage & Timed, Timed]>
 
 async function besideRestic(site: Site): Promise<void> {
   const first = await inTurns('first', async () => {
-    site.clear('holdfast', 'device', 'restic', 'cache');
+    site.clear('holdfast', 'device', 'data/.holdfast-backups', 'restic', 'cache');
     await site.restic('init');
     return [await site.holdfast('backup'), await site.restic('backup', 'data')];
   });
@@ -159,11 +172,9 @@ async function besideRestic(site: Site): Promise<void> {
 
 async function overDays(site: Site, days: number): Promise<void> {
   const backups: Usage[] = [];
-  const prunes: Usage[] = [];
   for (let day = TURNS; day < days; day += 1) {
     addDay(site.path('data'));
     backups.push(await site.holdfast('backup'));
-    prunes.push(await site.holdfast('prune'));
   }
   const uploads = backups.map(({ uploadedBytes }) => uploadedBytes);
   const restore = await site.restore();
@@ -172,9 +183,9 @@ async function overDays(site: Site, days: number): Promise<void> {
     storedMB: Math.round(bytesIn(site.path('holdfast')) / 1e6),
     medianDayMB: megabytes(percentile(uploads, 0.5)),
     largestDayMB: megabytes(Math.max(...uploads)),
-    requests: { backup: backups.at(-1)?.requests, prune: prunes.at(-1)?.requests, restore: restore.requests },
+    requests: { backup: backups.at(-1)?.requests, restore: restore.requests },
     restoreSeconds: round(restore.seconds),
-    memoryMiB: peak([...backups, ...prunes, restore]),
+    memoryMiB: peak([...backups, restore]),
   });
 }
 
@@ -203,6 +214,7 @@ async function inChromium(site: Site): Promise<void> {
 export async function history(quick: boolean): Promise<void> {
   if (!existsSync(RESTIC)) throw new Error('restic is missing: run scripts/setup.sh --restic --chromium');
   const site = new Site(sizeOf(quick));
+  await site.turnOn();
   await besideRestic(site);
   await inChromium(site);
   await overDays(site, quick ? 10 : 60);

@@ -228,7 +228,7 @@ describe('a damaged storage', () => {
       world.bucket.namesIn('packs').find((name) => world.bucket.objects.get(name)!.length > 200e3)!,
     );
     expect(await phone.live(1)).toMatchObject({ kind: 'done', urgentAlerts: [{ kind: 'damaged-backups' }] });
-    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    const id = await phone.newestId();
     expect((await world.history().check({ id })).damage).toEqual([]);
     await phone.answer('damaged-backups', 'dismiss');
     await phone.live(8);
@@ -243,7 +243,7 @@ describe('a damaged storage', () => {
     await phone.live(5);
     expect(phone.kinds).toEqual([]);
     expect((await phone.live(1)).urgentAlerts).toMatchObject([{ kind: 'damaged-backups' }]);
-    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    const id = await phone.newestId();
     expect((await world.history().check({ id })).damage).toEqual([]);
   });
 

@@ -257,7 +257,7 @@ function sqlcipher(path: string) {
   async function query(sql: string): Promise<string[][]> {
     shell.stdin.write(`${sql};\nSELECT 'end';\n`);
     const rows: string[][] = [];
-    for (let line = await lines.next(); line.value !== 'end'; line = await lines.next())
+    for (let line = await lines.next(); !line.done && line.value !== 'end'; line = await lines.next())
       rows.push(line.value.split('|'));
     return rows;
   }

@@ -226,6 +226,10 @@ export class Phone {
     return agreeing((options) => this.backups.answer(id, answer, options));
   }
 
+  async newestId(): Promise<string> {
+    return (await this.backups.list())[0]!.id;
+  }
+
   restore(id?: string): Promise<ActionResult> {
     return agreeing((options) => this.backups.restore({ ...options, id }));
   }

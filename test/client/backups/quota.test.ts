@@ -127,7 +127,7 @@ describe('a full quota', () => {
   it('names a pinned snapshot if only its deletion makes room', async () => {
     const world = new World();
     const phone = await world.usedPhone();
-    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    const id = await phone.newestId();
     phone.say('own', 40_000);
     await phone.restore(id);
     await phone.live(1);
@@ -171,7 +171,7 @@ describe('a full quota', () => {
   it('offers to delete the backups from before a reset, which a device with the old key can still restore', async () => {
     const world = new World();
     const phone = await world.usedPhone(50e3);
-    const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+    const id = await phone.newestId();
     await agreeing((options) => phone.account.turnOff(options));
     world.fleet.advance(DAY_MS);
     await phone.account.turnOn({ passcode: '271828' });

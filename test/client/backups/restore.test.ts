@@ -203,7 +203,7 @@ describe('an unfinished restore', () => {
     for (const name of world.bucket.namesIn('floors'))
       if (name.includes('.pin-')) world.bucket.objects.delete(name);
     const [changed] = old.photos.filter((name) => !phone.photos.includes(name)) as [string];
-    const [{ id }] = (await old.backups.list()) as [{ id: string }];
+    const id = await old.newestId();
     const { digests } = old;
     old.write(changed, 'another file under this name');
     await old.live(8, 'late', HOUR_MS);
@@ -318,7 +318,7 @@ describe('a restore on a phone that has data', () => {
       phone.say('old', 50);
       phone.shoot('old', 2);
       await phone.live(1);
-      const [{ id }] = (await phone.backups.list()) as [{ id: string }];
+      const id = await phone.newestId();
       phone.say('today', 5);
       isKilled = await phone.killedAfter(steps, () => phone.restore());
       if (phone.count('today') > 0 || (await phone.backups.status()).restoring) await phone.restore();
@@ -376,7 +376,7 @@ describe('a restore on a phone that has data', () => {
   it('asks again if a file that it overwrites does not fit into the quota', async () => {
     const world = new World();
     const phone = await world.usedPhone();
-    const [id] = (await phone.backups.list()).map((info) => info.id);
+    const id = await phone.newestId();
     phone.shoot('old', 1, 4e6);
     world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
     const result = await phone.backups.restore({ id, accept: ['device-data'] });
@@ -406,7 +406,7 @@ describe('a restored snapshot', () => {
   it('outlasts a clock that jumps a year ahead', async () => {
     const world = new World();
     const old = await world.usedPhone();
-    const [{ id }] = (await old.backups.list()) as [{ id: string }];
+    const id = await old.newestId();
     await (await world.phone()).restore();
     await old.live(1, 'new', HOUR_MS);
     await old.live(1, 'new', 365 * DAY_MS);

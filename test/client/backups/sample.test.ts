@@ -1,7 +1,8 @@
 /** The manual's samples, and an app that switches to them from those of release 0.7. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DatabaseSync } from 'node:sqlite';
+import { DatabaseSync } from 'node:sqlite';
+import { Readable } from 'node:stream';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openBackups } from '../../../src/client/history/node/index.ts';
 import { HoldfastError } from '../../../src/client/index.ts';
@@ -48,6 +49,42 @@ it('the samples back up, notify, answer, restore and erase', async () => {
     expect.stringMatching(/^1 file vanished/),
     expect.stringMatching(/^All your earlier backups/),
   ]);
+});
+
+it('the example program tells of an emptied database, and restores it once the person agrees', async () => {
+  vi.stubEnv('XDG_STATE_HOME', newFolder());
+  const [world, device, cloud] = [new World(), newFolder(), newFolder()];
+  const source = readFileSync('examples/message-history.ts', 'utf8')
+    .replace('process.argv.slice(2)', 'given.args')
+    .replace('process.stdin', 'given.input')
+    .replace(/profile,\s+login,/, '...given.options,');
+  const options = world.fleet.optionsFor('dana');
+  function run(input: string, ...command: string[]) {
+    vi.stubGlobal('given', {
+      args: ['', 'dana', device, cloud, ...command],
+      input: Readable.from([input]),
+      options,
+    });
+    return importSample(source);
+  }
+  const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => {
+    warn.mockRestore();
+    vi.unstubAllGlobals();
+    vi.unstubAllEnvs();
+  });
+  await run('', 'say', 'a long story '.repeat(9000));
+  await run('830947\n', 'backup');
+  const inDatabase = (sql: string) => {
+    using database = new DatabaseSync(`${device}/data/messages.db`);
+    return database.prepare(sql).all();
+  };
+  inDatabase('DELETE FROM messages');
+  await run('', 'backup');
+  expect(warn).toHaveBeenCalledWith('  answer restore: Restore that backup\n');
+  await expect(run('no\n', 'answer', 'restore')).rejects.toThrow('will be replaced');
+  await run('yes\n', 'answer', 'restore');
+  expect(inDatabase('SELECT id FROM messages')).toHaveLength(1);
 });
 
 describe('an app that used the samples of release 0.7', () => {

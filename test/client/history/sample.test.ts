@@ -1,10 +1,11 @@
-/** What the sample of docs/integrate/history.md does about restores, a full quota, and telling the person. */
+/** What the samples of release 0.7 do about restores, a full quota, and telling the person. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { DatabaseSync } from 'node:sqlite';
+import { buffer } from 'node:stream/consumers';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import type { BackedUp, HistoryStorage } from '../../../src/client/history/index.ts';
+import { memoryTexts } from '../../../src/client/index.ts';
 import { DAY_MS, idsOf, Phone } from './marked.ts';
-import { importOldPage, importSample, newFolder } from './samples.ts';
+import { importOldPage, importPage, importSample, newFolder } from './samples.ts';
 import { KEY, noise, Site } from './site.ts';
 import { cutAfter } from './stories.ts';
 
@@ -242,37 +243,16 @@ it('gives up the earlier days at a full quota only if the person agrees', async 
   expect(site.names('snapshots/')).toHaveLength(2);
 });
 
-it('the example program tells of a shrunk database, a full quota, and a backup without a database', async () => {
+it('the low-level samples of the manual back up and restore', async () => {
+  const texts = memoryTexts();
+  vi.stubGlobal('localStorage', texts);
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const { historyOf, backUp, restore } = await importPage('history');
   const site = new Site();
-  const device = newFolder();
-  writeFileSync(`${device}/backup.key`, KEY);
-  const source = readFileSync('examples/message-history.ts', 'utf8')
-    .replace('process.argv.slice(2)', 'given.args')
-    .replace(/connect\(\{ profile.*\)(?=;)/, 'given.vault')
-    .replace('folderStorage(cloud)', 'given.storage');
-  function run(command: string, storage = site.storage, folder = device) {
-    vi.stubGlobal('given', { args: ['', '', folder, '', command], vault: site.vault, storage });
-    return importSample(source);
-  }
-  const warn = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  onTestFinished(() => {
-    warn.mockRestore();
-    vi.unstubAllGlobals();
-  });
-  using database = new DatabaseSync(`${device}/history.db`);
-  database.exec('CREATE TABLE drafts AS SELECT zeroblob(9000)');
-  await run('backup');
-  database.exec('DROP TABLE drafts; VACUUM');
-  await run('backup');
-  expect(warn).toHaveBeenCalledWith('history.db has shrunk since the last backup\n');
-  await run('backup');
-  await expect(run('backup', site.withQuota(site.bytes()))).rejects.toThrow('run drop-days');
-  const before = site.names('snapshots/').length;
-  await run('drop-days');
-  expect(site.names('snapshots/').length).toBeLessThan(before);
-  const other = new Site();
-  await other.device().backup([]);
-  const newDevice = newFolder();
-  writeFileSync(`${newDevice}/backup.key`, KEY);
-  await expect(run('restore', other.storage, newDevice)).rejects.toThrow('no database');
+  const history = historyOf(site.vault, KEY, site.storage);
+  const items = ['messages.db', 'cat.jpg'].map((name) => ({ name, data: noise(name, 100) }));
+  expect(await backUp(history, items, [crypto.randomUUID()])).toMatchObject({ isDefault: true });
+  const { messages, photo } = await restore(history);
+  const restored = [Buffer.from(messages), await buffer(photo('cat.jpg'))];
+  expect(restored).toEqual(items.map(({ data }) => data));
 });

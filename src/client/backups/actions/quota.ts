@@ -1,6 +1,7 @@
 /** Backs up as much as the quota takes: the database first, and then the new files that fit. */
 import { fail } from '#protocol/base';
-import { bytesOf, type SizedItem } from '../../history/lineage/gone.ts';
+import type { SizedItem } from '../../history/format/record.ts';
+import { bytesOf } from '../../history/lineage/gone.ts';
 import { foreignManifests } from '../../history/prune/shared-packs.ts';
 import type { Call } from '../call.ts';
 import type { PreparedData } from '../local/app-data.ts';

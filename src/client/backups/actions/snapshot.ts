@@ -4,7 +4,7 @@ import { NO_ROOM } from '../../history/backup/items.ts';
 import type { BackupPolicy, ReportedLoss } from '../../history/backup/policy.ts';
 import { union } from '../../history/device-state.ts';
 import { itemOfFile } from '../../history/files/file-item.ts';
-import type { SizedItem } from '../../history/lineage/gone.ts';
+import type { SizedItem } from '../../history/format/record.ts';
 import { unlessDamaged } from '../../history/session.ts';
 import type { BackedUp, Item } from '../../history/types.ts';
 import type { Call } from '../call.ts';

@@ -1,7 +1,7 @@
 /** Compares the device's data with snapshots, where no backup has told the result. */
 import type { ReportedLoss } from '../../history/backup/policy.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
-import type { DatabaseSize } from '../../history/format/record.ts';
+import type { SizedItem } from '../../history/format/record.ts';
 import { measureLoss } from '../../history/lineage/gone.ts';
 import { ancestorsOf, lineageOf } from '../../history/lineage/marks.ts';
 import { unlessDamaged } from '../../history/session.ts';
@@ -24,11 +24,7 @@ export function conflictsIn(
 }
 
 /** Reads the pages in use from the header of a stored database. An encrypted one counts with its whole size. */
-export async function databaseIn(
-  remote: Remote,
-  id: string,
-  name: string,
-): Promise<DatabaseSize | undefined> {
+export async function databaseIn(remote: Remote, id: string, name: string): Promise<SizedItem | undefined> {
   const snapshot = await remote.history.open({ id, partial: true, ...remote.quietly });
   const item = snapshot.items.find((candidate) => candidate.name === name);
   if (item === undefined) return undefined;

@@ -2,7 +2,7 @@
 import type { AccountProblem } from '../../backup-account/state/types.ts';
 import type { ReportedLoss } from '../../history/backup/policy.ts';
 import { foldersOf } from '../../history/format/manifest.ts';
-import type { SizedItem } from '../../history/lineage/gone.ts';
+import type { SizedItem } from '../../history/format/record.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
 
 export interface AwaitedFile extends SizedItem {

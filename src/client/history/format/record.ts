@@ -23,8 +23,7 @@ export const MARK_LENGTH = { min: 16, max: 64 };
 /** In UTC, so that all devices agree. */
 export const dayOf = (timeMs: number): number => Math.floor(timeMs / DAY_MS);
 
-/** The item that is a SQLite database, and the size of its pages in use. */
-export interface DatabaseSize {
+export interface SizedItem {
   readonly name: string;
   readonly bytes: number;
 }
@@ -41,7 +40,8 @@ export interface Lineage {
   readonly marks?: readonly string[];
   /** The ancestors that it does not continue until the app confirms a loss. */
   readonly held?: readonly string[];
-  readonly database?: DatabaseSize;
+  /** The item that is a SQLite database, with the size of its pages in use. */
+  readonly database?: SizedItem;
   /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
   readonly shared?: { readonly manifests: string; readonly lastPack: string };
 }

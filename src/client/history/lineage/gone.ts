@@ -1,11 +1,7 @@
 /** What a snapshot lacks beside its parent. Only names and sizes count. */
-import type { DatabaseSize } from '../format/record.ts';
+import type { Loss } from '../backup/policy.ts';
+import type { SizedItem } from '../format/record.ts';
 import type { GoneItem } from '../types.ts';
-
-export interface SizedItem {
-  readonly name: string;
-  readonly bytes: number;
-}
 
 interface Sizes {
   readonly items: ReadonlyMap<string, SizedItem>;
@@ -29,17 +25,13 @@ export function isMostOf({ items }: Sizes, gone: readonly GoneItem[]): boolean {
   return 2 * goneItems > items.size || 2 * bytesOf(gone) > bytesOf(items.values());
 }
 
-export interface Measured extends Sizes {
-  readonly database: DatabaseSize | undefined;
+interface Measured extends Sizes {
+  readonly database: SizedItem | undefined;
 }
 
-export interface MeasuredLoss {
+interface MeasuredLoss extends Loss {
   readonly gone: readonly GoneItem[];
   readonly isLarge: boolean;
-  /** The items that are absent or empty now, with the sizes that they had. */
-  readonly files: readonly SizedItem[];
-  /** Much is gone from inside items that are still there, so only a restore of the whole parent undoes it. */
-  readonly needsRollback: boolean;
 }
 
 /** Compares two snapshots without the items that the app has deleted. A database counts by its pages in use. */
