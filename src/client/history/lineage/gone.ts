@@ -20,7 +20,7 @@ export function goneFrom(parent: Sizes, next: Sizes): GoneItem[] {
 export const bytesOf = (items: Iterable<SizedItem>): number =>
   [...items].reduce((sum, { bytes }) => sum + bytes, 0);
 
-export function isMostOf({ items }: Sizes, gone: readonly GoneItem[]): boolean {
+function isMostOf({ items }: Sizes, gone: readonly GoneItem[]): boolean {
   const goneItems = gone.filter(({ isAbsent }) => isAbsent).length;
   return 2 * goneItems > items.size || 2 * bytesOf(gone) > bytesOf(items.values());
 }
