@@ -8,11 +8,13 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs, styleText } from 'node:util';
+import { bundledCommand } from './bundle/command.ts';
 
 const project = resolve(import.meta.dirname, '..');
 const { values } = parseArgs({
   options: { folder: { type: 'string' }, keep: { type: 'boolean', default: false } },
 });
+const main = await bundledCommand();
 const folder = resolve(values.folder ?? join(project, 'src'));
 const root = mkdtempSync(join(tmpdir(), 'holdfast-demo-'));
 const fleet = join(root, 'fleet');
@@ -32,7 +34,7 @@ interface Ran {
 /** @param pin passcode, passed on file descriptor 3 as a script would */
 function holdfast(args: readonly string[], pin?: string): Promise<Ran> {
   return new Promise((done, failed) => {
-    const child = spawn(process.execPath, [join(project, 'src/cli/main.ts'), ...args], {
+    const child = spawn(process.execPath, [main, ...args], {
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
     });
     const streams = child.stdio as unknown as [

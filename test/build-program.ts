@@ -1,142 +1,15 @@
-/**
- * Bundles the command, its threads and the tests' own programs once. From the sources, each start spends half
- * of its time on finding and linking a thousand modules.
- *
- * Only the places that name a program by `new URL(RELATIVE_PATH, import.meta.url)` change: they lead to the
- * bundle. Every other path still leads to the checkout. HOLDFAST_SOURCES=1 turns this off.
- */
-
-import { createHash } from 'node:crypto';
-import {
-  copyFileSync,
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
-import { type BuildOptions, build, transform } from 'esbuild';
+/** Makes the tests start bundles of the command and of their own programs. HOLDFAST_SOURCES=1 turns this off. */
 import type { Plugin } from 'vitest/config';
-import { asAscii } from '../scripts/packages/bundle.ts';
-import { linker } from '../scripts/packages/link.ts';
-
-const ROOT = join(import.meta.dirname, '..');
-const BUNDLES = join(ROOT, '.cache/program');
-const ENTRY_URL = /new URL\('(\.{1,2}\/[^']+)\.ts', import\.meta\.url\)/g;
-/** Another run may still use a bundle of earlier sources. */
-const KEEP_MS = 3 * 3_600_000;
+import { bundleOf, digestOf, linked, readSources, redirect, urlOf } from '../scripts/bundle/programs.ts';
 
 export async function bundledProgram(): Promise<Plugin[]> {
   if (process.env['HOLDFAST_SOURCES'] === '1') return [];
-  const paths = globSync(join(ROOT, '{src,test,scripts/torture}/**/*.{ts,mjs}')).sort();
-  const sources = new Map(paths.map((path) => [path, linked(readFileSync(path, 'utf8'), path)]));
-  const inputs = [...sources, readFileSync(join(ROOT, 'package-lock.json'), 'utf8')];
-  const folder = join(BUNDLES, digestOf(inputs));
-  if (!existsSync(folder)) await bundle(sources, folder);
+  const sources = readSources(['src', 'test', 'scripts/torture']);
   // vitest caches a transformed file by its own text, so that must not name the folder.
-  process.env['HOLDFAST_BUNDLE'] = urlOf(folder);
+  process.env['HOLDFAST_BUNDLE'] = urlOf(await bundleOf(sources));
   const redirected = (text: string, path: string) =>
     sources.has(path) ? redirect(linked(text, path), path, 'process.env.HOLDFAST_BUNDLE') : undefined;
   // It also caches by the names of plugins. A link changes with an entry point, and not with its importer.
   const entryPoints = [...sources].filter(([path]) => /\/exports\/|\/index\.ts$/.test(path));
   return [{ name: `start-bundles-${digestOf(entryPoints)}`, enforce: 'pre', transform: redirected }];
-}
-
-const link = linker(ROOT);
-/** As in a release. */
-const linked = (text: string, path: string): string =>
-  path.startsWith(join(ROOT, 'src')) ? link(text, path) : text;
-const digestOf = (value: unknown): string =>
-  createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, 16);
-const urlOf = (folder: string): string => `${pathToFileURL(folder)}/`;
-
-/** @param base an expression for the URL of the bundle's folder */
-function redirect(text: string, path: string, base: string): string {
-  return text.replace(
-    ENTRY_URL,
-    (_, name) => `new URL(${JSON.stringify(relative(ROOT, join(dirname(path), `${name}.js`)))}, ${base})`,
-  );
-}
-
-/** Makes the command a script, for code-cache.mjs. */
-async function writeCommand(path: string, text: string): Promise<void> {
-  const { code } = await transform(text, {
-    define: { 'import.meta': 'importMeta' },
-    supported: { 'dynamic-import': false },
-    minifyWhitespace: true,
-    lineLimit: 200,
-  });
-  writeFileSync(join(path, '../program.js'), asAscii(`(async (importMeta) => { 'use strict'; ${code}\n})`));
-  copyFileSync(join(ROOT, 'test/code-cache.mjs'), path);
-}
-
-async function bundle(sources: ReadonlyMap<string, string>, folder: string): Promise<void> {
-  mkdirSync(BUNDLES, { recursive: true });
-  for (const old of readdirSync(BUNDLES).map((name) => join(BUNDLES, name)))
-    if (Date.now() - (statSync(old, { throwIfNoEntry: false })?.mtimeMs ?? Infinity) > KEEP_MS)
-      rmSync(old, { recursive: true, force: true });
-  const entries = [...sources].flatMap(([path, text]) =>
-    [...text.matchAll(ENTRY_URL)].map(([, name]) => join(dirname(path), `${name}.ts`)),
-  );
-  const contentsOf = (path: string) =>
-    redirect(sources.get(path) ?? readFileSync(path, 'utf8'), path, JSON.stringify(urlOf(folder)))
-      .replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path)))
-      .replaceAll('import.meta.dirname', JSON.stringify(dirname(path)))
-      .replaceAll('import.meta.filename', JSON.stringify(path));
-  const unfinished = mkdtempSync(`${folder}-`);
-  const options: BuildOptions = {
-    outbase: ROOT,
-    outdir: join(unfinished, 'bundle'),
-    bundle: true,
-    format: 'esm',
-    platform: 'node',
-    external: ['pg-native', 'vitest'],
-    banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url);" },
-    plugins: [
-      {
-        name: 'paths-of-the-checkout',
-        setup(on) {
-          on.onLoad({ filter: /\.ts$/ }, ({ path }) => ({ loader: 'ts', contents: contentsOf(path) }));
-          // An import of the real module reads all of its exports, and so loads its lazy ones.
-          on.onResolve({ filter: /^node:/ }, ({ path }) => ({ path, namespace: 'builtin' }));
-          on.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({
-            contents: `module.exports = process.getBuiltinModule('${path}');`,
-          }));
-          // An import would move to the top of the file, and every command would load the addon.
-          on.onResolve({ filter: /^(pkcs11js|graphene-pk11)$/ }, ({ path, namespace }) =>
-            namespace === 'addon' ? { external: true } : { path, namespace: 'addon' },
-          );
-          on.onLoad({ filter: /./, namespace: 'addon' }, ({ path }) => ({
-            contents: `module.exports = require('${path}');`,
-          }));
-          // esbuild would hide the named exports of a CommonJS package that is loaded on demand.
-          on.onResolve({ filter: /^[^./]/ }, ({ kind, importer }) =>
-            kind === 'dynamic-import' && sources.has(importer) ? { external: true } : undefined,
-          );
-        },
-      },
-    ],
-  };
-  // Each program is one file, because Node takes a millisecond to find and link a file.
-  const { outputFiles } = await build({ ...options, entryPoints: [...new Set(entries)], write: false });
-  for (const { path, text } of outputFiles) {
-    mkdirSync(dirname(path), { recursive: true });
-    if (path.endsWith('/src/cli/main.js')) await writeCommand(path, text);
-    else writeFileSync(path, asAscii(text));
-  }
-  try {
-    renameSync(join(unfinished, 'bundle'), folder);
-  } catch (error) {
-    // Another run made the same bundle meanwhile.
-    if (!existsSync(folder)) throw error;
-  } finally {
-    rmSync(unfinished, { recursive: true });
-  }
 }

@@ -20,10 +20,15 @@ const TURNS = 4;
 /** Lets a fleet catch up before the other one has its turn. */
 const SETTLE_MS = 2_000;
 
-export async function lastRelease(options: FleetLoad, slots: number, backupMiB: number): Promise<void> {
+/** @returns the folder of the last release */
+export function lastCheckout(): string {
   const { version, commit } = RELEASES.at(-1) ?? fail('alarm', 'the table of releases is empty');
   logProgress(`beside release ${version}`);
-  const checkout = checkOut(commit);
+  return checkOut(commit);
+}
+
+export async function lastRelease(options: FleetLoad, slots: number, backupMiB: number): Promise<void> {
+  const checkout = lastCheckout();
   await compareRecoveries(options, [await builtProgram(PROJECT), await builtProgram(checkout)]);
   await healBesideRelease(checkout, options.deviceMs, slots);
   await backupBesideRelease(checkout, backupMiB);

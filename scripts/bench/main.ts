@@ -18,9 +18,10 @@ import { built } from './built.ts';
 import { closeAll } from './cleanup.ts';
 import { connections } from './connections.ts';
 import { counters } from './counters.ts';
+import { dailyCost } from './daily-cost.ts';
 import { DevelopmentFleet } from './development-fleet.ts';
 import { distance } from './distance.ts';
-import { fleetNights } from './fleet-nights.ts';
+import { firstRun } from './first-run.ts';
 import { fleetRecoveries } from './fleet-recoveries.ts';
 import { compare } from './goals.ts';
 import { heal, healUnderLoad } from './heal.ts';
@@ -99,7 +100,8 @@ async function fleets(): Promise<void> {
 const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   'token-ceiling': ceilings,
   'fleet-recoveries': fleets,
-  'fleet-nights': () => fleetNights(usual),
+  'daily-cost': () => dailyCost(usual),
+  'first-run': firstRun,
   argon2id: () => argon2id(quick ? 1 : 5),
   'hsm-calls': () => hsmCalls({ ...usual, nodes: 5, accounts: quick ? 1 : 5 }, quick ? 4 : 60),
   'network-hsm': () => networkHsm(usual),
@@ -123,7 +125,8 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
 /** Benches with a fleet measure the ceiling themselves. The others say nothing in a short run. */
 const ON_REQUEST = [
   'token-ceiling',
-  'fleet-nights',
+  'daily-cost',
+  'first-run',
   'overload',
   'connections',
   'last-release',

@@ -17,7 +17,7 @@ const SMALL = [
   '--only argon2id,distance --warm-up 5 --seconds 9',
   // Its run without a delay has the headline figures.
   '--only network-hsm --warm-up 20 --seconds 10',
-  '--only connections,last-release,fleet-nights --warm-up 15 --seconds 10',
+  '--only connections,last-release,daily-cost,first-run --warm-up 15 --seconds 10',
   '--only overload --device-ms 20 --warm-up 10',
   '--only overload --warm-up 15 --seconds 10',
   '--only heal',

@@ -1,5 +1,5 @@
 /** Reads what Linux reports about processes and the machine (proc(5)). */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 /** Unit of `utime` and `stime`: 100 per second on every Linux that Node.js supports. */
@@ -22,6 +22,17 @@ function ownCpuSeconds(pid: number): number {
   // The second field is a name in parentheses, which may contain spaces.
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
   return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND;
+}
+
+export const commandLineOf = (pid: number): string[] =>
+  readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
+
+/** Returns the CPU time of a process's main thread, and of its other running threads. */
+export function threadCpuMs(pid: number): { readonly main: number; readonly others: number } {
+  const cpuMsOf = (thread: string): number =>
+    Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10) / 1e6;
+  const others = readdirSync(`/proc/${pid}/task`).filter((thread) => thread !== String(pid));
+  return { main: cpuMsOf(String(pid)), others: others.reduce((sum, thread) => sum + cpuMsOf(thread), 0) };
 }
 
 function ownResidentMiB(pid: number): number {

@@ -19,8 +19,12 @@ import { hostsOf, readRehearsal, type SimulatedHost } from './rehearsal.ts';
 
 export const PROJECT = join(import.meta.dirname, '../../..');
 export const MAIN = fileURLToPath(new URL('../../cli/main.ts', import.meta.url));
-/** An installed program keeps nothing in its own folder, because the next upgrade replaces that. */
-export const DEFAULT_FOLDER = resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
+/**
+ * An installed program keeps nothing in its own folder, because the next upgrade replaces that. scripts/fleet names the
+ * checkout's folder for its bundle.
+ */
+export const DEFAULT_FOLDER =
+  process.env['HOLDFAST_DEV_DIR'] ?? resolve(MAIN.endsWith('.ts') ? PROJECT : '.', '.holdfast');
 
 /**
  * One program of the fleet: a node or the account service. In a fleet whose keys are published over the air,

@@ -1,5 +1,5 @@
 /**
- * Starts the bundled command from `program.js` beside it (build-program.ts copies this file there). Node's own
+ * Starts the bundled command from `program.js` beside it (programs.ts copies this file there). Node's own
  * compile cache is made before a module runs, so it lacks nearly all functions of a bundle. This one is made
  * afterwards, for each subcommand.
  */
