@@ -27,6 +27,7 @@ import { compare } from './goals.ts';
 import { heal, healUnderLoad } from './heal.ts';
 import { history } from './history/main.ts';
 import { historyNight, historyNightTenfold } from './history/nights.ts';
+import { storageCost } from './history/storage-cost.ts';
 import { hsmCalls } from './hsm-calls.ts';
 import { lastRelease } from './last-release.ts';
 import { kotlinBench } from './native/kotlin.ts';
@@ -118,6 +119,7 @@ const benches: Readonly<Record<string, () => Promise<unknown>>> = {
   history: () => history(quick),
   'history-night': () => historyNight(quick),
   'history-night-tenfold': () => historyNightTenfold(quick),
+  'storage-cost': () => storageCost(quick),
   kotlin: () => nativeBench('kotlin', kotlinBench, quick),
   swift: () => nativeBench('swift', swiftBench, quick),
 };
@@ -135,6 +137,7 @@ const ON_REQUEST = [
   'history',
   'history-night',
   'history-night-tenfold',
+  'storage-cost',
   'swift',
   'kotlin',
 ];

@@ -21,7 +21,7 @@ export const RESTIC = join(import.meta.dirname, '../../../node_modules/.restic/b
 const TURNS = 3;
 const FILES_IN_CHROMIUM = 500;
 
-const sizeOf = (quick: boolean): Size => ({
+export const sizeOf = (quick: boolean): Size => ({
   messages: quick ? 10_000 : 500_000,
   files: quick ? 100 : 5000,
   meanFileBytes: 200_000,
