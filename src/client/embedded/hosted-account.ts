@@ -36,7 +36,7 @@ export class HostedAccount {
     this.#options = options;
     this.#stores = [storage, keyStore];
     this.account = openMobileAccount(options, {
-      primitives: platform.primitives,
+      device: platform,
       storage,
       keyStore,
       connect: (connecting) => connectMobile(platform, { ...connecting, folder }, storage),

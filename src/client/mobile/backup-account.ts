@@ -1,12 +1,14 @@
-/** `openBackupAccount` for a phone, whose vaults also open histories. */
+/** `openBackupAccount` for a phone, which also opens backups and histories. */
 import { BackupAccount } from '../backup-account/backup-account.ts';
 import type { AccountPlatform } from '../backup-account/context.ts';
 import type { BackupAccountOptions } from '../backup-account/options.ts';
+import type { Backups } from '../backups/backups.ts';
 import type { ConnectOptions } from '../vault/connect.ts';
 import { changes } from '../vault/connection.ts';
 import type { CallOptions } from '../vault/results.ts';
-import type { MobileVault } from './connect.ts';
-import type { NativePrimitives } from './platform.ts';
+import { type MobileBackupsOptions, openMobileBackups } from './backups.ts';
+import { type MobileVault, rootIn } from './connect.ts';
+import type { MobilePlatform } from './platform.ts';
 
 /** Options of `openBackupAccount` on a phone. */
 export interface MobileAccountOptions extends Omit<BackupAccountOptions, 'fetch' | 'primitives' | 'storage'> {
@@ -14,8 +16,16 @@ export interface MobileAccountOptions extends Omit<BackupAccountOptions, 'fetch'
   readonly folder: string;
 }
 
-/** An account whose vault also opens the person's message history. */
+/** An account that also opens the person's backups. */
 export interface MobileBackupAccount extends BackupAccount {
+  /**
+   * Opens the backups of the app's folder and database. They continue the history that `openHistory` has by default.
+   * @param options your app's server, the folder, and the database if there is one
+   * @returns the backups; keep them for as long as the account
+   * @throws `configuration` if an option is missing; `path` for a folder that is not absolute
+   */
+  openBackups(options: MobileBackupsOptions): Backups;
+
   /**
    * Connects to the lower layer, as `BackupAccount.vault` does.
    * @param options a signal
@@ -25,17 +35,21 @@ export interface MobileBackupAccount extends BackupAccount {
 }
 
 interface MobileAccountPlatform extends Pick<AccountPlatform, 'storage' | 'keyStore'> {
-  readonly primitives: NativePrimitives;
+  readonly device: MobilePlatform;
   connect(options: ConnectOptions): Promise<MobileVault>;
 }
 
 export function openMobileAccount(
   options: MobileAccountOptions,
-  { primitives, ...platform }: MobileAccountPlatform,
+  { device, ...platform }: MobileAccountPlatform,
 ): MobileBackupAccount {
-  return new BackupAccount(options, async () => {
+  const account = new BackupAccount(options, async () => {
     // Each state derives public keys, also before any connection. That is slow without a JIT.
-    (await changes()).usePrimitives(primitives);
+    (await changes()).usePrimitives(device.primitives);
     return { ...platform, profile: options.profile };
+  });
+  return Object.assign(account, {
+    openBackups: (backups: MobileBackupsOptions) =>
+      openMobileBackups(device, account, rootIn(options.folder), backups),
   }) as MobileBackupAccount;
 }

@@ -32,7 +32,7 @@ export interface MobileVault extends Vault {
   openHistory(options: FileHistoryOptions): FileHistory;
 }
 
-const rootIn = (folder: string): string => `${absolutePath(folder)}/${STATE_FOLDER}`;
+export const rootIn = (folder: string): string => `${absolutePath(folder)}/${STATE_FOLDER}`;
 
 export const vaultStorageIn = (files: DeviceFiles, folder: string): TextStorage =>
   textsIn(files, `${rootIn(folder)}/vault`);
@@ -42,20 +42,25 @@ export async function connectMobile(
   { folder, ...options }: MobileConnectOptions,
   state: TextStorage = vaultStorageIn(platform.files, folder),
 ): Promise<MobileVault> {
-  const { files: _, fetchTrusting, watchesSilence: __, ...native } = platform;
+  const { primitives, argon2id, fetchTrusting } = platform;
   const root = rootIn(folder);
   const limits = options.patienceMs !== undefined && {
     callLimitMs: Math.max(CALL_LIMIT_MS, options.patienceMs / BUNDLE_LIMITS_IN_PATIENCE),
   };
   const storage = closable(state);
   const fetch = fetchUnder(options.profile, platform.fetch, fetchTrusting);
-  const vault = await connect({ ...limits, storage, ...native, fetch, ...options }).catch(
-    async (error: unknown) => {
-      // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
-      await storage.close();
-      throw error;
-    },
-  );
+  const vault = await connect({
+    ...limits,
+    storage: platform.storage ?? storage,
+    primitives,
+    argon2id,
+    fetch,
+    ...options,
+  }).catch(async (error: unknown) => {
+    // An aborted `connect` works on in the background, and would write to a folder that the app may delete now.
+    await storage.close();
+    throw error;
+  });
   return Object.assign(vault, {
     openHistory: (history: FileHistoryOptions) => openFileHistory(platform, vault, root, history),
   });

@@ -6,7 +6,6 @@ import { type BackupItem, FileList } from '../history/files/list-files.ts';
 import { restoreFiles } from '../history/files/restore-files.ts';
 import { foldersOf } from '../history/format/manifest.ts';
 import { type History, openHistory } from '../history/history.ts';
-import { type ServerStorageOptions, serverStorage } from '../history/storage/server.ts';
 import type {
   BackedUp,
   BackupOptions,
@@ -19,13 +18,13 @@ import type {
 import type { CallOptions } from '../vault/results.ts';
 import type { Vault } from '../vault/vault.ts';
 import { absolutePath, fileSystemOf } from './files.ts';
+import { historyStateOn, type ServerOptions, serverStorageOn } from './history-settings.ts';
 import type { MobilePlatform } from './platform.ts';
-import { cacheIn, textsIn } from './state-folder.ts';
 
 /** Options of `openHistory` on a phone. */
 export interface FileHistoryOptions
   extends Pick<HistoryOptions, 'key' | 'device' | 'retryDelaysMs'>,
-    Pick<ServerStorageOptions, 'url' | 'headers'> {
+    ServerOptions {
   /** Tells apart several histories on this device: letters and digits. */
   readonly name?: string;
 }
@@ -106,14 +105,13 @@ export function openFileHistory(
   platform: MobilePlatform,
   vault: Vault,
   root: string,
-  { name = 'main', ...options }: FileHistoryOptions,
+  { name, ...options }: FileHistoryOptions,
 ): FileHistory {
-  if (!/^[a-z0-9]+$/i.test(name)) fail('malformed', '"name" must consist of letters and digits');
-  const { primitives, fetch } = platform;
+  if (name !== undefined && !/^[a-z0-9]+$/i.test(name))
+    fail('malformed', '"name" must consist of letters and digits');
+  const { primitives } = platform;
   const filesFor = ({ signal }: CallOptions): FileSystem =>
     fileSystemOf(platform.files, primitives.sha256, signal);
-  // Several people may log in on one phone.
-  const stateName = vault.account.id + name;
   const history = openHistory({
     key: options.key,
     device: options.device,
@@ -121,15 +119,8 @@ export function openFileHistory(
     vault,
     primitives,
     format: 2,
-    storage: serverStorage({
-      ...options,
-      ...(platform.watchesSilence && { idleMs: Number.POSITIVE_INFINITY }),
-      fetch,
-      sha256: primitives.sha256,
-    }),
-    state: platform.storage ?? textsIn(platform.files, `${root}/histories`),
-    stateName,
-    cache: cacheIn(platform.files, `${root}/histories/${stateName}`),
+    storage: serverStorageOn(platform, options),
+    ...historyStateOn(platform, root, vault.account.id, name),
   });
   return {
     ...history,

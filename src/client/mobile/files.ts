@@ -36,12 +36,18 @@ function pathOfUrl(url: string): string {
   }
 }
 
-/** Also takes a `file:` URL, as Expo gives them. @returns the path without a last slash @throws `path` */
-export function absolutePath(given: string): string {
+/** A JVM also runs on Windows. */
+const isAbsolute = (path: string): boolean => /^(\/+[^/]|[a-z]:[\\/])/i.test(path);
+
+/**
+ * Also takes a `file:` URL, as Expo gives them, and a relative path if there is a base.
+ * @returns the path without a last slash
+ * @throws `path`
+ */
+export function absolutePath(given: string, base?: string): string {
   const path = given.startsWith('file:///') ? pathOfUrl(given) : given;
-  // A JVM also runs on Windows.
-  if (!/^(\/+[^/]|[a-z]:[\\/])/i.test(path))
-    fail('path', `expected an absolute path: ${JSON.stringify(given)}`);
+  if (!isAbsolute(path) && base !== undefined) return absolutePath(`${base}/${path}`);
+  if (!isAbsolute(path)) fail('path', `expected an absolute path: ${JSON.stringify(given)}`);
   return path.replace(/\/+$/, '');
 }
 

@@ -15,6 +15,8 @@ export interface MobilePlatform {
   readonly fetchTrusting?: (ca: string) => MobilePlatform['fetch'];
   /** Its `fetch` returns only whole downloads, and gives up a silent connection by itself. */
   readonly watchesSilence?: boolean;
+  /** Its `deflate` is JavaScript, so `Backups` compresses only the database by default. */
+  readonly deflatesSlowly?: boolean;
   readonly files: DeviceFiles;
   /** Takes the state where `files` can neither sync nor replace a file atomically. */
   readonly storage?: TextStorage;

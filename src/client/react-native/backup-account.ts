@@ -5,8 +5,7 @@ import {
   type MobileBackupAccount,
   openMobileAccount,
 } from '../mobile/backup-account.ts';
-import { connect, type Libraries, useLibraries, withErrorCodes } from './connect.ts';
-import { primitivesOf } from './quick-crypto.ts';
+import { connect, type Libraries, platformOf, withErrorCodes } from './connect.ts';
 import { type ExpoSecureStore, secureKeyStore } from './secure-store.ts';
 
 /** Options of `openBackupAccount` in React Native. */
@@ -19,15 +18,15 @@ export interface ReactNativeAccountOptions extends MobileAccountOptions {
  * Opens an account as `openBackupAccount` of `@holdfast/client` does, with native cryptography. The keys are in
  * expo-secure-store, where a background task can read them after the first unlock. That is untried on a device.
  * @param options the profile, the person's id, the login, a folder, and the libraries
- * @returns the account, whose vault also opens histories. Keep it while this person is signed in.
+ * @returns the account, which also opens backups. Keep it while this person is signed in.
  * @throws `configuration` without a `userId`, or if a library is missing
  */
 export function openBackupAccount({ libraries, ...options }: ReactNativeAccountOptions): MobileBackupAccount {
-  useLibraries(libraries);
-  const { crypto, storage, secureStore } = libraries;
+  const device = platformOf(libraries);
+  const { storage, secureStore } = libraries;
   if (!secureStore && !options.keyStore) fail('configuration', '"libraries" lacks "secureStore"');
   return openMobileAccount(options, {
-    primitives: primitivesOf(crypto),
+    device,
     storage: withErrorCodes(storage),
     keyStore: secureStore && secureKeyStore(secureStore),
     connect: (connecting) => connect({ ...connecting, folder: options.folder, libraries }),

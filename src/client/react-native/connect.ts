@@ -50,12 +50,37 @@ function eitherOf(signals: readonly (AbortSignal | null | undefined)[]): AbortSi
 }
 
 /** Checks that none is missing, and defines `crypto.getRandomValues` if the engine lacks it. */
-export function useLibraries(libraries: Libraries): void {
+function useLibraries(libraries: Libraries): void {
   for (const name of ['crypto', 'files', 'storage', 'fetch'] as const)
     if (!libraries?.[name]) fail('configuration', `"libraries" lacks "${name}"`);
   const { getRandomValues } = libraries.crypto;
   if (globalThis.crypto?.getRandomValues === undefined)
     Object.assign(globalThis, { crypto: { ...globalThis.crypto, getRandomValues } });
+}
+
+/** Also makes the SDK's pauses use a timer that Android does not hold. @param signalNow also aborts each request */
+export function platformOf(libraries: Libraries, signalNow?: () => AbortSignal | undefined): MobilePlatform {
+  useLibraries(libraries);
+  const { crypto, files, storage, fetch } = libraries;
+  const argon2id = argon2idOf(crypto);
+  useTimer(timerWith(argon2id));
+  return {
+    primitives: primitivesOf(crypto),
+    argon2id,
+    deflatesSlowly: true,
+    files: filesOf(files),
+    storage: withErrorCodes(storage),
+    fetch(url, init) {
+      const also = signalNow?.();
+      const signal = also ? eitherOf([also, init.signal]) : init.signal;
+      return fetch(url, {
+        ...init,
+        signal,
+        credentials: 'omit',
+        redirect: 'error',
+      } as never) as Promise<Response>;
+    },
+  };
 }
 
 /**
@@ -66,26 +91,11 @@ export function useLibraries(libraries: Libraries): void {
  * @throws as `connect` of `@holdfast/client`
  */
 export async function connect({ libraries, ...options }: ReactNativeOptions): Promise<MobileVault> {
-  useLibraries(libraries);
-  const { crypto, files, storage, fetch } = libraries;
   let connecting = options.signal;
-  const platform: MobilePlatform = {
-    primitives: primitivesOf(crypto),
-    argon2id: argon2idOf(crypto),
-    files: filesOf(files),
-    storage: withErrorCodes(storage),
-    fetch(url, init) {
-      const signal = connecting ? eitherOf([connecting, init.signal]) : init.signal;
-      return fetch(url, {
-        ...init,
-        signal,
-        credentials: 'omit',
-        redirect: 'error',
-      } as never) as Promise<Response>;
-    },
-  };
-  useTimer(timerWith(platform.argon2id));
-  const vault = await connectMobile(platform, options);
+  const vault = await connectMobile(
+    platformOf(libraries, () => connecting),
+    options,
+  );
   connecting = undefined;
   return vault;
 }

@@ -1,10 +1,11 @@
 /**
- * The account, its vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
+ * The account, its backups, its vault and its histories with the native modules of an app: `@holdfast/client/react-native`.
  * @module client-react-native
  */
 
 export type { BackupItem } from '../history/files/list-files.ts';
 export type { MobileAccountOptions, MobileBackupAccount } from '../mobile/backup-account.ts';
+export type { MobileBackupsOptions } from '../mobile/backups.ts';
 export type { MobileVault } from '../mobile/connect.ts';
 export type {
   FileHistory,

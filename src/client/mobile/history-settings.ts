@@ -1,0 +1,33 @@
+/** Where a phone keeps a history and its own state. `openHistory` and `openBackups` share both, so an app can switch. */
+import { type ServerStorageOptions, serverStorage } from '../history/storage/server.ts';
+import type { HistoryStorage } from '../history/storage/storage.ts';
+import type { HistoryOptions } from '../history/types.ts';
+import type { MobilePlatform } from './platform.ts';
+import { cacheIn, textsIn } from './state-folder.ts';
+
+export type ServerOptions = Pick<ServerStorageOptions, 'url' | 'headers'>;
+
+export function serverStorageOn(platform: MobilePlatform, options: ServerOptions): HistoryStorage {
+  return serverStorage({
+    ...options,
+    ...(platform.watchesSilence && { idleMs: Number.POSITIVE_INFINITY }),
+    fetch: platform.fetch,
+    sha256: platform.primitives.sha256,
+  });
+}
+
+/** @param root the folder of the SDK's state */
+export function historyStateOn(
+  platform: MobilePlatform,
+  root: string,
+  accountId: string,
+  name = 'main',
+): Required<Pick<HistoryOptions, 'state' | 'stateName' | 'cache'>> {
+  // Several people may log in on one phone.
+  const stateName = accountId + name;
+  return {
+    state: platform.storage ?? textsIn(platform.files, `${root}/histories`),
+    stateName,
+    cache: cacheIn(platform.files, `${root}/histories/${stateName}`),
+  };
+}
