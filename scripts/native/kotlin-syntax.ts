@@ -12,6 +12,7 @@ const SCALARS = {
   bytes: 'ByteArray',
   path: 'File',
   keyStore: 'BackupKeyStore',
+  database: 'LentDatabase',
   void: 'Unit',
 };
 
@@ -70,6 +71,7 @@ function encoded(type: Type, value: string): string {
   if (type.kind === 'enum') return `${value}.value`;
   if (type.kind === 'record') return `${value}.toMap()`;
   if (type.kind === 'keyStore') return `Callback.of(${value})`;
+  if (type.kind === 'database') return `remote.lenderOf(${value})`;
   if ('isState' in type) return 'states.callback';
   if (type.kind === 'callback') {
     if (encoded(type.gives, 'it') !== 'it') throw new Error('a Kotlin callback cannot return a named type');
@@ -78,7 +80,7 @@ function encoded(type: Type, value: string): string {
   if (!('of' in type) || encoded(type.of, 'it') === 'it') return value;
   if (type.kind === 'list') return `${value}.map { ${encoded(type.of, 'it')} }`;
   if (type.kind === 'map') return `${value}.mapValues { ${encoded(type.of, 'it.value')} }`;
-  return type.of.kind === 'callback'
+  return ['callback', 'database'].includes(type.of.kind)
     ? `${value}?.let { _ -> ${encoded(type.of, value)} }`
     : encoded(type.of, `${value}?`);
 }

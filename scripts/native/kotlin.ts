@@ -223,6 +223,7 @@ export function kotlinFiles(): Generated {
       ),
     ],
     BackupAccount: [classOf('backupAccount', "Keeps a person's backup key, and says which screen to show.")],
+    Backups: [classOf('backups', "Backs up an app's folder and SQLite database, and restores them.")],
     Vault: [classOf('vault', "Keeps one person's backup key in a fleet.", account)],
     Account: [classOf('account', aboutAccount)],
     History: [classOf('history', "The encrypted snapshots of one person's files.")],

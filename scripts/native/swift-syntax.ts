@@ -22,6 +22,7 @@ const SIMPLE = {
   bytes: 'Data',
   path: 'URL',
   keyStore: 'any BackupKeyStore',
+  database: 'any LentDatabase',
   void: 'Void',
 };
 
@@ -41,7 +42,9 @@ export function typeName(type: Type): string {
       return `[String: ${typeName(type.of)}]`;
     case 'optional':
     case 'nullable':
-      return type.of.kind === 'callback' ? `(${typeName(type.of)})?` : `${typeName(type.of)}?`;
+      return ['callback', 'database'].includes(type.of.kind)
+        ? `(${typeName(type.of)})?`
+        : `${typeName(type.of)}?`;
     case 'callback':
       return `@Sendable (${type.takes.kind === 'void' ? '' : typeName(type.takes)}) async throws -> ${typeName(type.gives)}`;
     default:

@@ -144,10 +144,13 @@ function conversion(type: NamedType, isSent: boolean): Lines {
   return decoder(names.map((name) => `${name} = try ${decoded(name)}`));
 }
 
-const isCallback = (type: Type): boolean => ('of' in type ? type.of : type).kind === 'callback';
+const kindOf = (type: Type): Type['kind'] => ('of' in type ? type.of : type).kind;
+const isCallback = (type: Type): boolean => kindOf(type) === 'callback';
+/** An object of the app, which the script reaches through one callback. */
+const isAppObject = (type: Type): boolean => ['keyStore', 'database'].includes(kindOf(type));
 
 function callbackAssignment(name: string, type: Type): Lines {
-  if (type.kind === 'keyStore') return [`call.callbacks["${name}"] = ${name}.callback`];
+  if (isAppObject(type)) return [`call.callbacks["${name}"] = ${name}${'of' in type ? '?' : ''}.callback()`];
   if ('isState' in type) return [`call.callbacks["${name}"] = states.callback`];
   if (!isCallback(type)) return [];
   if ('of' in type) return block(`if let ${name}`, callbackAssignment(name, type.of));
@@ -176,7 +179,9 @@ function methodOf(owner: keyof typeof API, name: string, method: Method<never>):
   const ordered = { ...values, ...(creates && owner === 'holdfast' && HTTP), ...publicParams(params) };
   const returned = creates ? pascalCase(creates) : typeName(result);
   const tail = `) async throws${returned === 'Void' ? '' : ` -> ${returned}`} {`;
-  const sent = entries(Object.keys(values).filter((param) => values[param]?.type.kind !== 'keyStore'));
+  const sent = entries(
+    Object.entries(values).flatMap(([param, { type }]) => (isAppObject(type) ? [] : param)),
+  );
   const state = stateTypeOf(params);
   const source = state ? [`let states = StateSource<${typeName(state)}>()`] : [];
   const assignments = [
@@ -220,6 +225,7 @@ export function swiftFiles(): Generated {
     // Not in a type `Holdfast`: that would hide the module, and an app with a `History` could not name ours.
     Functions: membersOf('holdfast'),
     BackupAccount: block('extension BackupAccount', membersOf('backupAccount')),
+    Backups: block('extension Backups', membersOf('backups')),
     Vault: block('extension Vault', membersOf('vault')),
     AccountManager: block('extension AccountManager', membersOf('account')),
     History: block('extension History', membersOf('history')),

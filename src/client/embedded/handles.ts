@@ -1,14 +1,17 @@
-/** Runs calls on the accounts, vaults and histories that a host has opened, and ends what they began. */
+/** Runs calls on the accounts, backups, vaults and histories that a host has opened, and ends what they began. */
 import { fail, HoldfastError } from '#protocol/base';
 import { connectMobile, type MobileVault } from '../mobile/connect.ts';
 import type { FileHistory } from '../mobile/file-history.ts';
 import { type CallBack, fieldsFromJson, toJson } from './api/convert.ts';
-import { type Method, methodsOf, nothing } from './api/describe.ts';
+import { list, type Method, methodsOf, nothing, nullable, optional, string } from './api/describe.ts';
 import { API, type Target } from './api/index.ts';
 import { ask } from './host.ts';
 import { HostedAccount } from './hosted-account.ts';
+import { type HostedBackups, hostBackups } from './hosted-backups.ts';
+import { continueLoan } from './loans.ts';
 import { OpenRequests } from './open-requests.ts';
 import { platformFor } from './platform.ts';
+import type { StateReporter } from './state-reporter.ts';
 
 export interface CallParams {
   /** The object to call. */
@@ -25,9 +28,10 @@ interface Call {
 
 interface Handle {
   hosted?: HostedAccount;
+  backups?: HostedBackups;
   vault?: MobileVault;
   history?: FileHistory;
-  /** Of a history: its vault. Of an account's vault: the account. */
+  /** Of a history: its vault. Of an account's backups or vault: the account. */
   readonly parent: Handle | undefined;
   /** HTTP requests and syncs. An object shares those of its parent. */
   readonly requests: OpenRequests;
@@ -47,19 +51,34 @@ export class CallbackError extends Error {
   }
 }
 
-const METHODS = new Map<string, Method<Target>>(
+type Reporter = Pick<StateReporter<unknown>, 'observe' | 'report'>;
+
+interface HandleTarget extends Target {
+  readonly reporter: Reporter;
+}
+
+const METHODS = new Map<string, Method<HandleTarget>>(
   Object.entries(API).flatMap(([owner, methods]) =>
     Object.entries(methods).map(([name, method]) => [`${owner}.${name}`, method] as const),
   ),
 );
 
-// The packages make this call by themselves, while the app observes a state.
+// The packages make these calls by themselves: while the app observes a state, and while it lends its database.
 METHODS.set(
   'state.observe',
-  methodsOf<Target>()({
+  methodsOf<HandleTarget>()({
     doc: 'Keeps the state up to date, until the call is aborted or the state is the last one.',
     result: nothing,
-    run: ({ hosted }, { signal }) => hosted.reporter.observe(signal),
+    run: ({ reporter }, { signal }) => reporter.observe(signal),
+  }),
+);
+METHODS.set(
+  'holdfast.continueLoan',
+  methodsOf<Target>()({
+    doc: 'Takes the outcome of a statement, and gives the next one, or null once the loan has ended.',
+    params: { loan: string, rows: optional(list(list(nullable(string)))), error: optional(string) },
+    result: nullable(string),
+    run: (_, { loan, ...outcome }) => continueLoan(loan, outcome),
   }),
 );
 
@@ -72,6 +91,26 @@ const refuseClosed = (what: string): never => fail('configuration', `this ${what
 /** Lists a handle and its ancestors, the nearest first. */
 const lineageOf = (handle: Handle | undefined): Handle[] =>
   handle ? [handle, ...lineageOf(handle.parent)] : [];
+
+const reporterOf = (handle: Handle): Reporter | undefined => (handle.hosted ?? handle.backups)?.reporter;
+
+/** Reports an object's state. An account and its backups share alerts, so a call of one may change the other too. */
+async function reportStates(handle: Handle): Promise<void> {
+  if (reporterOf(handle) === undefined) return;
+  const account = handle.parent ?? handle;
+  const related = [...handles.values()].filter(
+    (other) => other !== handle && lineageOf(other).includes(account),
+  );
+  // The app may close one of them meanwhile.
+  await Promise.all(
+    related.map((other) =>
+      reporterOf(other)
+        ?.report()
+        .catch(() => undefined),
+    ),
+  );
+  await reporterOf(handle)?.report();
+}
 
 function newHandle(parent: Handle | undefined): Handle {
   const requests = parent?.requests ?? new OpenRequests();
@@ -98,8 +137,14 @@ function callBackThrough(callbacks: OpenRequests): CallBack {
 }
 
 /** @param handle the one that the call creates, or else its target */
-function targetOf(id: number, handle: Handle): Target {
+function targetOf(id: number, handle: Handle): HandleTarget {
   return {
+    get reporter() {
+      return reporterOf(handle) ?? refuseClosed('account');
+    },
+    get backups() {
+      return handle.backups?.backups ?? refuseClosed('backups object');
+    },
     get hosted() {
       return handle.hosted ?? refuseClosed('account');
     },
@@ -111,6 +156,10 @@ function targetOf(id: number, handle: Handle): Target {
     },
     openBackupAccount(options) {
       handle.hosted = new HostedAccount(platformFor(id, handle.requests), options);
+    },
+    async openBackups(options) {
+      const { account } = handle.parent?.hosted ?? refuseClosed('account');
+      handle.backups = await hostBackups(account, options);
     },
     async vaultOfAccount(options) {
       handle.vault = await (handle.parent?.hosted ?? refuseClosed('account')).account.vault(options);
@@ -145,6 +194,7 @@ function release(handle: Handle): void {
     if (!lineageOf(other).includes(handle)) continue;
     handles.delete(id);
     other.callbacks.close();
+    other.backups?.close();
   }
   if (handle.parent === undefined) handle.requests.close();
 }
@@ -168,7 +218,7 @@ export async function callByHandle(
       return await method.run(targetOf(params.handle ?? 0, handle), { ...args, signal: controller.signal });
     } finally {
       // So an app that reads the state after a call sees what that call has done, also without observing.
-      await handle.hosted?.reporter.report();
+      await reportStates(handle);
     }
   };
   const running = run();

@@ -11,7 +11,7 @@ public protocol BackupKeyStore: Sendable {
 }
 
 extension BackupKeyStore {
-  var callback: Callback {
+  func callback() -> Callback {
     { value in
       let name = try String(json: value["name"])
       guard let text = try String?(json: value["text"]) else { return try await self.getItem(name: name).json }

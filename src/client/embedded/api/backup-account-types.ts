@@ -48,28 +48,44 @@ const alertKind = openEnumOf('AlertKind', 'What an alert is about.', [
   'outdated-fleet-keys',
   'fleet-retiring',
   'no-second-method',
+  'other-backup',
+  'vanished-data',
+  'vanished-files',
+  'unrestored-files',
+  'storage-full',
+  'unreadable-files',
+  'damaged-backups',
+  'corrupt-database',
+  'no-recent-backup',
+  'check-due',
 ]);
 
-const message = [string, 'For the person, in English.'] as const;
+export const message = [string, 'For the person, in English.'] as const;
+
+export const alertMembers = {
+  id: [string, 'The same for as long as the cause is. Use it to notify only once, and for `dismiss`.'],
+  kind: alertKind,
+  isUrgent: [boolean, 'Backups have stopped, or the key is at risk. Show it as a system notification too.'],
+  message,
+  actions: [actions, 'Each of these resolves it. The best one comes first.'],
+  change: [optional(pendingKind), 'Of a pending change.'],
+  methods: [optional(list(methodKind)), 'What a pending change is about.'],
+  requestedAtMs: [optional(integer), 'Of a pending change, or an order to reset.'],
+  effectiveAtMs: [optional(integer), 'From when a pending change can take effect.'],
+  isOwn: [optional(boolean), 'Whether this device has requested the pending change.'],
+  conflicts: [optional(list(conflict)), 'What a restored fleet lacks.'],
+  snapshot: [optional(fromSnapshot), 'Of a restored fleet.'],
+  count: [optional(integer), 'The number of wrong guesses on other devices.'],
+  lastGuessAtMs: [optional(integer), 'When the last of them was made.'],
+  method: [optional(methodKind), 'What an interrupted change was about.'],
+} as const;
 
 const alerts = list(
-  record('AccountAlert', "Something that needs the person's attention. Times are milliseconds since 1970.", {
-    id: [string, 'The same for as long as the cause is. Use it to notify only once, and for `dismiss`.'],
-    kind: alertKind,
-    isUrgent: [boolean, 'Backups have stopped, or the key is at risk. Show it as a system notification too.'],
-    message,
-    actions: [actions, 'Each of these resolves it. The best one comes first.'],
-    change: [optional(pendingKind), 'Of a pending change.'],
-    methods: [optional(list(methodKind)), 'What a pending change is about.'],
-    requestedAtMs: [optional(integer), 'Of a pending change, or an order to reset.'],
-    effectiveAtMs: [optional(integer), 'From when a pending change can take effect.'],
-    isOwn: [optional(boolean), 'Whether this device has requested the pending change.'],
-    conflicts: [optional(list(conflict)), 'What a restored fleet lacks.'],
-    snapshot: [optional(fromSnapshot), 'Of a restored fleet.'],
-    count: [optional(integer), 'The number of wrong guesses on other devices.'],
-    lastGuessAtMs: [optional(integer), 'When the last of them was made.'],
-    method: [optional(methodKind), 'What an interrupted change was about.'],
-  }),
+  record(
+    'AccountAlert',
+    "Something that needs the person's attention. Times are milliseconds since 1970.",
+    alertMembers,
+  ),
 );
 
 const problemMembers = {
@@ -77,6 +93,12 @@ const problemMembers = {
   message,
   detail: [string, 'For your logs.'],
 } as const;
+
+export const accountProblem = record(
+  'AccountProblem',
+  'Why the fleet, the key store or a backup fails.',
+  problemMembers,
+);
 
 export const accountState = record('AccountState', 'What to show. Times are milliseconds since 1970.', {
   screen: enumOf('AccountScreen', 'The screen that fits the account on this device.', [
@@ -109,10 +131,7 @@ export const accountState = record('AccountState', 'What to show. Times are mill
   retryAtMs: [optional(integer), 'Set while the next guess at the passcode must wait.'],
   resetAtMs: [optional(integer), 'On the two screens of a reset: from when it can be finished.'],
   checkedAtMs: [optional(integer), 'When the fleet last answered.'],
-  problem: [
-    optional(record('AccountProblem', 'Why the fleet or the key store fails.', problemMembers)),
-    'If it is set, the rest is as of `checkedAtMs`.',
-  ],
+  problem: [optional(accountProblem), 'If it is set, the rest is as of `checkedAtMs`.'],
 });
 
 export const losses = list(

@@ -13,7 +13,7 @@ const method = methodsOf<Target>();
 
 const passcode = [string, 'At least 6 digits, or 8 characters.'] as const;
 const recoveryCode = [string, 'From `newRecoveryCode`, once the person has saved it.'] as const;
-const accept = [
+export const accept = [
   optional(losses),
   'The `losses` of a result that asks to confirm, once the person has agreed.',
 ] as const;

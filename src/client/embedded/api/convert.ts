@@ -1,6 +1,6 @@
 /** Converts values to and from JSON by their descriptions. Errors name a place, and never a value. */
 import { fail, fromBase64url, toBase64url } from '#protocol/base';
-import { type Fields, nullable, string, type Type } from './describe.ts';
+import { type Fields, type LoanKind, nullable, path, string, type Type } from './describe.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -85,6 +85,13 @@ function fromJson(type: Type, json: unknown, place: string, callBack: CallBack):
         getItem: async (name: string) =>
           inner(nullable(string), await callBack(json, { name }, { mustFinish: true })),
         setItem: (name: string, text: string) => callBack(json, { name, text }, { mustFinish: true }),
+      };
+    case 'database':
+      if (typeof json !== 'number') return refuse('the number of a callback');
+      // An aborted function of the app might not open its database again.
+      return {
+        path: async () => inner(path, await callBack(json, {})),
+        lend: (kind: LoanKind, loan: string) => callBack(json, { kind, loan }, { mustFinish: true }),
       };
   }
 }

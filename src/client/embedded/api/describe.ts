@@ -17,7 +17,17 @@ export type Type =
   /** In JSON, a number that the host has chosen. */
   | { readonly kind: 'callback'; readonly takes: Type; readonly gives: Type; readonly isState?: true }
   /** In JSON, the number of a callback. It takes `{name}` to get an item, and `{name, text}` to set one. */
-  | { readonly kind: 'keyStore' };
+  | { readonly kind: 'keyStore' }
+  /** In JSON, the number of a callback. It takes `{}` to give the path, and `{kind, loan}` to lend the database. */
+  | { readonly kind: 'database' };
+
+export type LoanKind = 'withConnection' | 'whileClosed';
+
+export interface HostDatabase {
+  path(): Promise<string>;
+  /** Calls the app's function of this name, and resolves when that has returned. */
+  lend(kind: LoanKind, loan: string): Promise<unknown>;
+}
 
 interface Named {
   readonly name: string;
@@ -47,6 +57,7 @@ export const key: Typed<string> = { kind: 'key' };
 export const bytes: Typed<Uint8Array> = { kind: 'bytes' };
 export const path: Typed<string> = { kind: 'path' };
 export const keyStore: Typed<TextStorage> = { kind: 'keyStore' };
+export const database: Typed<HostDatabase> = { kind: 'database' };
 export const nothing: Typed<void> = { kind: 'void' };
 
 export const list = <T>(of: Typed<T>): Typed<readonly T[]> => ({ kind: 'list', of });
@@ -107,7 +118,7 @@ export interface Method<Target> {
   readonly params: Fields;
   readonly result: Type;
   /** The call makes an object of this class under a new handle. The result has that object's properties. */
-  readonly creates?: 'backupAccount' | 'vault' | 'history';
+  readonly creates?: 'backupAccount' | 'backups' | 'vault' | 'history';
   run(target: Target, args: object): unknown;
 }
 

@@ -21,7 +21,7 @@ import {
 
 const method = methodsOf<{ readonly history: FileHistory }>();
 
-const snapshotInfo = record('SnapshotInfo', 'One backup in a history.', {
+export const snapshotInfo = record('SnapshotInfo', 'One backup in a history.', {
   id: string,
   status: enumOf('SnapshotStatus', 'A thief may have made one that is untrusted.', [
     'ok',
@@ -40,7 +40,7 @@ const snapshotInfo = record('SnapshotInfo', 'One backup in a history.', {
   parent: [optional(string), 'The snapshot that it continues.'],
 });
 
-const describeSnapshot = (info: SnapshotInfo): ValueOf<typeof snapshotInfo> => ({
+export const describeSnapshot = (info: SnapshotInfo): ValueOf<typeof snapshotInfo> => ({
   ...info,
   isDefault: info.isDefault ?? false,
   isRival: info.isRival ?? false,
@@ -58,7 +58,10 @@ const progress = record('HistoryProgress', 'How far a call has come.', {
   downloadedBytes: integer,
   totalBytes: [optional(integer), 'What `bytes` will reach. A backup lowers it as it finds files unchanged.'],
 });
-const onProgress = [optional(callback(progress, nothing)), 'Called up to ten times a second.'] as const;
+export const onProgress = [
+  optional(callback(progress, nothing)),
+  'Called up to ten times a second.',
+] as const;
 
 const pruned = record('Pruned', 'The result of a prune or a deletion.', {
   removed: list(string),

@@ -1,5 +1,6 @@
 /** All that a native app can call, by class (docs/spec/embedded.md). */
 import { toId } from '#protocol/base';
+import type { Backups } from '../../backups/backups.ts';
 import { inBackground } from '../../history/concurrency.ts';
 import type { MobileConnectOptions } from '../../mobile/connect.ts';
 import type { FileHistory, FileHistoryOptions } from '../../mobile/file-history.ts';
@@ -7,13 +8,16 @@ import { nextReminder } from '../../passcode/reminders.ts';
 import type { CallOptions } from '../../vault/results.ts';
 import type { Vault } from '../../vault/vault.ts';
 import type { HostedAccount, HostedAccountOptions } from '../hosted-account.ts';
+import type { HostedBackupsOptions } from '../hosted-backups.ts';
 import { accountMethods } from './account.ts';
 import { backupAccountMethods } from './backup-account.ts';
 import { accountState } from './backup-account-types.ts';
+import { backupsMethods, backupsState } from './backups.ts';
 import {
   added,
   boolean,
   callback,
+  database,
   integer,
   key,
   keyStore,
@@ -36,9 +40,11 @@ import { fleetError, loginRequest, policyMembers } from './vault-types.ts';
 /** The objects that the handles of a call name, and how it makes new ones. */
 export interface Target {
   readonly hosted: HostedAccount;
+  readonly backups: Backups;
   readonly vault: Vault;
   readonly history: FileHistory;
   openBackupAccount(options: HostedAccountOptions): void;
+  openBackups(options: HostedBackupsOptions): Promise<void>;
   vaultOfAccount(options: CallOptions): Promise<Vault>;
   connect(options: MobileConnectOptions): Promise<Vault>;
   openHistory(options: FileHistoryOptions): void;
@@ -134,19 +140,51 @@ const connect = method({
   },
 });
 
+const url = [string, "Where your app's server runs `historyHandler`."] as const;
+const deviceName = [optional(string), 'Names this device in its snapshots.'] as const;
+const headers = [
+  callback(nothing, map(string)),
+  "Gives the headers of this person's login, for that server.",
+] as const;
+
+const headersThrough = (ask: ValueOf<(typeof headers)[0]>) => async (): Promise<Record<string, string>> =>
+  Object.fromEntries(await ask());
+
+const openBackups = method({
+  doc: "Opens the backups of the app's folder and database. It makes no request. They are closed with the account.",
+  creates: 'backups',
+  params: {
+    url,
+    folder: [path, "The app's data. All files below it are backed up."],
+    database: [optional(database), 'Without it, the folder may have no database that is open.'],
+    device: deviceName,
+    checkBytesPerWeek: [
+      optional(integer),
+      'How much a backup downloads once a week to verify contents. By default 10 MB.',
+    ],
+    overdueDays: [optional(integer), 'After so many days without a backup there is an alert. By default 3.'],
+    compressFiles: [optional(boolean), 'False stores files uncompressed. The database is always compressed.'],
+    onState: stateCallback(backupsState),
+    headers,
+  },
+  result: nothing,
+  run: (target, { headers, signal: _, ...options }) =>
+    target.openBackups({ ...options, headers: headersThrough(headers) }),
+});
+
 const openHistory = method({
   doc: "Opens this person's message history, which may still be empty. It makes no request.",
   creates: 'history',
   params: {
     key,
-    url: [string, "Where your app's server runs `historyHandler`."],
+    url,
     name: [optional(string), 'Tells apart several histories on this device: letters and digits.'],
-    device: [optional(string), 'Names this device in its snapshots.'],
-    headers: [callback(nothing, map(string)), "Gives the headers of this person's login, for that server."],
+    device: deviceName,
+    headers,
   },
   result: nothing,
   run: (target, { headers, ...options }) =>
-    target.openHistory({ ...options, headers: async () => Object.fromEntries(await headers()) }),
+    target.openHistory({ ...options, headers: headersThrough(headers) }),
 });
 
 const reminder = record('Reminder', 'When to ask for the passcode next.', {
@@ -156,7 +194,7 @@ const reminder = record('Reminder', 'When to ask for the passcode next.', {
 
 export const API: Readonly<
   Record<
-    'holdfast' | 'backupAccount' | 'vault' | 'account' | 'history',
+    'holdfast' | 'backupAccount' | 'backups' | 'vault' | 'account' | 'history',
     Readonly<Record<string, Method<Target>>>
   >
 > = {
@@ -170,7 +208,8 @@ export const API: Readonly<
       run: (_, { nowMs, last, wasRight }) => nextReminder(nowMs, last, wasRight),
     }),
   },
-  backupAccount: { ...backupAccountMethods, vault },
+  backupAccount: { ...backupAccountMethods, openBackups, vault },
+  backups: backupsMethods,
   vault: { ...vaultMethods, openHistory },
   account: accountMethods,
   history: historyMethods,

@@ -126,13 +126,14 @@ actor Bridge {
     do {
       for try await message in engine.messages { try receive(message, from: engine) }
     } catch {
+      // First, because an app opens its database again as soon as the calls have failed.
+      await engine.stop()
       reset(after: error as? HoldfastError ?? HoldfastError(bug: HostError(redacting: error).message))
     }
   }
 
   /// Fails all calls. The next one starts a new engine, in which all earlier vaults are closed.
   private func reset(after error: HoldfastError) {
-    engine?.stop()
     engine = nil
     for job in jobs.values { job.task.cancel() }
     for reply in replies.values { reply.settle(.failure(error)) }

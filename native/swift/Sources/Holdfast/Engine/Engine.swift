@@ -40,8 +40,9 @@ final class Engine: @unchecked Sendable {
     }
   }
 
-  func stop() {
-    perform { [self] in context = nil }
+  /// Returns once the script can touch no file any more.
+  func stop() async {
+    try? await Self.worker.run { [self] in context = nil }
   }
 
   private func perform(_ job: @escaping @Sendable () throws -> Void) {

@@ -293,6 +293,43 @@ extension BackupAccount {
     return try await Bridge.shared.run(call).decoded()
   }
 
+  /// Opens the backups of the app's folder and database. It makes no request. They are closed with the account.
+  ///
+  /// - Parameters:
+  ///   - url: Where your app's server runs `historyHandler`.
+  ///   - folder: The app's data. All files below it are backed up.
+  ///   - database: Without it, the folder may have no database that is open.
+  ///   - device: Names this device in its snapshots.
+  ///   - checkBytesPerWeek: How much a backup downloads once a week to verify contents. By default 10 MB.
+  ///   - overdueDays: After so many days without a backup there is an alert. By default 3.
+  ///   - compressFiles: False stores files uncompressed. The database is always compressed.
+  ///   - headers: Gives the headers of this person's login, for that server.
+  public func openBackups(
+    url: String,
+    folder: URL,
+    database: (any LentDatabase)? = nil,
+    device: String? = nil,
+    checkBytesPerWeek: Int? = nil,
+    overdueDays: Int? = nil,
+    compressFiles: Bool? = nil,
+    headers: @escaping @Sendable () async throws -> [String: String]
+  ) async throws -> Backups {
+    let states = StateSource<BackupsState>()
+    var call = Call(method: "backupAccount.openBackups", target: self.handle)
+    call.arguments = [
+      "url": url,
+      "folder": folder,
+      "device": device,
+      "checkBytesPerWeek": checkBytesPerWeek,
+      "overdueDays": overdueDays,
+      "compressFiles": compressFiles,
+    ]
+    call.callbacks["database"] = database?.callback()
+    call.callbacks["onState"] = states.callback
+    call.callbacks["headers"] = { _ in try await headers().json }
+    return try await Backups(Bridge.shared.create(call), states)
+  }
+
   /// Connects to the lower layer, for histories, secrets and contacts. Ask again for each task, and close it after.
   public func vault() async throws -> Vault {
     let call = Call(method: "backupAccount.vault", target: self.handle)

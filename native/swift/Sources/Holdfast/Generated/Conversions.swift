@@ -122,7 +122,18 @@ extension ActionResult: FromJSON {
   }
 }
 
+extension AlertAnswer: FromJSON {
+  init(json: JSON) throws {
+    id = try json["id"].decoded()
+    label = try json["label"].decoded()
+  }
+}
+
 extension AlertKind: FromJSON {}
+
+extension AnswerId: ToJSON {}
+
+extension AnswerId: FromJSON {}
 
 extension BackedUp: FromJSON {
   init(json: JSON) throws {
@@ -140,9 +151,60 @@ extension BackedUp: FromJSON {
   }
 }
 
+extension BackupAlert: FromJSON {
+  init(json: JSON) throws {
+    id = try json["id"].decoded()
+    kind = try json["kind"].decoded()
+    isUrgent = try json["isUrgent"].decoded()
+    message = try json["message"].decoded()
+    actions = try json["actions"].decoded()
+    change = try json["change"].decoded()
+    methods = try json["methods"].decoded()
+    requestedAtMs = try json["requestedAtMs"].decoded()
+    effectiveAtMs = try json["effectiveAtMs"].decoded()
+    isOwn = try json["isOwn"].decoded()
+    conflicts = try json["conflicts"].decoded()
+    snapshot = try json["snapshot"].decoded()
+    count = try json["count"].decoded()
+    lastGuessAtMs = try json["lastGuessAtMs"].decoded()
+    method = try json["method"].decoded()
+    answers = try json["answers"].decoded()
+    snapshotId = try json["snapshotId"].decoded()
+    timeMs = try json["timeMs"].decoded()
+    device = try json["device"].decoded()
+    isDefault = try json["isDefault"].decoded()
+    names = try json["names"].decoded()
+    hasEnded = try json["hasEnded"].decoded()
+    neededBytes = try json["neededBytes"].decoded()
+    snapshotIds = try json["snapshotIds"].decoded()
+  }
+}
+
 extension BackupItem: ToJSON {
   var json: JSON {
     ["name": name, "file": file, "inPlace": inPlace, "compress": compress]
+  }
+}
+
+extension BackupOutcome: FromJSON {}
+
+extension BackupResult: FromJSON {
+  init(json: JSON) throws {
+    kind = try json["kind"].decoded()
+    message = try json["message"].decoded()
+    urgentAlerts = try json["urgentAlerts"].decoded()
+    isRetryable = try json["isRetryable"].decoded()
+    problem = try json["problem"].decoded()
+  }
+}
+
+extension BackupsState: FromJSON {
+  init(json: JSON) throws {
+    alerts = try json["alerts"].decoded()
+    isBusy = try json["isBusy"].decoded()
+    lastBackupAtMs = try json["lastBackupAtMs"].decoded()
+    problem = try json["problem"].decoded()
+    restoring = try json["restoring"].decoded()
   }
 }
 
@@ -485,6 +547,8 @@ extension Reminder: FromJSON {
     days = try json["days"].decoded()
   }
 }
+
+extension RestoreStage: FromJSON {}
 
 extension Restored: FromJSON {
   init(json: JSON) throws {

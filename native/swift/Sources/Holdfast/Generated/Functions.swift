@@ -36,7 +36,7 @@ public func openBackupAccount(
     "patienceMs": patienceMs,
     "resetStorage": resetStorage,
   ]
-  call.callbacks["keyStore"] = keyStore.callback
+  call.callbacks["keyStore"] = keyStore.callback()
   call.callbacks["onState"] = states.callback
   call.callbacks["login"] = { value in try await login(value.decoded()).json }
   return try await BackupAccount(Bridge.shared.create(call, http: http ?? HTTPOptions()), states)

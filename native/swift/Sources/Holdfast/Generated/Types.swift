@@ -170,7 +170,7 @@ public struct AccountMethod: Sendable, Equatable {
   }
 }
 
-/// Why the fleet or the key store fails.
+/// Why the fleet, the key store or a backup fails.
 public struct AccountProblem: Sendable, Equatable {
   /// The code of the error.
   public var code: String
@@ -320,6 +320,18 @@ public enum ActionResult: Sendable, Equatable {
   }
 }
 
+/// One button of an alert.
+public struct AlertAnswer: Sendable, Equatable {
+  public var id: AnswerId
+  /// In English.
+  public var label: String
+
+  public init(id: AnswerId, label: String) {
+    self.id = id
+    self.label = label
+  }
+}
+
 /// What an alert is about. A later release may add values.
 public struct AlertKind: RawRepresentable, Sendable, Hashable {
   public let rawValue: String
@@ -343,6 +355,33 @@ public struct AlertKind: RawRepresentable, Sendable, Hashable {
   public static let outdatedFleetKeys = Self(rawValue: "outdated-fleet-keys")
   public static let fleetRetiring = Self(rawValue: "fleet-retiring")
   public static let noSecondMethod = Self(rawValue: "no-second-method")
+  public static let otherBackup = Self(rawValue: "other-backup")
+  public static let vanishedData = Self(rawValue: "vanished-data")
+  public static let vanishedFiles = Self(rawValue: "vanished-files")
+  public static let unrestoredFiles = Self(rawValue: "unrestored-files")
+  public static let storageFull = Self(rawValue: "storage-full")
+  public static let unreadableFiles = Self(rawValue: "unreadable-files")
+  public static let damagedBackups = Self(rawValue: "damaged-backups")
+  public static let corruptDatabase = Self(rawValue: "corrupt-database")
+  public static let noRecentBackup = Self(rawValue: "no-recent-backup")
+  public static let checkDue = Self(rawValue: "check-due")
+}
+
+/// What the person can answer to an alert about their data. A later release may add values.
+public struct AnswerId: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let retry = Self(rawValue: "retry")
+  public static let dismiss = Self(rawValue: "dismiss")
+  public static let restore = Self(rawValue: "restore")
+  public static let giveUp = Self(rawValue: "give-up")
+  public static let deleteBackups = Self(rawValue: "delete-backups")
+  public static let deleteOtherKeyBackups = Self(rawValue: "delete-other-key-backups")
+  public static let verify = Self(rawValue: "verify")
 }
 
 /// The result of a backup.
@@ -394,6 +433,110 @@ public struct BackedUp: Sendable, Equatable {
   }
 }
 
+/// An alert about the key, which has `actions`, or about the data, which has `answers`. Times are milliseconds
+/// since 1970.
+public struct BackupAlert: Sendable, Equatable {
+  /// The same for as long as the cause is. Use it to notify only once, and for `dismiss`.
+  public var id: String
+  public var kind: AlertKind
+  /// Backups have stopped, or the key is at risk. Show it as a system notification too.
+  public var isUrgent: Bool
+  /// For the person, in English.
+  public var message: String
+  /// Each of these resolves it. The best one comes first.
+  public var actions: [AccountAction]
+  /// Of a pending change.
+  public var change: PendingKind?
+  /// What a pending change is about.
+  public var methods: [MethodKind]?
+  /// Of a pending change, or an order to reset.
+  public var requestedAtMs: Int?
+  /// From when a pending change can take effect.
+  public var effectiveAtMs: Int?
+  /// Whether this device has requested the pending change.
+  public var isOwn: Bool?
+  /// What a restored fleet lacks.
+  public var conflicts: [Conflict]?
+  /// Of a restored fleet.
+  public var snapshot: FromSnapshot?
+  /// The number of wrong guesses on other devices.
+  public var count: Int?
+  /// When the last of them was made.
+  public var lastGuessAtMs: Int?
+  /// What an interrupted change was about.
+  public var method: MethodKind?
+  /// For `Backups.answer`.
+  public var answers: [AlertAnswer]
+  /// Of another backup, or of the last one before data vanished.
+  public var snapshotId: String?
+  /// When that snapshot was made.
+  public var timeMs: Int?
+  /// The device that made the other backup.
+  public var device: String?
+  /// Whether a new device would restore the other backup.
+  public var isDefault: Bool?
+  /// The files that it is about, by their paths in the folder.
+  public var names: [String]?
+  /// Of unrestored files: they are damaged, or other files are in their place.
+  public var hasEnded: Bool?
+  /// What a full storage lacks.
+  public var neededBytes: Int?
+  /// The damaged backups.
+  public var snapshotIds: [String]?
+
+  public init(
+    id: String,
+    kind: AlertKind,
+    isUrgent: Bool,
+    message: String,
+    actions: [AccountAction],
+    change: PendingKind? = nil,
+    methods: [MethodKind]? = nil,
+    requestedAtMs: Int? = nil,
+    effectiveAtMs: Int? = nil,
+    isOwn: Bool? = nil,
+    conflicts: [Conflict]? = nil,
+    snapshot: FromSnapshot? = nil,
+    count: Int? = nil,
+    lastGuessAtMs: Int? = nil,
+    method: MethodKind? = nil,
+    answers: [AlertAnswer],
+    snapshotId: String? = nil,
+    timeMs: Int? = nil,
+    device: String? = nil,
+    isDefault: Bool? = nil,
+    names: [String]? = nil,
+    hasEnded: Bool? = nil,
+    neededBytes: Int? = nil,
+    snapshotIds: [String]? = nil
+  ) {
+    self.id = id
+    self.kind = kind
+    self.isUrgent = isUrgent
+    self.message = message
+    self.actions = actions
+    self.change = change
+    self.methods = methods
+    self.requestedAtMs = requestedAtMs
+    self.effectiveAtMs = effectiveAtMs
+    self.isOwn = isOwn
+    self.conflicts = conflicts
+    self.snapshot = snapshot
+    self.count = count
+    self.lastGuessAtMs = lastGuessAtMs
+    self.method = method
+    self.answers = answers
+    self.snapshotId = snapshotId
+    self.timeMs = timeMs
+    self.device = device
+    self.isDefault = isDefault
+    self.names = names
+    self.hasEnded = hasEnded
+    self.neededBytes = neededBytes
+    self.snapshotIds = snapshotIds
+  }
+}
+
 /// A file, or a folder with all the files in it.
 public struct BackupItem: Sendable, Equatable {
   /// Its relative path in the snapshot, such as `messages.db` or `media`.
@@ -409,6 +552,76 @@ public struct BackupItem: Sendable, Equatable {
     self.file = file
     self.inPlace = inPlace
     self.compress = compress
+  }
+}
+
+/// What became of a backup. A later release may add values.
+public struct BackupOutcome: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let done = Self(rawValue: "done")
+  public static let partial = Self(rawValue: "partial")
+  public static let skipped = Self(rawValue: "skipped")
+  public static let failed = Self(rawValue: "failed")
+}
+
+/// The result of `Backups.backUp`.
+public struct BackupResult: Sendable, Equatable {
+  /// `partial` lacks the files that an alert names. It is `skipped` if backups are off, or without a key or data.
+  public var kind: BackupOutcome
+  /// For the person, in English.
+  public var message: String
+  /// Show each as a system notification. After a cancellation, the state has them.
+  public var urgentAlerts: [BackupAlert]
+  /// Whether a try before the next scheduled one may get further.
+  public var isRetryable: Bool
+  /// Why there is no backup, or why a step after it failed.
+  public var problem: AccountProblem?
+
+  public init(
+    kind: BackupOutcome,
+    message: String,
+    urgentAlerts: [BackupAlert],
+    isRetryable: Bool,
+    problem: AccountProblem? = nil
+  ) {
+    self.kind = kind
+    self.message = message
+    self.urgentAlerts = urgentAlerts
+    self.isRetryable = isRetryable
+    self.problem = problem
+  }
+}
+
+/// What to show about the backups.
+public struct BackupsState: Sendable, Equatable {
+  /// Those of the key and of the data, the urgent ones first. Show them on every screen.
+  public var alerts: [BackupAlert]
+  /// True while a backup, a restore, an answer or an erasure runs.
+  public var isBusy: Bool
+  /// When the last backup finished, in milliseconds since 1970.
+  public var lastBackupAtMs: Int?
+  /// Why the last backup or restore did not finish.
+  public var problem: AccountProblem?
+  /// Set while a restore is unfinished. From `files` on, the app has its database.
+  public var restoring: RestoreStage?
+
+  public init(
+    alerts: [BackupAlert],
+    isBusy: Bool,
+    lastBackupAtMs: Int? = nil,
+    problem: AccountProblem? = nil,
+    restoring: RestoreStage? = nil
+  ) {
+    self.alerts = alerts
+    self.isBusy = isBusy
+    self.lastBackupAtMs = lastBackupAtMs
+    self.problem = problem
+    self.restoring = restoring
   }
 }
 
@@ -664,6 +877,10 @@ public struct Loss: RawRepresentable, Sendable, Hashable {
   public static let keysOnDevice = Self(rawValue: "keys-on-device")
   public static let otherKey = Self(rawValue: "other-key")
   public static let oldestKeys = Self(rawValue: "oldest-keys")
+  public static let deviceData = Self(rawValue: "device-data")
+  public static let unsavedData = Self(rawValue: "unsaved-data")
+  public static let backedUpData = Self(rawValue: "backed-up-data")
+  public static let otherKeyBackups = Self(rawValue: "other-key-backups")
 }
 
 /// A recovery method, or other data of an account.
@@ -977,6 +1194,18 @@ public struct Reminder: Sendable, Equatable {
     self.dueMs = dueMs
     self.days = days
   }
+}
+
+/// What a restore fetches next. A later release may add values.
+public struct RestoreStage: RawRepresentable, Sendable, Hashable {
+  public let rawValue: String
+
+  public init(rawValue: String) {
+    self.rawValue = rawValue
+  }
+
+  public static let database = Self(rawValue: "database")
+  public static let files = Self(rawValue: "files")
 }
 
 /// The result of a restore.

@@ -3,6 +3,7 @@ package holdfast
 
 import holdfast.internal.*
 import kotlinx.coroutines.flow.StateFlow
+import java.io.File
 
 /** Keeps a person's backup key, and says which screen to show. */
 public class BackupAccount internal constructor(
@@ -316,6 +317,45 @@ public class BackupAccount internal constructor(
      */
     public suspend fun signOut(accept: List<Loss>? = null): ActionResult {
         return remote.call("backupAccount.signOut", "accept" to accept?.map { it.value }) { it.asActionResult() }
+    }
+
+    /**
+     * Opens the backups of the app's folder and database. It makes no request. They are closed with the account.
+     *
+     * @param url Where your app's server runs `historyHandler`.
+     * @param folder The app's data. All files below it are backed up.
+     * @param database Without it, the folder may have no database that is open.
+     * @param device Names this device in its snapshots.
+     * @param checkBytesPerWeek How much a backup downloads once a week to verify contents. By default 10 MB.
+     * @param overdueDays After so many days without a backup there is an alert. By default 3.
+     * @param compressFiles False stores files uncompressed. The database is always compressed.
+     * @param headers Gives the headers of this person's login, for that server.
+     */
+    public suspend fun openBackups(
+        url: String,
+        folder: File,
+        database: LentDatabase? = null,
+        device: String? = null,
+        checkBytesPerWeek: Long? = null,
+        overdueDays: Long? = null,
+        compressFiles: Boolean? = null,
+        headers: suspend () -> Map<String, String>,
+    ): Backups {
+        val states = StateSource { it.asBackupsState() }
+        return remote.create(
+            "backupAccount.openBackups",
+            "url" to url,
+            "folder" to folder,
+            "database" to database?.let { _ -> remote.lenderOf(database) },
+            "device" to device,
+            "checkBytesPerWeek" to checkBytesPerWeek,
+            "overdueDays" to overdueDays,
+            "compressFiles" to compressFiles,
+            "onState" to states.callback,
+            "headers" to Callback.of(headers),
+        ) { created, _ ->
+            Backups(created, states.flowOf(created))
+        }
     }
 
     /**

@@ -136,7 +136,14 @@ internal fun JsonElement.asActionResult() = when (this["kind"].asString()) {
     else -> error("unknown kind")
 }
 
+internal fun JsonElement.asAlertAnswer() = AlertAnswer(
+    id = this["id"].asAnswerId(),
+    label = this["label"].asString(),
+)
+
 internal fun JsonElement.asAlertKind() = AlertKind(asString())
+
+internal fun JsonElement.asAnswerId() = AnswerId(asString())
 
 internal fun JsonElement.asBackedUp() = BackedUp(
     id = this["id"].asString(),
@@ -150,6 +157,51 @@ internal fun JsonElement.asBackedUp() = BackedUp(
     uploadedBytes = this["uploadedBytes"].asLong(),
     gone = this["gone"].orNull()?.asList { it.asGoneItem() },
     held = this["held"].orNull()?.asList { it.asString() },
+)
+
+internal fun JsonElement.asBackupAlert() = BackupAlert(
+    id = this["id"].asString(),
+    kind = this["kind"].asAlertKind(),
+    isUrgent = this["isUrgent"].asBoolean(),
+    message = this["message"].asString(),
+    actions = this["actions"].asList { it.asAccountAction() },
+    change = this["change"].orNull()?.asPendingKind(),
+    methods = this["methods"].orNull()?.asList { it.asMethodKind() },
+    requestedAtMs = this["requestedAtMs"].orNull()?.asLong(),
+    effectiveAtMs = this["effectiveAtMs"].orNull()?.asLong(),
+    isOwn = this["isOwn"].orNull()?.asBoolean(),
+    conflicts = this["conflicts"].orNull()?.asList { it.asConflict() },
+    snapshot = this["snapshot"].orNull()?.asFromSnapshot(),
+    count = this["count"].orNull()?.asLong(),
+    lastGuessAtMs = this["lastGuessAtMs"].orNull()?.asLong(),
+    method = this["method"].orNull()?.asMethodKind(),
+    answers = this["answers"].asList { it.asAlertAnswer() },
+    snapshotId = this["snapshotId"].orNull()?.asString(),
+    timeMs = this["timeMs"].orNull()?.asLong(),
+    device = this["device"].orNull()?.asString(),
+    isDefault = this["isDefault"].orNull()?.asBoolean(),
+    names = this["names"].orNull()?.asList { it.asString() },
+    hasEnded = this["hasEnded"].orNull()?.asBoolean(),
+    neededBytes = this["neededBytes"].orNull()?.asLong(),
+    snapshotIds = this["snapshotIds"].orNull()?.asList { it.asString() },
+)
+
+internal fun JsonElement.asBackupOutcome() = BackupOutcome(asString())
+
+internal fun JsonElement.asBackupResult() = BackupResult(
+    kind = this["kind"].asBackupOutcome(),
+    message = this["message"].asString(),
+    urgentAlerts = this["urgentAlerts"].asList { it.asBackupAlert() },
+    isRetryable = this["isRetryable"].asBoolean(),
+    problem = this["problem"].orNull()?.asAccountProblem(),
+)
+
+internal fun JsonElement.asBackupsState() = BackupsState(
+    alerts = this["alerts"].asList { it.asBackupAlert() },
+    isBusy = this["isBusy"].asBoolean(),
+    lastBackupAtMs = this["lastBackupAtMs"].orNull()?.asLong(),
+    problem = this["problem"].orNull()?.asAccountProblem(),
+    restoring = this["restoring"].orNull()?.asRestoreStage(),
 )
 
 internal fun JsonElement.asChangeOutcome() = ChangeOutcome.entries.first { it.value == asString() }
@@ -360,6 +412,8 @@ internal fun JsonElement.asRefusal() = Refusal(
 )
 
 internal fun JsonElement.asReminder() = Reminder(dueMs = this["dueMs"].asLong(), days = this["days"].asLong())
+
+internal fun JsonElement.asRestoreStage() = RestoreStage(asString())
 
 internal fun JsonElement.asRestored() = Restored(
     snapshot = this["snapshot"].asSnapshotInfo(),

@@ -52,6 +52,39 @@ public data class AlertKind(public val value: String) {
         public val OUTDATED_FLEET_KEYS: AlertKind = AlertKind("outdated-fleet-keys")
         public val FLEET_RETIRING: AlertKind = AlertKind("fleet-retiring")
         public val NO_SECOND_METHOD: AlertKind = AlertKind("no-second-method")
+        public val OTHER_BACKUP: AlertKind = AlertKind("other-backup")
+        public val VANISHED_DATA: AlertKind = AlertKind("vanished-data")
+        public val VANISHED_FILES: AlertKind = AlertKind("vanished-files")
+        public val UNRESTORED_FILES: AlertKind = AlertKind("unrestored-files")
+        public val STORAGE_FULL: AlertKind = AlertKind("storage-full")
+        public val UNREADABLE_FILES: AlertKind = AlertKind("unreadable-files")
+        public val DAMAGED_BACKUPS: AlertKind = AlertKind("damaged-backups")
+        public val CORRUPT_DATABASE: AlertKind = AlertKind("corrupt-database")
+        public val NO_RECENT_BACKUP: AlertKind = AlertKind("no-recent-backup")
+        public val CHECK_DUE: AlertKind = AlertKind("check-due")
+    }
+}
+
+/** What the person can answer to an alert about their data. A later release may add values. */
+public data class AnswerId(public val value: String) {
+    public companion object {
+        public val RETRY: AnswerId = AnswerId("retry")
+        public val DISMISS: AnswerId = AnswerId("dismiss")
+        public val RESTORE: AnswerId = AnswerId("restore")
+        public val GIVE_UP: AnswerId = AnswerId("give-up")
+        public val DELETE_BACKUPS: AnswerId = AnswerId("delete-backups")
+        public val DELETE_OTHER_KEY_BACKUPS: AnswerId = AnswerId("delete-other-key-backups")
+        public val VERIFY: AnswerId = AnswerId("verify")
+    }
+}
+
+/** What became of a backup. A later release may add values. */
+public data class BackupOutcome(public val value: String) {
+    public companion object {
+        public val DONE: BackupOutcome = BackupOutcome("done")
+        public val PARTIAL: BackupOutcome = BackupOutcome("partial")
+        public val SKIPPED: BackupOutcome = BackupOutcome("skipped")
+        public val FAILED: BackupOutcome = BackupOutcome("failed")
     }
 }
 
@@ -93,6 +126,10 @@ public data class Loss(public val value: String) {
         public val KEYS_ON_DEVICE: Loss = Loss("keys-on-device")
         public val OTHER_KEY: Loss = Loss("other-key")
         public val OLDEST_KEYS: Loss = Loss("oldest-keys")
+        public val DEVICE_DATA: Loss = Loss("device-data")
+        public val UNSAVED_DATA: Loss = Loss("unsaved-data")
+        public val BACKED_UP_DATA: Loss = Loss("backed-up-data")
+        public val OTHER_KEY_BACKUPS: Loss = Loss("other-key-backups")
     }
 }
 
@@ -112,6 +149,14 @@ public enum class PendingKind(public val value: String) {
     REPLACEMENT("replacement"),
     RECOVERY("recovery"),
     UNKNOWN("unknown"),
+}
+
+/** What a restore fetches next. A later release may add values. */
+public data class RestoreStage(public val value: String) {
+    public companion object {
+        public val DATABASE: RestoreStage = RestoreStage("database")
+        public val FILES: RestoreStage = RestoreStage("files")
+    }
 }
 
 /** Whether a rotation made the account's key. */

@@ -79,7 +79,7 @@ public data class AccountMethod(
     public val relyingParty: String? = null,
 )
 
-/** Why the fleet or the key store fails. */
+/** Why the fleet, the key store or a backup fails. */
 public data class AccountProblem(
     /** The code of the error. */
     public val code: String,
@@ -114,6 +114,13 @@ public data class AccountState(
     public val problem: AccountProblem? = null,
 )
 
+/** One button of an alert. */
+public data class AlertAnswer(
+    public val id: AnswerId,
+    /** In English. */
+    public val label: String,
+)
+
 /** The result of a backup. */
 public data class BackedUp(
     public val id: String,
@@ -137,6 +144,60 @@ public data class BackedUp(
     public val held: List<String>? = null,
 )
 
+/**
+ * An alert about the key, which has `actions`, or about the data, which has `answers`. Times are milliseconds
+ * since 1970.
+ */
+public data class BackupAlert(
+    /** The same for as long as the cause is. Use it to notify only once, and for `dismiss`. */
+    public val id: String,
+    public val kind: AlertKind,
+    /** Backups have stopped, or the key is at risk. Show it as a system notification too. */
+    public val isUrgent: Boolean,
+    /** For the person, in English. */
+    public val message: String,
+    /** Each of these resolves it. The best one comes first. */
+    public val actions: List<AccountAction>,
+    /** Of a pending change. */
+    public val change: PendingKind? = null,
+    /** What a pending change is about. */
+    public val methods: List<MethodKind>? = null,
+    /** Of a pending change, or an order to reset. */
+    public val requestedAtMs: Long? = null,
+    /** From when a pending change can take effect. */
+    public val effectiveAtMs: Long? = null,
+    /** Whether this device has requested the pending change. */
+    public val isOwn: Boolean? = null,
+    /** What a restored fleet lacks. */
+    public val conflicts: List<Conflict>? = null,
+    /** Of a restored fleet. */
+    public val snapshot: FromSnapshot? = null,
+    /** The number of wrong guesses on other devices. */
+    public val count: Long? = null,
+    /** When the last of them was made. */
+    public val lastGuessAtMs: Long? = null,
+    /** What an interrupted change was about. */
+    public val method: MethodKind? = null,
+    /** For `Backups.answer`. */
+    public val answers: List<AlertAnswer>,
+    /** Of another backup, or of the last one before data vanished. */
+    public val snapshotId: String? = null,
+    /** When that snapshot was made. */
+    public val timeMs: Long? = null,
+    /** The device that made the other backup. */
+    public val device: String? = null,
+    /** Whether a new device would restore the other backup. */
+    public val isDefault: Boolean? = null,
+    /** The files that it is about, by their paths in the folder. */
+    public val names: List<String>? = null,
+    /** Of unrestored files: they are damaged, or other files are in their place. */
+    public val hasEnded: Boolean? = null,
+    /** What a full storage lacks. */
+    public val neededBytes: Long? = null,
+    /** The damaged backups. */
+    public val snapshotIds: List<String>? = null,
+)
+
 /** A file, or a folder with all the files in it. */
 public data class BackupItem(
     /** Its relative path in the snapshot, such as `messages.db` or `media`. */
@@ -146,6 +207,34 @@ public data class BackupItem(
     public val inPlace: Boolean? = null,
     /** False makes sizes say less about the content. */
     public val compress: Boolean? = null,
+)
+
+/** The result of `Backups.backUp`. */
+public data class BackupResult(
+    /** `partial` lacks the files that an alert names. It is `skipped` if backups are off, or without a key or data. */
+    public val kind: BackupOutcome,
+    /** For the person, in English. */
+    public val message: String,
+    /** Show each as a system notification. After a cancellation, the state has them. */
+    public val urgentAlerts: List<BackupAlert>,
+    /** Whether a try before the next scheduled one may get further. */
+    public val isRetryable: Boolean,
+    /** Why there is no backup, or why a step after it failed. */
+    public val problem: AccountProblem? = null,
+)
+
+/** What to show about the backups. */
+public data class BackupsState(
+    /** Those of the key and of the data, the urgent ones first. Show them on every screen. */
+    public val alerts: List<BackupAlert>,
+    /** True while a backup, a restore, an answer or an erasure runs. */
+    public val isBusy: Boolean,
+    /** When the last backup finished, in milliseconds since 1970. */
+    public val lastBackupAtMs: Long? = null,
+    /** Why the last backup or restore did not finish. */
+    public val problem: AccountProblem? = null,
+    /** Set while a restore is unfinished. From `files` on, the app has its database. */
+    public val restoring: RestoreStage? = null,
 )
 
 /** The result of a check. */

@@ -7,7 +7,7 @@ import kotlinx.serialization.json.JsonElement
 import java.io.IOException
 
 /** A function of the app. The script knows only its number. */
-internal class Callback private constructor(private val function: suspend (JsonElement) -> Any?) {
+internal class Callback(private val function: suspend (JsonElement) -> Any?) {
     val id = nextId()
 
     @Volatile

@@ -1,5 +1,6 @@
 package holdfast.internal
 
+import holdfast.LentDatabase
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.cancel
@@ -10,7 +11,7 @@ import java.util.concurrent.ConcurrentLinkedQueue
 
 private typealias Argument = Pair<String, Any?>
 
-/** An object in the script: an account, a vault, a history, or the root. It owns what that object needs here. */
+/** An object in the script: an account, its backups, a vault, a history, or the root. It owns what that needs here. */
 internal class Remote(
     private val bridge: Bridge,
     private val parent: Remote? = null,
@@ -54,6 +55,8 @@ internal class Remote(
             throw error
         }
     }
+
+    fun lenderOf(database: LentDatabase) = Callback(Lender(bridge, database)::answer)
 
     suspend fun close(): Unit = withContext(NonCancellable) {
         inBackground {

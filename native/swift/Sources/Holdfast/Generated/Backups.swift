@@ -1,0 +1,109 @@
+// `npm run native` writes this file. Do not edit it.
+import Foundation
+
+extension Backups {
+  /// Reads the state from the disk. It sends no request, and waits for no backup. Call it when the app starts.
+  public func status() async throws -> BackupsState {
+    let call = Call(method: "backups.status", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Backs up now, removes expired snapshots, and checks some contents once a week. It asks nobody.
+  ///
+  /// - Parameters:
+  ///   - onProgress: Called up to ten times a second.
+  public func backUp(
+    onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
+  ) async throws -> BackupResult {
+    var call = Call(method: "backups.backUp", target: self.handle)
+    if let onProgress {
+      call.callbacks["onProgress"] = { value in
+        try await onProgress(value.decoded())
+        return .null
+      }
+    }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Restores a backup, the database first, or goes on with a restore. It asks to confirm if the device has data.
+  ///
+  /// - Parameters:
+  ///   - id: A snapshot from `list`. By default that of an unfinished restore, or the latest.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  ///   - onProgress: Called up to ten times a second.
+  public func restore(
+    id: String? = nil,
+    accept: [Loss]? = nil,
+    onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
+  ) async throws -> ActionResult {
+    var call = Call(method: "backups.restore", target: self.handle)
+    call.arguments = ["id": id, "accept": accept]
+    if let onProgress {
+      call.callbacks["onProgress"] = { value in
+        try await onProgress(value.decoded())
+        return .null
+      }
+    }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Lists the snapshots that this device's keys open, the newest first, so that the person can choose a day.
+  public func list() async throws -> [SnapshotInfo] {
+    let call = Call(method: "backups.list", target: self.handle)
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Carries out an answer to an alert. It asks to confirm if that would lose anything.
+  ///
+  /// - Parameters:
+  ///   - alertId: Of one of the state's `alerts`.
+  ///   - answerId: Of one of its `answers`.
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  ///   - onProgress: Called up to ten times a second.
+  public func answer(
+    alertId: String,
+    answerId: AnswerId,
+    accept: [Loss]? = nil,
+    onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
+  ) async throws -> ActionResult {
+    var call = Call(method: "backups.answer", target: self.handle)
+    call.arguments = ["alertId": alertId, "answerId": answerId, "accept": accept]
+    if let onProgress {
+      call.callbacks["onProgress"] = { value in
+        try await onProgress(value.decoded())
+        return .null
+      }
+    }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Removes all deleted data from the backups now. It asks to confirm, and then uploads everything anew.
+  ///
+  /// - Parameters:
+  ///   - accept: The `losses` of a result that asks to confirm, once the person has agreed.
+  ///   - onProgress: Called up to ten times a second.
+  public func erase(
+    accept: [Loss]? = nil,
+    onProgress: (@Sendable (HistoryProgress) async throws -> Void)? = nil
+  ) async throws -> ActionResult {
+    var call = Call(method: "backups.erase", target: self.handle)
+    call.arguments = ["accept": accept]
+    if let onProgress {
+      call.callbacks["onProgress"] = { value in
+        try await onProgress(value.decoded())
+        return .null
+      }
+    }
+    return try await Bridge.shared.run(call).decoded()
+  }
+
+  /// Says that the app deletes these files on purpose, so that no alert asks about them.
+  ///
+  /// - Parameters:
+  ///   - paths: Of files or folders: in the folder, or absolute.
+  public func noteDeleted(paths: [String]) async throws {
+    var call = Call(method: "backups.noteDeleted", target: self.handle)
+    call.arguments = ["paths": paths]
+    try await Bridge.shared.run(call)
+  }
+}
