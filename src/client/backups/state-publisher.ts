@@ -77,14 +77,22 @@ export class BackupsPublisher {
     listener(reported);
     store.listeners.add(onChange);
     const unsubscribe = options.account.subscribe(onChange);
-    const timer = setInterval(onChange, CHECK_INTERVAL_MS);
-    // A subscription must not keep a Node program from ending.
-    (timer as { unref?: () => void }).unref?.();
+    let timer: ReturnType<typeof setTimeout>;
+    // The engines of Kotlin and Swift have no `setInterval`.
+    const checkLater = (): void => {
+      timer = setTimeout(() => {
+        onChange();
+        checkLater();
+      }, CHECK_INTERVAL_MS);
+      // A subscription must not keep a Node program from ending.
+      (timer as { unref?: () => void }).unref?.();
+    };
+    checkLater();
     void load().then(onChange, onChange);
     return () => {
       store.listeners.delete(onChange);
       unsubscribe();
-      clearInterval(timer);
+      clearTimeout(timer);
     };
   }
 }
