@@ -13,6 +13,7 @@ import {
   openEnumOf,
   optional,
   record,
+  resultRecord,
   string,
 } from './describe.ts';
 import { describeSnapshot, onProgress, snapshotInfo } from './history.ts';
@@ -35,7 +36,7 @@ const answerId = openEnumOf('AnswerId', 'What the person can answer to an alert 
 ]);
 
 const alerts = list(
-  record(
+  resultRecord(
     'BackupAlert',
     'An alert about the key, which has `actions`, or about the data, which has `answers`. Times are milliseconds since 1970.',
     {

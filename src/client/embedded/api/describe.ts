@@ -101,6 +101,15 @@ export function record<const M extends Members>(name: string, doc: string, membe
   return { kind: 'record', name, doc, fields: fieldsOf(members) };
 }
 
+type OrUndefined<T> = { [N in keyof T]: undefined extends T[N] ? T[N] | undefined : T[N] };
+
+/** A record that only the SDK makes, and whose optional members it may set to undefined. JSON leaves those out. */
+export const resultRecord: <const M extends Members>(
+  name: string,
+  doc: string,
+  members: M,
+) => Typed<OrUndefined<ObjectOf<M>>> = record;
+
 export function union<const C extends Readonly<Record<string, readonly [doc: string, Members]>>>(
   name: string,
   doc: string,
