@@ -9,6 +9,9 @@ var libraries: [Target] = [
   .systemLibrary(name: "HoldfastZlib", path: "\(sources)/Zlib"),
 ]
 
+/// Only the tests use SQLite. Apple's systems have a module for it.
+var testLibraries: [Target] = []
+
 #if os(Linux)
   libraries += [
     .systemLibrary(
@@ -16,19 +19,24 @@ var libraries: [Target] = [
     .systemLibrary(name: "LinuxOpenSSL", path: "\(sources)/Linux/OpenSSL"),
     .target(name: "LinuxCryptoKit", dependencies: ["LinuxOpenSSL"], path: "\(sources)/Linux/CryptoKit"),
   ]
+  testLibraries += [.systemLibrary(name: "LinuxSQLite", path: "\(sources)/Linux/SQLite")]
 #endif
 
 let package = Package(
   name: "Holdfast",
   platforms: [.iOS(.v16), .macOS(.v13)],
   products: [.library(name: "Holdfast", targets: ["Holdfast"])],
-  targets: libraries + [
+  targets: libraries + testLibraries + [
     .target(
       name: "Holdfast",
       dependencies: libraries.map { .target(name: $0.name) },
       path: "\(sources)/Holdfast",
       resources: [.copy("Resources/embedded.js"), .copy("Resources/PrivacyInfo.xcprivacy")]
     ),
-    .testTarget(name: "HoldfastTests", dependencies: ["Holdfast", "HoldfastArgon2"], path: "native/swift/Tests"),
+    .testTarget(
+      name: "HoldfastTests",
+      dependencies: ["Holdfast", "HoldfastArgon2"] + testLibraries.map { .target(name: $0.name) },
+      path: "native/swift/Tests"
+    ),
   ]
 )
