@@ -1,16 +1,15 @@
-/** A short job in Kotlin and in Swift, with a logged fleet and an S3 server. packages.test.ts has the long one. */
+/** A short job in the app of each language, with a logged fleet and an S3 server. packages.test.ts has the long one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { Backend, type Command, runApp } from './backend.ts';
-import { buildKotlinApp } from './kotlin.ts';
+import { Backend, runApp } from './backend.ts';
+import { answerAndRestoreOverData, backUpAndRestore, openPhone } from './backups-scenarios.ts';
+import { type Apps, buildApps, starterOf } from './commands.ts';
 import { ACCOUNT, digestsOf, writeData } from './scenario.ts';
-import { buildSwiftApp } from './swift.ts';
 
-let apps: Record<'kotlin' | 'swift', Command>;
+let apps: Apps;
 let backend: Backend;
 
 beforeAll(async () => {
-  const [kotlin, swift] = await Promise.all([buildKotlinApp(), buildSwiftApp()]);
-  apps = { kotlin, swift };
+  apps = await buildApps();
   backend = await Backend.up();
 }, 1_500_000);
 afterAll(() => backend?.down());
@@ -36,5 +35,21 @@ it.each(['kotlin', 'swift'] as const)(
     writeData(phone, 0);
     expect(await runApp(apps[name], 'account', phone)).toEqual(ACCOUNT);
     expect(digestsOf({ data: `${phone.data}-second` })).toEqual(digestsOf(phone));
+  },
+);
+
+it.each([
+  ['kotlin', 'swift'],
+  ['swift', 'react-native'],
+  ['react-native', 'kotlin'],
+] as const)(
+  '%s backs up with Backups, and %s restores, answers an alert and restores over data',
+  { timeout: 600_000 },
+  async (first, second) => {
+    const open = (name: typeof first) =>
+      openPhone(starterOf(apps, name), backend.newDevice(`${first}-backups`));
+    const [phone, newPhone] = await Promise.all([open(first), open(second)]);
+    await backUpAndRestore(phone, newPhone);
+    await answerAndRestoreOverData(newPhone);
   },
 );

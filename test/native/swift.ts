@@ -17,6 +17,7 @@ import { newFolder } from '../client/history/samples.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import type { Command } from './backend.ts';
 import { buildOnce } from './build-once.ts';
+import { oldSamples } from './old-samples.ts';
 import { BUILDS, buildProject, commandOf, newProject, withSwift } from './swift-build.ts';
 
 /** Optimising the Swift would take longer than it saves, unlike the C of Argon2id. */
@@ -24,15 +25,23 @@ const QUICK = ['-Xcc', '-O2', '-debug-info-format', 'none'];
 /** A release build compiles each module in one process, which loads Foundation only once. */
 const APP_FLAGS = [...QUICK, '-Xswiftc', '-Onone', '--disable-index-store'];
 
-/** It compiles the samples of the manual along with the app. */
+/** It compiles the samples of the manual, and those of release 0.7, along with the app. */
 export async function buildSwiftApp(): Promise<Command> {
   await buildOnce(BUILDS, () => {
     const project = newProject('app');
-    const samples = ['ios', 'trial'].flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'swift'));
+    const samples = ['ios', 'trial']
+      .flatMap((page) => codeBlocks(`docs/integrate/${page}.md`, 'swift'))
+      .filter((code) => !code.startsWith('// Not compiled'));
     expect(samples).not.toEqual([]);
     writeFileSync(
       join(project, 'Sources/Samples.swift'),
       ['import FoundationNetworking', ...samples].join('\n'),
+    );
+    // One module cannot have two protocols of one name.
+    const old = oldSamples('swift', 'swift').map((code) => code.replace(/\b(Trial)?Messenger\b/g, 'Old$&'));
+    writeFileSync(
+      join(project, 'Sources/OldSamples.swift'),
+      ['import FoundationNetworking', ...old, ...oldSamples('databases', 'swift')].join('\n'),
     );
     return buildProject(project, APP_FLAGS);
   });
@@ -43,13 +52,10 @@ export async function buildSwiftApp(): Promise<Command> {
 async function buildRecipe(folder: string): Promise<string> {
   const main = `let files = CommandLine.arguments.map { URL(fileURLWithPath: $0) }
     do { print(try copyDatabase(files[1], to: files[2])) } catch { print(error) }`;
-  const recipe = codeBlocks('docs/integrate/history-databases.md', 'swift');
+  const recipe = oldSamples('databases', 'swift');
   writeFileSync(join(folder, 'main.swift'), [...recipe, main].join('\n'));
-  writeFileSync(
-    join(folder, 'module.modulemap'),
-    'module SQLite3 [system] { header "/usr/include/sqlite3.h" link "sqlite3" }',
-  );
-  const flags = ['-swift-version', '6', '-module-cache-path', join(BUILDS, 'modules'), '-I', folder];
+  const sqlite = join(import.meta.dirname, 'swift/SQLite3');
+  const flags = ['-swift-version', '6', '-module-cache-path', join(BUILDS, 'modules'), '-I', sqlite];
   await withSwift(['swiftc', ...flags, join(folder, 'main.swift'), '-o', join(folder, 'recipe')]);
   return join(folder, 'recipe');
 }
@@ -119,7 +125,7 @@ export function describeSwiftPackage(): void {
       expect(output).not.toContain('skipped');
     });
 
-    it("marks, copies and checks a database by the manual's recipe", async () => {
+    it('marks, copies and checks a database by the recipe of release 0.7', async () => {
       const folder = newFolder();
       const command = [await buildRecipe(folder), join(folder, 'live.db'), join(folder, 'copy.db')];
       using live = new DatabaseSync(join(folder, 'live.db'));

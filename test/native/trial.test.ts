@@ -1,4 +1,4 @@
-/** The manual's samples for phones, as printed, with only what `holdfast dev up` gives them. */
+/** The manual's samples for phones, as printed, and those of release 0.7, with only what `holdfast dev up` gives them. */
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -7,18 +7,18 @@ import { writeAppProfile } from '../../src/operator/dev/fleet/apps.ts';
 import { requireLayout } from '../../src/operator/local/layout.ts';
 import { importPage } from '../client/history/samples.ts';
 import { TestFleet } from '../e2e/fleet.ts';
-import { type Command, runApp, type Settings } from './backend.ts';
-import { buildKotlinApp } from './kotlin.ts';
+import { runApp, type Settings } from './backend.ts';
+import { backUpAndRestore, openPhone } from './backups-scenarios.ts';
+import { type Apps, buildApps, starterOf } from './commands.ts';
+import { importOldSample, startReactNative } from './react-native/commands.ts';
 import { librariesFor, librariesWith } from './react-native/libraries.ts';
 import { digestsOf, writeData } from './scenario.ts';
-import { buildSwiftApp } from './swift.ts';
 
-let apps: Record<'kotlin' | 'swift', Command>;
+let apps: Apps;
 let fleet: TestFleet;
 
 beforeAll(async () => {
-  const [kotlin, swift] = await Promise.all([buildKotlinApp(), buildSwiftApp()]);
-  apps = { kotlin, swift };
+  apps = await buildApps();
   fleet = await TestFleet.up(3, undefined, 'over-the-air');
   writeAppProfile(requireLayout(fleet.folder));
 }, 1_500_000);
@@ -37,14 +37,27 @@ function newPhone(user: string): Settings {
 it.each([
   ['kotlin', 'swift'],
   ['swift', 'kotlin'],
-] as const)('the samples back up in %s, and restore in %s', { timeout: 900_000 }, async (first, second) => {
-  const phone = newPhone(first);
-  writeData(phone, 1);
-  expect(await runApp(apps[first], 'samples', phone)).toEqual({ warnings: [] });
-  const next = newPhone(first);
-  expect(await runApp(apps[second], 'samples', next)).toEqual({ warnings: [] });
-  expect(digestsOf(next)).toEqual(digestsOf(phone));
-});
+] as const)(
+  'the samples of 0.7 back up in %s, and restore in %s',
+  { timeout: 900_000 },
+  async (first, second) => {
+    const phone = newPhone(first);
+    writeData(phone, 1);
+    expect(await runApp(apps[first], 'samples', phone)).toEqual({ warnings: [] });
+    const next = newPhone(first);
+    expect(await runApp(apps[second], 'samples', next)).toEqual({ warnings: [] });
+    expect(digestsOf(next)).toEqual(digestsOf(phone));
+  },
+);
+
+it.each(['kotlin', 'swift'] as const)(
+  'the samples back up in %s, and restore in React Native',
+  { timeout: 900_000 },
+  async (name) => {
+    const phone = await openPhone(starterOf(apps, name), newPhone(`${name}-backups`), 'trial');
+    await backUpAndRestore(phone, await openPhone(startReactNative, newPhone(`${name}-backups`), 'trial'));
+  },
+);
 
 it('Kotlin and Swift on Linux say why they do not trust the fleet', { timeout: 900_000 }, async () => {
   const phone = newPhone('erin');
@@ -57,10 +70,10 @@ it('Kotlin and Swift on Linux say why they do not trust the fleet', { timeout: 9
   ).rejects.toThrow('cannot use "ca" of the profile');
 });
 
-it("React Native's samples back up and restore, if the system trusts the authority", {
+it("React Native's samples of 0.7 back up and restore, if the system trusts the authority", {
   timeout: 900_000,
 }, async () => {
-  const app = await importPage('react-native');
+  const app = await importOldSample();
   const { trialBackend } = await importPage('trial');
   const open = ({ server, user: userId, profile, folder }: Settings, libraries: Libraries) =>
     openBackupAccount({ profile, userId, login: trialBackend(server, userId).login, libraries, folder });

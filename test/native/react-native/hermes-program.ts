@@ -6,7 +6,11 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { PASSCODE } from '../../../src/client/index.ts';
-import { type Libraries, openBackupAccount } from '../../../src/client/react-native/index.ts';
+import {
+  type Libraries,
+  type MobileBackupAccount,
+  openBackupAccount,
+} from '../../../src/client/react-native/index.ts';
 import { native } from '../../client/react-native/globals.ts';
 import type { Settings } from '../backend.ts';
 import { openApp, ownerOfKey } from './app.ts';
@@ -96,20 +100,38 @@ async function otherCalls({ vault, openHistory }: Awaited<ReturnType<typeof open
   };
 }
 
+/** Backs up a folder, and answers the alert about a vanished file. Hermes has no SQLite. */
+async function backupsResults(account: MobileBackupAccount, { server, user, data }: Settings) {
+  const folder = `${data}/notes`;
+  const headers = () => ({ authorization: `Bearer ${user}` });
+  const backups = account.openBackups({ url: `${server}/history`, headers, folder });
+  const unsubscribe = backups.subscribe(() => undefined);
+  disk.makeFolder(folder);
+  for (const name of ['kept', 'deleted', 'lost']) disk.write(`${folder}/${name}`, 0, new Uint8Array(900));
+  const kinds: string[] = [(await backups.backUp()).kind];
+  await backups.noteDeleted(['deleted']);
+  for (const name of ['deleted', 'lost']) disk.remove(`${folder}/${name}`);
+  for (const { id, kind } of (await backups.backUp()).urgentAlerts)
+    kinds.push(kind, (await backups.answer(id, 'restore')).kind);
+  kinds.push((await backups.restore({ accept: ['device-data'] })).kind);
+  unsubscribe();
+  const names: string[] = JSON.parse(disk.list(folder));
+  return [...kinds, ...names.filter((name) => !name.startsWith('.')).sort()];
+}
+
 /** The account has no key before and afterwards. */
-async function accountScreens(
-  { options }: Awaited<ReturnType<typeof openApp>>,
-  { user, passcode }: Settings,
-) {
+async function accountCalls({ options }: Awaited<ReturnType<typeof openApp>>, settings: Settings) {
+  const { user, passcode } = settings;
   const withStore = { ...libraries, secureStore: new SecureStore() };
   const account = openBackupAccount({ ...options, userId: user, libraries: withStore });
   const screens = new Set<string>();
   account.subscribe(({ screen }) => screens.add(screen));
   await account.turnOn({ passcode });
   await account.unlock({ key: (await account.prepareBackup()).key! });
+  const backups = await backupsResults(account, settings);
   await account.turnOff({ accept: ['backups'] });
   await account.signOut({ accept: ['keys-on-device'] });
-  return [...screens];
+  return { screens: [...screens], backups };
 }
 
 async function main(): Promise<object> {
@@ -123,7 +145,7 @@ async function main(): Promise<object> {
     restored,
     ...(await otherCalls(app, settings.passcode)),
     tour: await app.steps.tour(),
-    screens: await accountScreens(app, settings),
+    ...(await accountCalls(app, settings)),
   };
 }
 

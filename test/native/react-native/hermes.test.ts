@@ -51,6 +51,7 @@ it.runIf(HAS_HERMES)(
       areOne: [1, 1, 1, 1, 1],
       tour: TOUR,
       screens: ['loading', 'off', 'on', 'signed-out'],
+      backups: ['done', 'vanished-files', 'done', 'done', 'kept', 'lost'],
     });
     expect(digestsOf(after)).toEqual({
       ...digestsOf(before),

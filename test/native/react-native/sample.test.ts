@@ -1,4 +1,4 @@
-/** The sample of docs/integrate/react-native.md, and what `openBackupAccount` and `connect` add there. */
+/** React Native's sample of release 0.7, and what `openBackupAccount` and `connect` add there. */
 import '../../client/fast-signatures.ts';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -10,8 +10,9 @@ import { startStore } from '../../backup/s3/object-store.ts';
 import { ALL, usedPhone } from '../../client/history/marked.ts';
 import { SERVER as HISTORY_URL, MemoryBucket } from '../../client/history/memory-bucket.ts';
 import { handlerFor } from '../../client/history/metered.ts';
-import { importPage, newFolder } from '../../client/history/samples.ts';
+import { newFolder } from '../../client/history/samples.ts';
 import { digestsOf, writeData } from '../scenario.ts';
+import { importOldSample } from './commands.ts';
 import { librariesWith } from './libraries.ts';
 
 const SERVER = 'https://app.invalid/';
@@ -47,7 +48,7 @@ it('restores on a new phone what the old one has backed up', async () => {
     if (url === SERVER) return handler.handle(new Request(url, init), 'dana');
     return (url.startsWith(store.settings.endpoint.origin) ? fetch : toFleet)(url, init);
   };
-  const app = await importPage('react-native');
+  const app = await importOldSample();
   const unlock = async () => (await unlockWithVault(newPhone(route))).history;
   const before = { data: newFolder() };
   const after = { data: newFolder() };
@@ -99,7 +100,7 @@ async function phonesInMemory() {
 
 it('keeps the note until the database has arrived, and then minds no change of it', async () => {
   const { history, backUp, before, after } = await phonesInMemory();
-  const app = await importPage('react-native');
+  const app = await importOldSample();
   const { id } = await backUp();
   const host = newHost();
   const [database, media] = [`${after.data}/messages.db`, `${after.data}/media`];
@@ -128,7 +129,7 @@ it('backs up and restores, with a retry, while Android holds the timers', async 
 });
 
 it('gives up the earlier days at a full quota only if the person agrees, and not during a restore', async () => {
-  const app = await importPage('react-native');
+  const app = await importOldSample();
   const { phone, site } = await usedPhone();
   for (phone.day of [1, 2, 3]) await phone.backUp();
   const full = site.device({ ...phone.options, storage: site.withQuota(site.bytes()) });
@@ -175,7 +176,7 @@ it("turns on, sees and cancels a thief's reset, unlocks a second device and sign
   const { newDevice } = accountsInMemory();
   const [phone, second] = [newDevice(), newDevice()];
   const { account, host } = phone;
-  const { perform, runNight, unlockAndRestore } = await importPage('react-native');
+  const { perform, runNight, unlockAndRestore } = await importOldSample();
   const screens = new Set<string>();
   onTestFinished(account.subscribe(({ screen }) => screens.add(screen)));
   expect(await perform(host, () => account.turnOn({ passcode: '240685' }))).toBe(false);
@@ -208,7 +209,7 @@ it('tells the app why a night was skipped', async () => {
   const { bucket, newDevice } = accountsInMemory();
   const { account, host, data, options } = newDevice();
   writeData({ data }, 0);
-  const { runNight } = await importPage('react-native');
+  const { runNight } = await importOldSample();
   async function night({ signal } = new AbortController()) {
     return [await runNight(account, host, signal), host.noteSkippedNight.mock.calls.splice(0)[0]?.[0]];
   }

@@ -6,5 +6,10 @@ let package = Package(
   name: "App",
   platforms: [.macOS(.v13)],
   dependencies: [.package(url: Context.environment["HOLDFAST_GIT_URL"] ?? "", branch: "main")],
-  targets: [.executableTarget(name: "App", dependencies: [.product(name: "Holdfast", package: "holdfast")])]
+  targets: [
+    // Apple's systems have this module.
+    .systemLibrary(name: "SQLite3", path: "SQLite3"),
+    .executableTarget(
+      name: "App", dependencies: ["SQLite3", .product(name: "Holdfast", package: "holdfast")], path: "Sources"),
+  ]
 )

@@ -16,9 +16,9 @@ private actor Observer {
 }
 
 extension Device {
-  private func open(_ app: SampleApp, suffix: String = "") async throws -> BackupAccount {
+  func openAccount(keyStore: any BackupKeyStore, suffix: String = "") async throws -> BackupAccount {
     try await Holdfast.openBackupAccount(
-      profile: profile, folder: URL(fileURLWithPath: folder + suffix), userId: user, keyStore: app.keyStore,
+      profile: profile, folder: URL(fileURLWithPath: folder + suffix), userId: user, keyStore: keyStore,
       patienceMs: Self.patienceMs
     ) { try await post("/login", $0.clientKey) }
   }
@@ -27,7 +27,7 @@ extension Device {
   func account() async throws -> Report {
     var seen = Report()
     let (app, secondApp) = (SampleApp(self), SampleApp(self, suffix: "-second"))
-    let account = try await open(app)
+    let account = try await openAccount(keyStore: app.keyStore)
     let first = account.state
     let observer = Observer()
     let observation = Task { await observer.read(account.states) }
@@ -42,7 +42,7 @@ extension Device {
       getPasskey: { try await post("/getPasskey", $0) })
     seen["methods"] = account.state.methods.map(\.kind.rawValue).sorted()
 
-    let second = try await open(secondApp, suffix: "-second")
+    let second = try await openAccount(keyStore: secondApp.keyStore, suffix: "-second")
     _ = try await second.requestReset()
     var secondScreens = [second.state.screen]
     _ = try await account.refresh()

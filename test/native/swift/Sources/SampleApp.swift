@@ -24,16 +24,23 @@ private struct Unavailable: Error, CustomStringConvertible {
   let description: String
 }
 
-/// What the manual's samples need of an app. Its calls come one after another.
-final class SampleApp: TrialMessenger, @unchecked Sendable {
+/// What the samples of release 0.7 need of an app. Its calls come one after another.
+final class SampleApp: OldTrialMessenger, @unchecked Sendable {
+  typealias MarkAndCopy = (URL) throws -> (file: URL, marks: [String])
+
   let store = MemoryKeyStore()
   let data: URL
   private let device: Device
+  private let markAndCopy: MarkAndCopy
   private(set) var warnings: [String] = []
   private(set) var told: [String] = []
   private(set) var notified: [AccountAlert] = []
 
-  init(_ device: Device, suffix: String = "") {
+  /// Without `markAndCopy`, its database is any file.
+  init(
+    _ device: Device, suffix: String = "", markAndCopy: @escaping MarkAndCopy = { ($0, ["0123456789abcdef01234567"]) }
+  ) {
+    self.markAndCopy = markAndCopy
     self.device = device
     data = URL(fileURLWithPath: device.data + suffix)
   }
@@ -46,8 +53,8 @@ final class SampleApp: TrialMessenger, @unchecked Sendable {
   var media: URL { data.appendingPathComponent("media") }
   var restoring: URL { data.appendingPathComponent("restoring") }
 
-  func copyDatabase() -> (file: URL, marks: [String]) {
-    (data.appendingPathComponent("messages.db"), ["0123456789abcdef01234567"])
+  func copyDatabase() throws -> (file: URL, marks: [String]) {
+    try markAndCopy(data.appendingPathComponent("messages.db"))
   }
 
   func warnUnlessDeleted(_ gone: [GoneItem]) { warnings += gone.map { "\($0)" } }

@@ -9,5 +9,6 @@ case "restore": try await show(device.restore())
 case "cancel": try await show(device.cancel())
 case "account": try await show(device.account())
 case "samples": try await show(SampleApp(device).run())
+case "commands": try await Commands(device).runAll()
 default: fatalError("there is no such step")
 }

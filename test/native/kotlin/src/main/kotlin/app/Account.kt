@@ -5,6 +5,7 @@ import holdfast.AccountState
 import holdfast.ActionResult
 import holdfast.AlertKind
 import holdfast.BackupAccount
+import holdfast.BackupKeyStore
 import holdfast.Holdfast
 import holdfast.HoldfastException
 import holdfast.PasskeyUser
@@ -14,16 +15,17 @@ import kotlinx.coroutines.Dispatchers
 import kotlinx.coroutines.async
 import kotlinx.coroutines.coroutineScope
 import kotlinx.coroutines.flow.first
-import samples.runNight
-import samples.setUp
-import samples.signOut
-import samples.unlockAndRestore
+import oldsamples.runNight
+import oldsamples.setUp
+import oldsamples.signOut
+import oldsamples.unlockAndRestore
+import java.io.File
 
-private suspend fun Phone.open(app: SampleApp): BackupAccount = Holdfast.openBackupAccount(
-    app.profile,
-    app.localFolder,
+suspend fun Phone.openAccount(folder: File, keyStore: BackupKeyStore): BackupAccount = Holdfast.openBackupAccount(
+    setting("profile"),
+    folder,
     user,
-    app.keyStore,
+    keyStore,
     patienceMs = PATIENCE_MS,
     httpClient = client,
 ) { post("/login", it.clientKey) }
@@ -32,7 +34,7 @@ private suspend fun Phone.open(app: SampleApp): BackupAccount = Holdfast.openBac
 suspend fun Phone.account(): Report = coroutineScope {
     val seen = mutableMapOf<String, Any?>()
     val (app, secondApp) = listOf(SampleApp(this@account), SampleApp(this@account, "-second"))
-    val account = open(app)
+    val account = openAccount(app.localFolder, app.keyStore)
     val states = mutableListOf<AccountState>()
     // Unconfined, so that it misses no state.
     val observer = async(Dispatchers.Unconfined, CoroutineStart.UNDISPATCHED) {
@@ -50,7 +52,7 @@ suspend fun Phone.account(): Report = coroutineScope {
     )
     seen["methods"] = account.state.value.methods.map { it.kind.value }.sorted()
 
-    val second = open(secondApp)
+    val second = openAccount(secondApp.localFolder, secondApp.keyStore)
     val secondScreens = mutableListOf<String>()
     second.requestReset()
     secondScreens += second.state.value.screen.value

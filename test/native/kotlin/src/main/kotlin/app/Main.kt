@@ -2,6 +2,10 @@ package app
 
 /** The app of scenario.ts. */
 fun main(args: Array<String>) {
-    val steps = mapOf<String, suspend Phone.() -> Report>("samples" to Phone::samples, "account" to Phone::account)
+    val steps = mapOf<String, suspend Phone.() -> Report>(
+        "samples" to Phone::samples,
+        "account" to Phone::account,
+        "commands" to Phone::commands,
+    )
     runStep(scenarioSteps + steps, args)
 }

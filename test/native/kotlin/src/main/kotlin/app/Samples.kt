@@ -5,16 +5,16 @@ import holdfast.AccountAlert
 import holdfast.BackupKeyStore
 import holdfast.GoneItem
 import holdfast.use
-import samples.App
-import samples.TrialApp
-import samples.openAccount
-import samples.runNight
-import samples.setUp
-import samples.unlockAndRestore
+import oldsamples.App
+import oldsamples.TrialApp
+import oldsamples.openAccount
+import oldsamples.runNight
+import oldsamples.setUp
+import oldsamples.unlockAndRestore
 import java.io.File
 import java.util.concurrent.ConcurrentHashMap
 
-/** The manual's worker casts the `Application` to `App`, so this must compile. It is never loaded. */
+/** The old sample's worker casts the `Application` to `App`, so this must compile. It is never loaded. */
 class Chat(app: App) :
     Application(),
     App by app
@@ -30,7 +30,9 @@ class MemoryKeyStore : BackupKeyStore {
     override suspend fun setItem(name: String, text: String) = if (isLocked) error("locked") else items.set(name, text)
 }
 
-class SampleApp(phone: Phone, suffix: String = "") : TrialApp(phone.setting("server"), phone.user) {
+/** What the samples of release 0.7 need of an app. Without [markAndCopy], its database is any file. */
+class SampleApp(phone: Phone, suffix: String = "", private val markAndCopy: ((File) -> List<String>)? = null) :
+    TrialApp(phone.setting("server"), phone.user) {
     val warnings = mutableListOf<String>()
     val notified = mutableListOf<AccountAlert>()
 
@@ -41,6 +43,7 @@ class SampleApp(phone: Phone, suffix: String = "") : TrialApp(phone.setting("ser
     override val data = File(phone.setting("data") + suffix)
 
     override suspend fun copyDatabase(copy: File): List<String> {
+        if (markAndCopy != null) return markAndCopy.invoke(copy)
         File(data, "messages.db").copyTo(copy)
         return listOf("0123456789abcdef01234567")
     }
@@ -66,7 +69,7 @@ class SampleApp(phone: Phone, suffix: String = "") : TrialApp(phone.setting("ser
     }
 }
 
-/** Runs the manual's samples against a trial fleet: a restore on a phone without data, and otherwise a first backup. */
+/** Runs the old samples against a trial fleet: a restore on a phone without data, and otherwise a first backup. */
 suspend fun Phone.samples(): Report {
     val app = SampleApp(this)
     app.openAccount().use { account ->

@@ -22,7 +22,7 @@ fun runStep(steps: Map<String, suspend Phone.() -> Report>, args: Array<String>)
     println(toJson(steps.getValue(step)(Phone(File(settingsFile)))))
 }
 
-private fun toJson(value: Any?): JsonElement = when (value) {
+fun toJson(value: Any?): JsonElement = when (value) {
     is Map<*, *> -> JsonObject(value.entries.associate { "${it.key}" to toJson(it.value) })
     is List<*> -> JsonArray(value.map(::toJson))
     is Number -> JsonPrimitive(value)

@@ -1,0 +1,28 @@
+/** The longer scenarios of `Backups` in the app of each language. apps.test.ts has the short one. */
+import { afterAll, beforeAll, describe, it } from 'vitest';
+import { Backend } from './backend.ts';
+import { eraseAndSignOut, interruptLoans, openPhone, switchFromOldSample } from './backups-scenarios.ts';
+import { type Apps, buildApps, starterOf } from './commands.ts';
+
+let apps: Apps;
+let backend: Backend;
+
+beforeAll(async () => {
+  apps = await buildApps();
+  backend = await Backend.up();
+}, 1_500_000);
+afterAll(() => backend?.down());
+
+describe.each(['react-native', 'kotlin', 'swift'] as const)('%s', { timeout: 900_000 }, (name) => {
+  it('switches from the sample of 0.7 without a new upload or an alert, also during a restore', () =>
+    switchFromOldSample(starterOf(apps, name), backend, `${name}-switch`));
+
+  it('erases deleted data, and makes no backup after a sign-out', async () =>
+    eraseAndSignOut(await openPhone(starterOf(apps, name), backend.newDevice(`${name}-erase`))));
+});
+
+it.each(['kotlin', 'swift'] as const)(
+  '%s loses no write when a call is cancelled or closed during a loan',
+  { timeout: 900_000 },
+  async (name) => interruptLoans(await openPhone(starterOf(apps, name), backend.newDevice(`${name}-loans`))),
+);

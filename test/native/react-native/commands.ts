@@ -1,0 +1,136 @@
+/** The commands of ../commands.ts with React Native's samples, in this process. */
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { onTestFinished } from 'vitest';
+import type { BackupAlert, Backups } from '../../../src/client/history/index.ts';
+import type { LoginRequest } from '../../../src/client/index.ts';
+import { type MobileBackupAccount, openBackupAccount } from '../../../src/client/react-native/index.ts';
+import { importPage, importSample } from '../../client/history/samples.ts';
+import { codeBlocks } from '../../docs/pages.ts';
+import type { Settings } from '../backend.ts';
+import { oldSamples } from '../old-samples.ts';
+import { expoSqlite } from './expo-sqlite.ts';
+import { librariesFor } from './libraries.ts';
+
+export const importOldSample = () => importSample(oldSamples('react-native', 'ts').join('\n'));
+
+/** The manual's adapter, and the app's own connection. */
+async function openDatabase(folder: string) {
+  const [adapter = ''] = codeBlocks('docs/integrate/react-native.md', 'js').filter((code) =>
+    code.includes('expo-sqlite'),
+  );
+  const { lendWith } = await importSample(
+    adapter.replace(
+      /^import (.*) from 'expo-sqlite';\s+export const lendDatabase =/,
+      'export const lendWith = ($1) =>',
+    ),
+  );
+  let connection: DatabaseSync | undefined;
+  function close(): void {
+    connection?.close();
+    connection = undefined;
+  }
+  function run(sql: string): string[][] {
+    connection ??= new DatabaseSync(`${folder}/messages.db`);
+    return connection
+      .prepare(sql)
+      .all()
+      .map((row) => Object.values(row).map(String));
+  }
+  onTestFinished(close);
+  return { run, close, lent: lendWith(expoSqlite(folder))('messages.db', { close, open: () => undefined }) };
+}
+
+/** What the old sample needs besides. */
+function oldAppIn(data: string, run: (sql: string) => string[][]) {
+  const [note, copy] = [`${data}/restoring`, `${data}-copy.db`];
+  return {
+    media: `${data}/media`,
+    restoring: async () => (existsSync(note) ? readFileSync(note, 'utf8') : null),
+    setRestoring: async (text: string | null) => (text === null ? rmSync(note) : writeFileSync(note, text)),
+    tell: async () => undefined,
+    noteSkippedNight: (why: unknown) => Promise.reject(why),
+    async copyDatabase() {
+      run('CREATE TABLE IF NOT EXISTS marks (id INTEGER PRIMARY KEY, mark TEXT NOT NULL)');
+      run('INSERT INTO marks (mark) VALUES (hex(randomblob(12)))');
+      run('PRAGMA wal_checkpoint(TRUNCATE)');
+      writeFileSync(copy, readFileSync(`${data}/messages.db`));
+      return { file: copy, marks: run('SELECT mark FROM marks ORDER BY id').flat() };
+    },
+  };
+}
+
+const kindsOf = (alerts: readonly BackupAlert[]): string[] => alerts.map(({ kind }) => kind);
+
+function observe(backups: Backups): Promise<string[]> {
+  return new Promise((resolve) =>
+    onTestFinished(
+      backups.subscribe(({ lastBackupAtMs, alerts }) => lastBackupAtMs && resolve(kindsOf(alerts))),
+    ),
+  );
+}
+
+export async function startReactNative(settings: Settings) {
+  const { profile, folder, data, passcode, user: userId } = settings;
+  mkdirSync(data, { recursive: true });
+  const [sample, oldSample] = [await importPage('react-native', 'trial'), await importOldSample()];
+  const trial = sample.trialBackend(settings.server, userId);
+  const libraries = librariesFor(settings);
+  const database = await openDatabase(data);
+  const seen: string[] = [];
+  const app = {
+    server: trial.server,
+    folder: `file://${data}/`,
+    database: database.lent,
+    ask: async () => seen.push('question') > 0,
+    show: async (text: string) => seen.push(text),
+    notify: async ({ kind }: BackupAlert) => seen.push(`notification ${kind}`),
+  };
+  const oldApp = { ...app, ...oldAppIn(data, database.run), show: async () => undefined };
+  let account: MobileBackupAccount;
+  let backups: Backups;
+
+  async function login({ clientKey }: LoginRequest): Promise<string> {
+    const init = { method: 'POST', headers: await trial.server.headers(), body: JSON.stringify(clientKey) };
+    return (await fetch(`${settings.server}/login`, init)).text();
+  }
+  const questions: Record<string, (argument: string) => unknown[] | Promise<unknown[]>> = {
+    sql: database.run,
+    alerts: async () => kindsOf((await backups.status()).alerts),
+    observe: () => observe(backups),
+    devices: async () => (await backups.list()).map(({ device }) => device),
+  };
+  const actions: Record<string, (argument: string) => unknown> = {
+    open(backend) {
+      database.close();
+      const options = { profile, folder, userId, libraries, patienceMs: 300_000 };
+      account = openBackupAccount({ ...options, login: backend === 'trial' ? trial.login : login });
+      backups = sample.openBackups(app, account);
+    },
+    setUp: () => sample.perform(app, () => account.turnOn({ passcode })),
+    unlock: () => sample.perform(app, () => account.unlock({ passcode })),
+    signOut: () => sample.perform(app, (options: object) => account.signOut(options)),
+    async backUp() {
+      const { problem, kind } = await sample.backUp(app, backups);
+      seen.push(problem?.detail ?? kind);
+    },
+    restore: () => sample.restore(app, backups),
+    resume: () => sample.resumeAtStart(app, backups),
+    answer: (id) =>
+      sample.answer(
+        app,
+        backups,
+        backups.state.alerts.find(({ answers }) => answers.length > 0),
+        id,
+      ),
+    noteDeleted: (name) => backups.noteDeleted([name]),
+    erase: () => sample.perform(app, (options: object) => backups.erase(options)),
+    oldBackUp: () => oldSample.runNight(account, oldApp),
+    oldRestore: () => oldSample.unlockAndRestore(account, passcode, data, oldApp),
+  };
+  return async (command: string, argument = ''): Promise<unknown[]> => {
+    if (command in questions) return questions[command]!(argument);
+    await actions[command]!(argument);
+    return seen.splice(0);
+  };
+}
