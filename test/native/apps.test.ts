@@ -1,7 +1,7 @@
-/** A short job in the app of each language, with a logged fleet and an S3 server. packages.test.ts has the long one. */
+/** A short job in Kotlin and in Swift, with a logged fleet and an S3 server. packages.test.ts has the long one. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Backend, runApp } from './backend.ts';
-import { answerAndRestoreOverData, backUpAndRestore, openPhone } from './backups-scenarios.ts';
+import { useTwoPhones } from './backups-scenarios.ts';
 import { type Apps, buildApps, starterOf } from './commands.ts';
 import { ACCOUNT, digestsOf, writeData } from './scenario.ts';
 
@@ -38,18 +38,6 @@ it.each(['kotlin', 'swift'] as const)(
   },
 );
 
-it.each([
-  ['kotlin', 'swift'],
-  ['swift', 'react-native'],
-  ['react-native', 'kotlin'],
-] as const)(
-  '%s backs up with Backups, and %s restores, answers an alert and restores over data',
-  { timeout: 600_000 },
-  async (first, second) => {
-    const open = (name: typeof first) =>
-      openPhone(starterOf(apps, name), backend.newDevice(`${first}-backups`));
-    const [phone, newPhone] = await Promise.all([open(first), open(second)]);
-    await backUpAndRestore(phone, newPhone);
-    await answerAndRestoreOverData(newPhone);
-  },
+it('kotlin backs up with Backups, and swift restores and answers an alert', { timeout: 600_000 }, () =>
+  useTwoPhones(starterOf(apps, 'kotlin'), starterOf(apps, 'swift'), backend, 'backups'),
 );

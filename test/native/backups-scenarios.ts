@@ -49,8 +49,17 @@ export async function backUpAndRestore(phone: Phone, second: Phone): Promise<voi
   expect(mediaOf(second)).toEqual(mediaOf(phone));
 }
 
-/** Goes on from `backUpAndRestore`. */
-export async function answerAndRestoreOverData(phone: Phone): Promise<void> {
+/** A new phone restores, names a deletion, answers an alert, and restores over its data. */
+export async function useTwoPhones(
+  first: StartApp,
+  second: StartApp,
+  backend: Backend,
+  user: string,
+): Promise<void> {
+  const open = (start: StartApp) => openPhone(start, backend.newDevice(user));
+  const [oldPhone, phone] = await Promise.all([open(first), open(second)]);
+  await backUpAndRestore(oldPhone, phone);
+
   const { run, media } = phone;
   await run('noteDeleted', 'media/1.jpg');
   rmSync(join(media, '1.jpg'));

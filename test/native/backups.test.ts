@@ -1,7 +1,13 @@
-/** The longer scenarios of `Backups` in the app of each language. apps.test.ts has the short one. */
+/** The scenarios of `Backups` in the app of each language. */
 import { afterAll, beforeAll, describe, it } from 'vitest';
 import { Backend } from './backend.ts';
-import { eraseAndSignOut, interruptLoans, openPhone, switchFromOldSample } from './backups-scenarios.ts';
+import {
+  eraseAndSignOut,
+  interruptLoans,
+  openPhone,
+  switchFromOldSample,
+  useTwoPhones,
+} from './backups-scenarios.ts';
 import { type Apps, buildApps, starterOf } from './commands.ts';
 
 let apps: Apps;
@@ -12,6 +18,14 @@ beforeAll(async () => {
   backend = await Backend.up();
 }, 1_500_000);
 afterAll(() => backend?.down());
+
+// apps.test.ts has the third pair.
+it.each([
+  ['swift', 'react-native'],
+  ['react-native', 'kotlin'],
+] as const)('%s backs up, and %s restores and answers an alert', { timeout: 900_000 }, (first, second) =>
+  useTwoPhones(starterOf(apps, first), starterOf(apps, second), backend, `${first}-backups`),
+);
 
 describe.each(['react-native', 'kotlin', 'swift'] as const)('%s', { timeout: 900_000 }, (name) => {
   it('switches from the sample of 0.7 without a new upload or an alert, also during a restore', () =>

@@ -19,6 +19,7 @@ import { freePorts } from '../../src/operator/local/ports.ts';
 import { backupsDocument } from '../client/backups/sample.ts';
 import { codeBlocks } from '../docs/pages.ts';
 import { TestFleet } from '../e2e/fleet.ts';
+import { oldSamples } from '../native/old-samples.ts';
 import { BIN, DENO, INSTALL_MS, install, NODE_22, PROJECT, tarball } from './installed.ts';
 import {
   accountDocument,
@@ -56,6 +57,7 @@ beforeAll(async () => {
   writeFileSync(join(project, 'history.ts'), historyDocument());
   writeFileSync(join(project, 'backups.ts'), backupsDocument());
   writeFileSync(join(project, 'phone.ts'), codeBlocks('docs/integrate/react-native.md', 'ts').join('\n'));
+  writeFileSync(join(project, 'old-phone.ts'), oldSamples('react-native', 'ts').join('\n'));
   writeFileSync(join(project, 'sdk.ts'), clientDocument());
   writeFileSync(join(project, 'verify.ts'), VERIFYING);
   fleet = await TestFleet.up(3);
@@ -137,7 +139,7 @@ describe('a program that uses the client package', () => {
   );
 
   it('compiles with its declarations and module resolution bundler too', () => {
-    compile('bundler', ['node'], ['sample.ts', 'verify.ts', 'phone.ts']);
+    compile('bundler', ['node'], ['sample.ts', 'verify.ts', 'phone.ts', 'old-phone.ts']);
   });
 
   it('compiles without the types of Node', () => {

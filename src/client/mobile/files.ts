@@ -63,7 +63,7 @@ export function unlessMissing<T>(work: () => T): T | undefined {
 let turnBeganMs = 0;
 
 /** Work that never waits for I/O would keep the engine from seeing an abort, or another call. */
-export async function yieldToEventLoop(): Promise<void> {
+async function yieldToEventLoop(): Promise<void> {
   if (Math.abs(Date.now() - turnBeganMs) < TURN_MS) return;
   await sleep(0, undefined);
   turnBeganMs = Date.now();

@@ -104,11 +104,13 @@ export function record<const M extends Members>(name: string, doc: string, membe
 type OrUndefined<T> = { [N in keyof T]: undefined extends T[N] ? T[N] | undefined : T[N] };
 
 /** A record that only the SDK makes, and whose optional members it may set to undefined. JSON leaves those out. */
-export const resultRecord: <const M extends Members>(
+export function resultRecord<const M extends Members>(
   name: string,
   doc: string,
   members: M,
-) => Typed<OrUndefined<ObjectOf<M>>> = record;
+): Typed<OrUndefined<ObjectOf<M>>> {
+  return { kind: 'record', name, doc, fields: fieldsOf(members) };
+}
 
 export function union<const C extends Readonly<Record<string, readonly [doc: string, Members]>>>(
   name: string,
