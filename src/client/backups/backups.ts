@@ -66,7 +66,7 @@ export class Backups {
     this.#setup = { options, platform, layout, store: RecordStore.at(`${layout.own}/record`) };
     this.#runner = BackupAccount.runnerOf(options.account);
     this.#publisher = new BackupsPublisher(this.#setup, this.#runner.clock);
-    this.#runner.publisher.watchers.set(layout.own, () => void inBackground(this.#followAccount()));
+    this.#runner.publisher.watchers.set(this, () => void inBackground(this.#followAccount()));
   }
 
   /** The latest state. It is empty until the first call or subscription has read the disk. */

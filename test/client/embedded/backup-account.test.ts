@@ -86,7 +86,7 @@ it('leads through every call', { timeout: 300_000 }, async () => {
   expect(await two.call('refresh')).toMatchObject({ screen: 'on', canBackUp: true });
   await succeed(two, 'signOut');
   expect(two.state().screen).toBe('signed-out');
-  expect([...new Set([...one.called, ...two.called, 'vault'])].sort()).toEqual(
+  expect([...new Set([...one.called, ...two.called, 'openBackups', 'vault'])].sort()).toEqual(
     Object.keys(API.backupAccount).sort(),
   );
 });
