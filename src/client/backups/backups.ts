@@ -6,6 +6,7 @@ import type { Runner } from '../backup-account/runner.ts';
 import { inBackground } from '../history/concurrency.ts';
 import { explainFileError } from '../history/files/file-system.ts';
 import type { HistoryCallOptions, SnapshotInfo } from '../history/types.ts';
+import { once } from '../vault/call-queue.ts';
 import type { CallOptions } from '../vault/results.ts';
 import { answer } from './actions/answer.ts';
 import { backUp, resultOf } from './actions/back-up.ts';
@@ -91,7 +92,9 @@ export class Backups {
   async status({ signal }: CallOptions = {}): Promise<BackupsState> {
     const { store } = this.#setup;
     await this.#runner.load();
-    if (!store.isBusy) await this.#run({ signal }, async () => undefined);
+    // A running call may not have read the record yet.
+    if (store.isBusy) await new Call(this.#setup, { signal }).update(() => ({})).catch(explainFileError);
+    else await this.#run({ signal }, async () => undefined);
     return this.state;
   }
 
@@ -119,7 +122,11 @@ export class Backups {
    * const { kind, message } = await backups.restore();
    */
   restore(options: BackupsRestoreOptions = {}): Promise<ActionResult> {
-    return this.#run(options, (call) => restore(call, options)).catch(actionResultOf);
+    // After a double tap, a second restore would replace the messages that have arrived since the first.
+    const name = JSON.stringify(['restore', this.#setup.layout.own, options.id, options.accept]);
+    return once(name, () => this.#run(options, (call) => restore(call, options)), options.signal).catch(
+      actionResultOf,
+    );
   }
 
   /**
@@ -152,7 +159,7 @@ export class Backups {
 
   /**
    * Removes all deleted data from the backups now. It runs `VACUUM`, uploads everything anew, verifies that, and
-   * deletes all other snapshots. If it is interrupted, call it again.
+   * deletes all other snapshots. If it is interrupted, the next call starts over.
    * @param options what the person has accepted; a signal, and progress
    * @returns `confirm` before any upload; `refused` with the reason `open-alerts`, `storage-full`, `no-data`, `damaged`
    *   or `other-device`; `unavailable`; `done` only if nothing else is left

@@ -11,7 +11,7 @@ const CHECK_INTERVAL_MS = 600_000;
 type Restoring = BackupsState['restoring'];
 
 function restoringIn({ chosen, awaited }: BackupRecord): Restoring {
-  if (chosen?.isOverData === false) return 'database';
+  if (chosen !== undefined) return 'database';
   return awaited.some(({ hasEnded }) => !hasEnded) ? 'files' : undefined;
 }
 

@@ -334,3 +334,64 @@ describe('a subscription', () => {
     expect(states).toHaveLength(length);
   });
 });
+
+it('photos that are deleted to free a full phone raise no alert', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  phone.onWrite = () => {
+    throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+  };
+  const names = phone.photos.slice(0, 10);
+  await phone.backups.noteDeleted(names);
+  phone.remove(...names);
+  phone.onWrite = undefined;
+  await phone.backups.status();
+  phone.restart();
+  await phone.live(1);
+  expect(phone.kinds).toEqual([]);
+});
+
+it('a photo that was named just before a backup, and removed after it, raises no alert', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const names = phone.photos.slice(0, 1);
+  await phone.backups.noteDeleted(names);
+  await phone.live(1);
+  phone.remove(...names);
+  await phone.live(1);
+  expect(phone.kinds).toEqual([]);
+});
+
+it('the next phone asks about an emptied database, although it has grown again', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  old.database.exec('DELETE FROM messages');
+  await old.live(1);
+  const names = old.photos.slice(0, 2);
+  await old.backups.noteDeleted(names);
+  old.remove(...names);
+  old.say('since', 3000);
+  await old.live(1);
+  expect(old.kinds).toEqual(['vanished-data']);
+  const phone = await world.phone();
+  await phone.restore();
+  await phone.live(1);
+  expect(phone.kinds).toEqual(['vanished-data', 'vanished-files']);
+  await phone.answer('vanished-files', 'give-up');
+  await phone.live(33);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+});
+
+it('an alert about vanished files outlasts the restore of an emptied database', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  phone.remove(...phone.photos.slice(0, 10));
+  await phone.live(1);
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  expect(phone.kinds).toEqual(['vanished-data', 'vanished-files']);
+  await phone.answer('vanished-data', 'restore');
+  await phone.live(1);
+  await phone.answer('vanished-files', 'restore');
+  expect([phone.photos.length, phone.kinds]).toEqual([50, []]);
+});

@@ -54,6 +54,12 @@ export class Bucket {
     };
   }
 
+  /** Fails all calls once so much more is uploaded. */
+  failAfterUpload(bytes: number): void {
+    const limit = this.uploadedBytes + bytes;
+    this.failAfter(0, () => this.uploadedBytes > limit);
+  }
+
   /** Flips the bits of some bytes in the middle of an object. */
   corrupt(name: string): void {
     const bytes = this.objects.get(name)!;

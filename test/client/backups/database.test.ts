@@ -1,7 +1,7 @@
 /** The copy of the app's database, with the manual's sample, Node's own files and real drivers. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
@@ -283,4 +283,15 @@ it('SQLCipher’s database is backed up by its changed pages, and restores', asy
   ]);
   await query('DELETE FROM messages');
   expect((await backups.backUp()).urgentAlerts).toMatchObject([{ kind: 'vanished-data' }]);
+});
+
+it('a copy is not backed up if the file has changed while it was made', async () => {
+  let isCopying = false;
+  const { path, backups } = await plainApp('WAL', (query) => (sql) => {
+    if (sql.includes('page_size')) isCopying = true;
+    else if (isCopying) utimesSync(path, new Date(), new Date(Math.random() * 1e12));
+    if (sql === 'COMMIT') isCopying = false;
+    return query(sql);
+  });
+  expect(await backups.backUp()).toMatchObject({ kind: 'failed', problem: { code: 'store-unavailable' } });
 });

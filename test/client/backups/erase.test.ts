@@ -159,3 +159,36 @@ describe('erase', () => {
     }
   });
 });
+
+it('a failed erase does not silence a later loss of the database', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(50e3);
+  world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
+  expect(await agreeing((options) => phone.backups.erase(options))).toMatchObject({ reason: 'storage-full' });
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  expect(phone.kinds).toContain('vanished-data');
+});
+
+it('interrupted erasures do not pile up their uploads', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(100e3);
+  const { usedBytes } = world.bucket;
+  for (let left = 3; left > 0; left -= 1) {
+    world.bucket.failAfterUpload(2e6);
+    expect(await erase(phone)).toMatchObject({ kind: 'unavailable' });
+  }
+  expect(world.bucket.usedBytes).toBeLessThan(2 * usedBytes);
+});
+
+it('erase deletes no backup of another key while files have vanished', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const id = await phone.newestId();
+  await agreeing((options) => phone.account.turnOff(options));
+  await phone.account.turnOn({ passcode: '271828' });
+  await phone.live(1);
+  phone.remove(phone.photos[0]!);
+  expect(await erase(phone)).toMatchObject({ reason: 'open-alerts' });
+  expect(world.bucket.namesIn('snapshots')).toContain(`snapshots/${id}`);
+});

@@ -1,7 +1,7 @@
 /** At a full quota the messages are still backed up, and the person is offered only what makes room. */
 import { describe, expect, it } from 'vitest';
 import { agreeing } from './phone.ts';
-import { DAY_MS, World } from './world.ts';
+import { DAY_MS, HOUR_MS, World } from './world.ts';
 
 describe('a video that does not fit', () => {
   it('is left out, while messages and small photos are backed up and the earlier days stay', async () => {
@@ -184,5 +184,79 @@ describe('a full quota', () => {
     await phone.answer('storage-full', 'delete-other-key-backups');
     world.key = (await phone.account.exportKey())!;
     expect([phone.kinds, (await world.find('old')).byDefault]).toEqual([[], { messages: 3000, photos: 50 }]);
+  });
+});
+
+it('after a reset, a snapshot without any file is not taken for a backup', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(100e3);
+  await agreeing((options) => phone.account.turnOff(options));
+  world.fleet.advance(DAY_MS);
+  await phone.account.turnOn({ passcode: '271828' });
+  world.key = (await phone.account.exportKey())!;
+  phone.close();
+  phone.remove('');
+  await phone.restore();
+  world.bucket.failAfterUpload(1e6);
+  expect(await phone.live(1)).toMatchObject({ kind: 'failed' });
+  expect(phone.backups.state.lastBackupAtMs).toBeUndefined();
+});
+
+it('a confirmation covers only the backups that it named', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const first = phone.shoot('precious', 1, 4e6);
+  await phone.live(1);
+  const pinned = await phone.newestId();
+  await phone.restore(pinned);
+  await phone.backups.noteDeleted(first);
+  phone.remove(...first);
+  const film = phone.shoot('film', 1, 4e6);
+  await phone.live(1);
+  await phone.backups.noteDeleted(film);
+  phone.remove(...film);
+  await phone.live(1);
+  world.bucket.quotaBytes = world.bucket.usedBytes + 1e6;
+  phone.shoot('video', 1, 3e6);
+  await phone.live(1);
+  const { id } = phone.alert('storage-full');
+  expect((await phone.backups.answer(id, 'delete-backups')).message).not.toMatch(/restore/);
+  phone.shoot('more', 1, 3e6);
+  await phone.live(1, 'new', HOUR_MS);
+  await phone.backups.answer(id, 'delete-backups', { accept: ['backed-up-data'] });
+  expect((await phone.backups.list()).map((info) => info.id)).toContain(pinned);
+});
+
+it('the backups of another key cannot be deleted while a restore still needs them', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(50e3);
+  await agreeing((options) => phone.account.turnOff(options));
+  await phone.account.turnOn({ passcode: '271828' });
+  phone.close();
+  phone.remove('');
+  phone.write('media/old-1000.jpg', 'in the way');
+  await phone.restore();
+  world.bucket.quotaBytes = world.bucket.usedBytes + 1.5e6;
+  await phone.live(1);
+  expect(phone.answersTo('storage-full')).not.toContain('delete-other-key-backups');
+});
+
+it('deleting the earlier days spares a pinned one with the last copy of vanished files', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const id = await phone.newestId();
+  phone.say('own', 40_000);
+  await phone.restore(id);
+  const names = phone.shoot('today', 1);
+  await phone.live(1);
+  phone.remove(...names);
+  await phone.live(1);
+  world.bucket.quotaBytes = world.bucket.usedBytes + 500e3;
+  phone.shoot('video', 1, 2e6);
+  await phone.live(1);
+  await phone.answer('storage-full', 'delete-backups');
+  expect(await phone.answer('vanished-files', 'restore')).toEqual({
+    kind: 'done',
+    message: 'Your data is restored.',
   });
 });

@@ -92,10 +92,9 @@ class Year {
     let result = await this.#perhapsKilled(phone, () => action({}));
     while (result?.kind === 'confirm' && !this.#dice.oneIn(8)) {
       const { losses, message } = result;
-      const awaited = phone.alerts.filter(({ kind }) => kind === 'unrestored-files').flatMap(namesIn);
       const loss = losses.at(-1);
       if (loss === 'backed-up-data') await named(message);
-      else this.#ledger.release([...dataOf(phone), ...awaited], loss === 'device-data' ? 29 : 0);
+      else this.#ledger.release(dataOf(phone), loss === 'device-data' ? 29 : 0);
       mayReplace ||= loss === 'device-data';
       result = await this.#perhapsKilled(phone, () => action({ accept: losses }));
       const isReplaced = before.some((tag) => !messagesOf(phone).includes(tag));

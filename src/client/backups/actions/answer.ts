@@ -1,6 +1,5 @@
 /** Carries out the person's answer to an alert about their data. */
 import { type ActionResult, type Loss, STATE_CHANGED } from '../../backup-account/results.ts';
-import { counted } from '../../backup-account/state/messages.ts';
 import type { Catalogue } from '../../history/catalogue.ts';
 import { union } from '../../history/device-state.ts';
 import type { Call } from '../call.ts';
@@ -20,6 +19,7 @@ import type { AnswerId, DataAlert } from '../state/types.ts';
 import { backUp } from './back-up.ts';
 import { requireOtherKeysGivenUp } from './erase.ts';
 import { noteRemoved, snapshotsIn } from './maintenance.ts';
+import { earlierSnapshots } from './quota.ts';
 import { beginRestore, finishRestore } from './restore.ts';
 
 type Accept = readonly Loss[] | undefined;
@@ -126,18 +126,20 @@ function exclusiveTo({ record }: Call, { ancestry, pins, records }: Catalogue, i
 }
 
 const deleteBackups: Handler = async (call, alert, accept) => {
-  const { ids = [], hasPinned = false } = call.record.full?.earlier ?? {};
-  const pinned = hasPinned ? ' They include what a restore has replaced or brought in the last 30 days.' : '';
+  const { withPinned = false } = call.record.full?.earlier ?? {};
+  const pinned = withPinned
+    ? ' They include what a restore has replaced or brought in the last 30 days.'
+    : '';
   const message =
     alert.kind === 'other-backup'
       ? `All that is in ${backupOf(alert.timeMs)} and its earlier days, and not on this device, will be deleted for good.`
-      : `${counted(ids.length, 'earlier backup', 'earlier backups')} will be deleted for good, so you cannot go back to an earlier day.${pinned}`;
+      : `Your earlier backups will be deleted for good, so you cannot go back to an earlier day.${pinned}`;
   requireConsent('backed-up-data', message, accept);
   const remote = await call.remoteForBackup();
   const pruned = await remote.delete(async (session, catalogue) =>
     alert.kind === 'other-backup'
       ? exclusiveTo(call, catalogue, alert.snapshotId)
-      : (await new Space(session, catalogue).earlierSnapshots(hasPinned)).filter((id) => ids.includes(id)),
+      : earlierSnapshots(call, new Space(session, catalogue), withPinned),
   );
   await noteRemoved(call, pruned);
   return retry(call, alert, accept);

@@ -7,7 +7,7 @@ import { Space } from '../remote/space.ts';
 import { isUnreadableShown } from '../state/alerts.ts';
 import { formatBytes } from '../state/messages.ts';
 import { refuse, requireConsent } from '../state/problems.ts';
-import { hasOpenQuestions, withDeleted } from '../state/record.ts';
+import { hasOpenQuestions } from '../state/record.ts';
 import { noteRemoved, prune } from './maintenance.ts';
 import { adoptOldNote } from './old-restore-note.ts';
 import { roomIn, saveWithinQuota, trySnapshot } from './quota.ts';
@@ -16,7 +16,7 @@ import type { Saved } from './snapshot.ts';
 const refuseFull = (): never =>
   refuse(
     'storage-full',
-    'Your backup storage has no room for a new copy of your data, so nothing was erased.',
+    'Your backup storage has no room for a new copy of your data, so deleted data is still there.',
   );
 
 function requireNoQuestions({ record }: Call): void {
@@ -39,7 +39,7 @@ export async function requireOtherKeysGivenUp(
 async function deleteBefore(call: Call, remote: Remote, kept: Saved, ids: readonly string[]): Promise<void> {
   const { intact } = await remote.history.check({ id: kept.id, ...call.control });
   if (!intact.includes(kept.id))
-    refuse('damaged', 'The storage has damaged the new backup, so nothing was erased.');
+    refuse('damaged', 'The storage has damaged the new backup, so deleted data is still there.');
   await noteRemoved(call, await remote.delete(async () => ids));
 }
 
@@ -52,10 +52,9 @@ async function makeRoom(
 ): Promise<void> {
   const space = new Space(await remote.session(), await remote.catalogue());
   const older = earlier.filter((id) => id !== latest.id);
-  const lackingBytes = (await space.bytesOf([latest.id])) - (await roomIn(call, remote));
-  // What earlier tries had left may have been in the way.
-  if (lackingBytes <= 0) return;
-  if ((await space.bytesFreedBy(older)) < lackingBytes) refuseFull();
+  const neededBytes = (await space.bytesOf([latest.id])) + (call.record.full?.neededBytes ?? 0);
+  const lackingBytes = neededBytes - (await roomIn(call, remote));
+  if ((await space.bytesFreedBy(older)) < Math.max(1, lackingBytes)) refuseFull();
   await deleteBefore(call, remote, latest, older);
 }
 
@@ -73,14 +72,12 @@ export async function erase(call: Call, accept: readonly Loss[] | undefined): Pr
   // An ordinary backup is cheap, and shows what has vanished or come from another device since the last one.
   const latest = await withPreparedData(call, (data) => saveWithinQuota(call, remote, data));
   requireNoQuestions(call);
-  if (latest.leftOut.length > 0) refuseFull();
   if (otherKeys.length > 0) await remote.history.deleteHistory({ keyId: otherKeys, ...remote.quietly });
   const earlier = (await remote.catalogue()).entries.map(({ id }) => id);
 
-  if (call.database !== undefined) {
-    await call.database.vacuum();
-    await call.update((record) => withDeleted(record, [call.layout.main.name]));
-  }
+  // An interrupted erasure leaves a part of a second copy, which no later one can use.
+  await prune(call, remote, { dropUnfinished: true });
+  await call.database?.vacuum();
   const repacked = await withPreparedData(call, async (data) => {
     const first = await trySnapshot(call, remote, data, { repack: true });
     if (first === undefined) await makeRoom(call, remote, latest, earlier);

@@ -44,10 +44,17 @@ export const snapshotsIn = (damage: readonly Damage[]): string[] =>
     damage.map(({ snapshot }) => snapshot),
   );
 
-/** Verifies some of the contents once a week. @param isDue checks now @returns the snapshots that it found damaged */
+/** Once a week, verifies some of the contents, and renews the pins of unfinished restores. @param isDue checks now @returns the snapshots that it found damaged */
 export async function checkIfDue(call: Call, remote: Remote, isDue: boolean): Promise<readonly string[]> {
   await call.update(({ checkedAtMs = call.clock() }) => ({ checkedAtMs }));
   if (!isDue && Math.abs(call.clock() - (call.record.checkedAtMs ?? 0)) < WEEK_MS) return [];
+  // A later snapshot cannot keep the copy of an awaited file whose name the app has given to another.
+  await call.update(({ unpinned, awaited }) => ({
+    unpinned: union(
+      unpinned,
+      awaited.map(({ snapshot }) => snapshot),
+    ),
+  }));
   const budgetBytes = call.options.checkBytesPerWeek ?? CHECK_BYTES_PER_WEEK;
   const found = snapshotsIn((await remote.history.check({ budgetBytes, ...remote.quietly })).damage);
   await call.update(({ damaged }) => ({ damaged: union(damaged, found), checkedAtMs: call.clock() }));

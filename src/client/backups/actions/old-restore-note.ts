@@ -36,7 +36,7 @@ export async function adoptOldNote(call: Call): Promise<void> {
   const note = await readOldNote(call);
   if (note === undefined) return;
   const { id, hasDatabase } = note;
-  if (!(await hasData(call))) await call.update(() => ({ chosen: { id, isOverData: false } }));
+  if (!(await hasData(call))) await call.update(() => ({ chosen: id }));
   else {
     const source = await findSource(call, id);
     if (!source && call.account.state.screen !== 'on') refuse('no-key', 'Unlock your backups first.');

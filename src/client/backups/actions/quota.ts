@@ -82,14 +82,21 @@ async function addFiles(
   return (await trySnapshot(call, remote, data, { mayUpload: (name) => chosen.has(name) })) ?? partial;
 }
 
-/** Finds the earlier snapshots whose deletion frees enough. Pinned ones are added only if the others do not. */
+/** Lists the earlier snapshots that no open question needs. */
+export async function earlierSnapshots(
+  { record }: Call,
+  space: Space,
+  withPinned: boolean,
+): Promise<string[]> {
+  const needed = [...record.losses, ...record.awaited].map(({ snapshot }) => snapshot);
+  return (await space.earlierSnapshots(withPinned)).filter((id) => !needed.includes(id));
+}
+
+/** Tells whether their deletion frees enough. Pinned ones are added only if the others do not. */
 async function findEarlier(call: Call, space: Space, lackingBytes: number): Promise<FullQuota['earlier']> {
-  const { losses, awaited } = call.record;
-  const needed = [...losses, ...awaited].map(({ snapshot }) => snapshot);
-  for (const hasPinned of [false, true]) {
-    const ids = (await space.earlierSnapshots(hasPinned)).filter((id) => !needed.includes(id));
-    if (ids.length > 0 && (await space.bytesFreedBy(ids)) >= Math.max(1, lackingBytes))
-      return { ids, hasPinned };
+  for (const withPinned of [false, true]) {
+    const freedBytes = await space.bytesFreedBy(await earlierSnapshots(call, space, withPinned));
+    if (freedBytes >= Math.max(1, lackingBytes)) return { withPinned };
   }
   return undefined;
 }
@@ -120,8 +127,11 @@ async function noteShortage(
 /** @throws `disk-full` if not even the database fits */
 export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
   // Beside another key's snapshots, no prune deletes a pack that is older than the first record under this key.
-  if (call.record.last === undefined && foreignManifests(await remote.catalogue()).length > 0)
-    await trySnapshot(call, remote, data, WITHOUT_NEW_FILES);
+  if (call.record.last === undefined) {
+    const catalogue = await remote.catalogue();
+    if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
+      await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });
+  }
   const wasFull = call.record.full !== undefined;
   let saved = wasFull ? undefined : await trySnapshot(call, remote, data, {});
   // Twice, because what an interrupted backup has left may be in the way of the first.

@@ -24,7 +24,7 @@ import { replaceData, requireReplacement } from './replace.ts';
 const CHOICES_MAX = 3;
 
 async function choose(call: Call, id: string | undefined): Promise<Source> {
-  const begun = id ?? call.record.chosen?.id;
+  const begun = id ?? call.record.chosen;
   const source = begun === undefined ? undefined : await findSource(call, begun);
   if (source === undefined && id !== undefined)
     refuse('no-backup', 'That backup is gone, or your key does not open it.');
@@ -72,10 +72,9 @@ export async function beginRestore(
   for (let choices = 1; ; choices += 1) {
     const source = await choose(call, id);
     const { remote, entry } = source;
-    const isOverData = await hasData(call);
-    if (isOverData) requireReplacement(entry.record?.content.timeMs, accept);
+    if (await hasData(call)) requireReplacement(entry.record?.content.timeMs, accept);
     await call.update(({ unpinned }) => ({
-      chosen: { id: entry.id, isOverData },
+      chosen: entry.id,
       unpinned: union(unpinned, [entry.id]),
     }));
     // A storage that can only be read must still restore. The pin is then written before this device prunes.

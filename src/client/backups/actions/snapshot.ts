@@ -16,7 +16,10 @@ import { namesIn, withoutLostFiles } from '../state/record.ts';
 export interface SnapshotOptions {
   /** Of the files for which this is false, only content that the storage has already is taken. */
   readonly mayUpload?: (name: string) => boolean;
+  /** It follows a `VACUUM`, so the database may have shrunk. */
   readonly repack?: boolean;
+  /** It does not count as the last backup. */
+  readonly isPreliminary?: boolean;
 }
 
 export interface Saved {
@@ -77,7 +80,7 @@ export async function saveSnapshot(
   const policy: BackupPolicy = {
     awaited: namesIn(awaited),
     database: call.database && { name: mainName, bytes: data.usedBytes },
-    isDeleted: (name) => call.isDeleted(name),
+    isDeleted: (name) => call.isDeleted(name) || (options.repack === true && name === mainName),
     databaseIn: async (id) => call.database && databaseIn(remote, id, mainName).catch(unlessDamaged),
     onLoss: async (loss) => (replaces.includes(loss.snapshot) ? undefined : noteLoss(call, loss)),
     onMissingPacks() {
@@ -96,6 +99,7 @@ export async function saveSnapshot(
   const leftOut = skipped.filter(({ why }) => why === NO_ROOM).map(({ name }) => name);
   const unreadable = [...skipped.filter(({ why }) => why !== NO_ROOM).map(({ name }) => name), ...unlisted];
   await noteResult(call, remote, result, { items, unreadable, deleted });
+  if (!options.isPreliminary) await call.update(() => ({ last: { id: result.id, timeMs: call.clock() } }));
   return { id: result.id, leftOut, unreadable, hasMetDamage };
 }
 
@@ -117,13 +121,11 @@ async function noteResult(call: Call, remote: Remote, result: BackedUp, listed: 
   for (const { name } of skipped) saved.delete(name);
   const isBack = ({ name, bytes }: SizedItem): boolean =>
     saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name)));
-  // This snapshot has the last copy of such a file, so the next one will be the first to lack it.
-  const stillCopied = skipped
-    .filter(({ name, kept }) => kept && call.isDeleted(name))
-    .map(({ name }) => name);
+  // The next snapshot may be the first to lack such a file.
+  const isStillThere = (name: string): boolean =>
+    name !== call.layout.main.name && (saved.has(name) || skipped.some((item) => item.name === name));
   await call.update((record) => ({
-    last: { id, timeMs: call.clock() },
-    deleted: [...record.deleted.slice(listed.deleted.length), ...stillCopied],
+    deleted: record.deleted.filter((name, at) => at >= listed.deleted.length || isStillThere(name)),
     ...withoutLostFiles({ ...record, losses: [...record.losses, ...inherited] }, isBack),
     conflicts: rivals.filter((rival) => !held.includes(rival.id)),
     unreadable: listed.unreadable,

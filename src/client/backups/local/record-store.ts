@@ -58,9 +58,10 @@ export class RecordStore {
       const before = { ...(await this.#read(files)), ...this.#unsaved };
       const changed = change(before);
       const next = { ...before, ...changed };
-      if (JSON.stringify(next) !== JSON.stringify(before))
+      const isChanged = JSON.stringify(next) !== JSON.stringify(before);
+      if (isChanged || this.#unsaved !== undefined)
         await this.#write(files, next).catch((error) => {
-          if (!isOptional) throw error;
+          if (isChanged && !isOptional) throw error;
           this.#unsaved = { ...this.#unsaved, ...changed };
         });
       this.#record = next;

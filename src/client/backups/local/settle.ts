@@ -17,8 +17,7 @@ export function settleCommit(call: Call): Promise<void> {
 /** Removes copies and downloads that no restore will use. */
 export function removeLeftovers({ files, layout, record }: Call): void {
   const entries = files.find(layout.temporary) ? files.list(layout.temporary) : [];
-  for (const entry of entries)
-    if (entry !== record.chosen?.id) removeTree(files, `${layout.temporary}/${entry}`);
+  for (const entry of entries) if (entry !== record.chosen) removeTree(files, `${layout.temporary}/${entry}`);
 }
 
 export function removePartialFiles({ files, layout, record }: Call): void {

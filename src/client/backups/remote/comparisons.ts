@@ -3,7 +3,7 @@ import type { ReportedLoss } from '../../history/backup/policy.ts';
 import { type Catalogue, describeEntry } from '../../history/catalogue.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import { measureLoss } from '../../history/lineage/gone.ts';
-import { ancestorsOf, lineageOf } from '../../history/lineage/marks.ts';
+import { ancestorsOf } from '../../history/lineage/marks.ts';
 import { unlessDamaged } from '../../history/session.ts';
 import type { SnapshotInfo } from '../../history/types.ts';
 import type { Remote } from './remote.ts';
@@ -42,20 +42,13 @@ export async function databaseIn(remote: Remote, id: string, name: string): Prom
 /** Describes why a snapshot is held, for a device that did not see the loss happen. */
 export async function lossSince(remote: Remote, held: string, latest: string): Promise<ReportedLoss> {
   const { entries } = await remote.catalogue();
-  async function measure(id: string) {
+  const recordOf = (id: string) => entries.find((entry) => entry.id === id)?.record?.content;
+  async function sizesIn(id: string) {
     const snapshot = await remote.history.open({ id, partial: true, ...remote.quietly }).catch(unlessDamaged);
-    const entry = entries.find((candidate) => candidate.id === id);
-    const items = new Map(snapshot?.items.map((item) => [item.name, item]));
-    return { items, database: lineageOf(entry)?.database, timeMs: entry?.record?.content.timeMs };
+    return { items: new Map(snapshot?.items.map((item) => [item.name, item])), database: undefined };
   }
-  const before = await measure(held);
-  const { files, needsRollback } = measureLoss(before, await measure(latest), () => false);
-  // Without missing files, the database was emptied and has grown again.
-  return {
-    snapshot: held,
-    timeMs: before.timeMs,
-    held: [held],
-    files,
-    needsRollback: needsRollback || files.length === 0,
-  };
+  const { files } = measureLoss(await sizesIn(held), await sizesIn(latest), () => false);
+  // Sizes do not tell, because an emptied database may have grown again.
+  const needsRollback = !recordOf(latest)?.lineage?.heldForFiles?.includes(held);
+  return { snapshot: held, timeMs: recordOf(held)?.timeMs, held: [held], files, needsRollback };
 }

@@ -114,7 +114,7 @@ function fullStorage({ record: { full, awaited } }: Situation): readonly Finding
   return [
     {
       details: { kind: 'storage-full', names, neededBytes },
-      cause: names.length > 0 ? 'files' : 'database',
+      cause: `${names.length > 0 ? 'files' : 'database'}${earlier?.withPinned ? ' pinned' : ''}`,
       isUrgent: true,
       answers: [
         mayDeleteOthers && 'delete-other-key-backups',

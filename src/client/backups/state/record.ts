@@ -39,8 +39,8 @@ export interface FullQuota {
   readonly refusedAtMs: number;
   readonly leftOut: readonly string[];
   readonly neededBytes: number;
-  /** The snapshots whose deletion would make room, if there are such. */
-  readonly earlier?: { readonly ids: readonly string[]; readonly hasPinned: boolean } | undefined;
+  /** Set if deleting the earlier snapshots would make room. */
+  readonly earlier?: { readonly withPinned: boolean } | undefined;
   readonly otherKeyBytes: number;
 }
 
@@ -56,10 +56,10 @@ export interface BackupRecord {
   /** The id of the key whose marker is in the storage. */
   readonly markedKey?: string | undefined;
   /** The snapshot whose database a restore is fetching. */
-  readonly chosen?: { readonly id: string; readonly isOverData: boolean } | undefined;
+  readonly chosen?: string | undefined;
   readonly commit?: Commit | undefined;
   readonly awaited: readonly Awaited[];
-  /** The files and folders that were deleted on purpose since the last backup began. */
+  /** The files and folders that the app deletes on purpose, until a snapshot lacks them. */
   readonly deleted: readonly string[];
   readonly losses: readonly ReportedLoss[];
   readonly conflicts: readonly SnapshotInfo[];
@@ -141,21 +141,23 @@ export function withDeleted(record: BackupRecord, names: readonly string[]): Cha
   };
 }
 
-/** Forgets all that was about the replaced data. Its snapshots stay, and are asked about again if need be. */
+/**
+ * Keeps the questions about files that the restored snapshot lacks, and forgets the others. Their snapshots stay, and
+ * the next backup asks about them again if need be.
+ */
 export function afterCommit(record: BackupRecord, { awaited, replaced, mark }: Commit): Change {
+  const restored = new Set(namesIn([awaited]));
+  const losses = record.losses.map((loss) => ({
+    ...loss,
+    files: loss.files.filter(({ name }) => !restored.has(name)),
+    held: loss.needsRollback ? [] : loss.held,
+    needsRollback: false,
+  }));
   return {
-    ...EMPTY_RECORD,
-    commit: undefined,
-    chosen: undefined,
-    problem: undefined,
-    last: undefined,
-    sinceMs: undefined,
-    ...withAwaited(EMPTY_RECORD, [awaited]),
-    replaced,
-    mark,
-    unpinned: record.unpinned,
-    damaged: record.damaged,
-    dismissed: record.dismissed,
+    ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: undefined },
+    ...{ deleted: [], conflicts: [], unreadable: [], replaced, mark },
+    ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
+    losses: losses.filter(({ files }) => files.length > 0),
   };
 }
 

@@ -40,6 +40,8 @@ export interface Lineage {
   readonly marks?: readonly string[];
   /** The ancestors that it does not continue until the app confirms a loss. */
   readonly held?: readonly string[];
+  /** Those of `held` that `Backups` holds only because whole files are gone. */
+  readonly heldForFiles?: readonly string[];
   /** The item that is a SQLite database, with the size of its pages in use. */
   readonly database?: SizedItem;
   /** The manifests of unknown keys, as a digest, and the last pack that they can name, or empty. */
@@ -67,6 +69,7 @@ const lineageSchema: v.Schema<Lineage> = v.object({
   rivals: v.array(v.text(ID_LENGTH)),
   marks: v.exactOptional(v.array(v.string())),
   held: v.exactOptional(v.array(v.text(ID_LENGTH))),
+  heldForFiles: v.exactOptional(v.array(v.text(ID_LENGTH))),
   database: v.exactOptional(v.object({ name: v.string(), bytes: v.int(0) })),
   shared: v.exactOptional(v.object({ manifests: v.string(), lastPack: v.string() })),
 });

@@ -128,9 +128,18 @@ export class MarkedRules implements LineageRules {
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
+    const forFiles = [
+      ...(before?.lineage?.heldForFiles ?? []),
+      ...(policy && !loss.needsRollback ? holds : []),
+    ];
+    const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id));
     const goneBefore = past.unreported.flatMap((base) => goneFrom(base.manifest, manifest));
     return {
-      lineage: { ...lineage, ...(policy?.database && { database: policy.database }) },
+      lineage: {
+        ...lineage,
+        ...(policy?.database && { database: policy.database }),
+        ...(heldForFiles.length > 0 && { heldForFiles }),
+      },
       gone: [...new Map([...gone, ...goneBefore].map((item) => [item.name, item])).values()],
       beforeRecord: async (id) => {
         await unmarked.beforeRecord(id);

@@ -1,0 +1,108 @@
+/** A restore that is repeated, resumed, or followed by another. */
+import { copyFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { agreeing } from './phone.ts';
+import { World } from './world.ts';
+
+it('status knows of an unfinished restore while a backup starts', async () => {
+  const world = new World();
+  await world.usedPhone();
+  const phone = await world.phone();
+  world.bucket.failAfter(0, (verb, name) => verb === 'get' && name.startsWith('packs/'));
+  await phone.restore();
+  world.bucket.hook = undefined;
+  expect((await phone.backups.status()).restoring).toBe('database');
+  phone.restart();
+  const [, state] = await Promise.all([phone.backups.backUp(), phone.backups.status()]);
+  expect(state.restoring).toBe('database');
+});
+
+it('an interrupted restore over a new, empty database shows in the status', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  const id = await old.newestId();
+  const phone = await world.phone();
+  phone.count('old');
+  world.bucket.failAfter(0, (verb, name) => verb === 'get' && name.startsWith('packs/'));
+  expect(await phone.backups.restore({ id, accept: ['device-data'] })).toMatchObject({ kind: 'unavailable' });
+  world.bucket.hook = undefined;
+  phone.restart();
+  expect((await phone.backups.status()).restoring).toBe('database');
+});
+
+it('a restore that is called twice at once keeps what the app wrote while the files arrived', async () => {
+  const world = new World();
+  await world.usedPhone();
+  const phone = await world.phone();
+  phone.count('old');
+  let hasSaid = false;
+  phone.onWrite = (path) => {
+    if (hasSaid || !path.includes('.holdfast-partial') || path.includes('temporary')) return;
+    hasSaid = true;
+    phone.say('fresh', 5);
+  };
+  const restore = () => phone.backups.restore({ accept: ['device-data'] });
+  await Promise.all([restore(), restore()]);
+  expect(phone.count('fresh')).toBe(5);
+});
+
+it('an undelivered file stays although the app has a file of its name', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  old.write('settings.json', 'the settings of five years');
+  await old.live(1);
+  const phone = await world.phone();
+  phone.write('settings.json', '{}');
+  await phone.restore();
+  await phone.live(33);
+  expect(phone.kinds).toEqual(['unrestored-files']);
+  const history = world.history();
+  const sizes = new Set<number | undefined>();
+  for (const { id } of await history.list())
+    sizes.add((await history.open({ id })).items.find(({ name }) => name === 'settings.json')?.bytes);
+  expect([...sizes]).toContain(26);
+});
+
+it('undelivered files stay when an earlier day is restored', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  const earlier = await old.newestId();
+  old.shoot('late', 5, 200e3);
+  await old.live(1);
+  const phone = await world.phone();
+  phone.onWrite = (path) => {
+    if (path.includes('.holdfast-partial') && !path.includes('temporary'))
+      throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+  };
+  expect(await phone.restore()).toMatchObject({ kind: 'unavailable' });
+  phone.onWrite = undefined;
+  await phone.restore(earlier);
+  await phone.live(33);
+  expect((await world.find('late')).photos).toBe(5);
+});
+
+it('a log that a crash has left without its database is not applied to the restored one', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  const phone = await world.phone();
+  old.database.exec('DELETE FROM messages');
+  phone.write('notes.txt', 'makes the folder');
+  copyFileSync(`${old.path}-wal`, `${phone.path}-wal`);
+  await phone.restore();
+  expect(phone.count('old')).toBe(3000);
+});
+
+it('files whose snapshot is gone are not called damaged while the phone lacks the current key', async () => {
+  const world = new World();
+  await world.usedPhone(250e3);
+  const phone = await world.halfRestored();
+  const other = await world.phone();
+  await other.account.reportLostDevice('271828');
+  await other.restore();
+  await agreeing((options) => other.backups.erase(options));
+  await phone.account.refresh();
+  expect(await phone.backups.restore()).toMatchObject({ kind: 'refused', reason: 'no-key' });
+  await phone.account.unlock({ passcode: '271828' });
+  expect(await phone.backups.restore()).toEqual({ kind: 'done', message: 'Your data is restored.' });
+  expect(phone.photos).toHaveLength(50);
+});
