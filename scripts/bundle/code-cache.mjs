@@ -1,7 +1,7 @@
 /**
  * Starts the bundled command from `program.js` beside it (programs.ts copies this file there). Node's own
  * compile cache is made before a module runs, so it lacks nearly all functions of a bundle. This one is made
- * afterwards, for each subcommand.
+ * afterwards, for each subcommand, unless command.ts has made one of all functions.
  */
 const { chmodSync, existsSync, readFileSync, renameSync, writeFileSync } =
   process.getBuiltinModule('node:fs');
@@ -9,7 +9,8 @@ const { Script } = process.getBuiltinModule('node:vm');
 
 const filename = `${import.meta.dirname}/program.js`;
 const words = process.argv.slice(2, 4).filter((word) => /^[a-z]{1,20}$/.test(word));
-const cache = `${filename}.${words.join('-')}.cache`;
+const complete = `${filename}.complete`;
+const cache = existsSync(complete) ? complete : `${filename}.${words.join('-')}.cache`;
 const cachedData = existsSync(cache) ? readFileSync(cache) : undefined;
 const script = new Script(readFileSync(filename, 'latin1'), { filename, cachedData });
 
