@@ -75,7 +75,12 @@ test('a fleet on PostgreSQL keeps every deposit when its database is killed, rep
   const during = deposit('bob').catch(() => undefined);
   await expect
     .poll(async () => (await ask())?.json(), { timeout: 60_000 })
-    .toMatchObject({ ready: false, token: true, store: false });
+    .toMatchObject({
+      ready: false,
+      token: true,
+      store: false,
+      troubles: expect.arrayContaining([expect.stringMatching(/^waits-for-store: the database .*connect/)]),
+    });
   const metrics = await fetch(requireLayout(fleet.folder).nodes[0]?.metrics ?? expect.fail('a first node'));
   expect(await metrics.text()).toContain('\nholdfast_store_answers 0\n');
   await server.up();

@@ -23,6 +23,7 @@ import { type Hooks, startNetwork } from './startup/network.ts';
 import { checkAddresses, checkCertificate, checkServerFiles } from './startup/preflight.ts';
 import { reportStart, type Starting } from './startup/starting.ts';
 import { postgresTables, waitForDatabase } from './store/load-postgres.ts';
+import type { DatabaseHealth } from './store/postgres/postgres.ts';
 import { sqliteTables } from './store/sqlite.ts';
 
 export interface ServerOptions {
@@ -85,7 +86,7 @@ async function assemble(
   if (config.token.pin?.custodians) await preflight(config, starting, { standby, stop, waits });
   starting.waits('core', 'holdfast node core');
   const hooks: Hooks = {};
-  let tables: (Tables & { readonly certificateEndsMs?: number | undefined }) | undefined;
+  let tables: (Tables & DatabaseHealth) | undefined;
   const early = () => fail('store-unavailable', 'the server is still starting');
   const served = {
     tables: () => tables ?? early(),
@@ -132,7 +133,7 @@ async function assemble(
     core,
     call,
     healer,
-    databaseCertificateEndsMs: () => tables?.certificateEndsMs,
+    database: tables,
   };
   const network = await startNetwork({ ...node, closers, stop, hooks, starting });
   let isClosing = false;

@@ -36,7 +36,7 @@ const OF_TROUBLES = {
   'account-service-away': 'Repair the account service, or the network path to it.',
   'notices-wait': "Repair the tenant's service. The node keeps the notices until then.",
   'notice-lost': 'Ask the tenant why its service did not accept the notice.',
-  // Only until the server has started.
+  // Only until the server has started. The last one also while its database fails.
   'waits-for-core': 'Start the core, or read its log.',
   'waits-for-token': 'Correct what the message names. Custodians are needed only after that.',
   'waits-for-custodians': 'Call the custodians. Each runs "holdfast custodian give" on the host.',

@@ -11,6 +11,7 @@ import { weakQuorum } from '#protocol/votes';
 import type { AccountServiceHealth } from '../../core/ports.ts';
 import { describeProgress, type Repair } from '../../core/tasks/repair-progress.ts';
 import { medianSkewMs, type PeerClocks, SKEW_MAX_MS } from '../peers/clock-skew.ts';
+import type { DatabaseHealth } from '../store/postgres/postgres.ts';
 import type { Health, PublicationPort, ServicePort, TokenHealth } from './ports.ts';
 
 /** The health of the tenants' services, as this node sees it. */
@@ -56,7 +57,7 @@ export interface NodeHealth {
   readonly publication: Pick<PublicationPort, 'served'>;
   /** The text of the configured root.json, in a fleet with a transparency log. */
   readonly pinnedRoot?: string | undefined;
-  readonly databaseCertificateEndsMs?: () => number | undefined;
+  readonly database?: DatabaseHealth;
   /** The names of the nodes, by id. */
   readonly names: ReadonlyMap<unknown, string>;
   /** How many lost shares the operator has accepted. */
@@ -125,6 +126,7 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
   return [
     ...(deaf === undefined ? [] : [tell('deaf', deaf)]),
     ...(isFull ? [tell('disk-full', 'the store takes no writes')] : []),
+    ...databaseTrouble(node, health),
     ...(node.token.isDiskFull ? [tell('disk-full', 'the counters take no writes')] : []),
     ...(lacksShares(node, health)
       ? [tell('shares-lost', `shares that this token lacks, and an earlier one had: ${health.lostShares}`)]
@@ -158,6 +160,14 @@ function troublesOf(node: NodeHealth, health: Health): string[] {
     ...bundleTrouble(node),
     ...tenantTroubles(node.tenants),
   ];
+}
+
+/** The longest trouble that `/ready` may report. */
+const TROUBLE_LENGTH_MAX = 512;
+
+function databaseTrouble({ database }: NodeHealth, { store }: Health): readonly string[] {
+  if (store || database?.outage === undefined) return [];
+  return [tell('waits-for-store', database.outage).slice(0, TROUBLE_LENGTH_MAX)];
 }
 
 const OBSTACLE_TEXTS: Readonly<Record<Obstacle, string>> = {

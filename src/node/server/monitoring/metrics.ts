@@ -263,7 +263,7 @@ function meterExpiries(registry: Registry, node: NodeHealth): () => void {
       : [];
     entry(entryMs);
     root(rootMs);
-    database(node.databaseCertificateEndsMs?.());
+    database(node.database?.certificateEndsMs);
   };
 }
 

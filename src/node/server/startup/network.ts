@@ -37,6 +37,7 @@ import { startBundleTask } from '../replication/bundle.ts';
 import type { Healing } from '../replication/healing.ts';
 import { KnownSpares, sparesTask } from '../replication/spares.ts';
 import { NodeService } from '../service.ts';
+import type { DatabaseHealth } from '../store/postgres/postgres.ts';
 import { startDelivery } from '../webhooks/notices.ts';
 import type { Starting } from './starting.ts';
 
@@ -63,7 +64,7 @@ export interface OpenServer {
   readonly stop: AbortSignal;
   readonly hooks: Hooks;
   readonly starting: Starting;
-  readonly databaseCertificateEndsMs: () => number | undefined;
+  readonly database: DatabaseHealth;
 }
 
 const TOKEN_RETRY_MS = 2_000;
@@ -166,7 +167,7 @@ export async function startNetwork(server: OpenServer) {
     entryLine: entry.line,
     lostSharesAccepted: config.lostSharesAccepted,
     pinnedRoot: publicationPolicy(config)?.root,
-    databaseCertificateEndsMs: server.databaseCertificateEndsMs,
+    database: server.database,
     publication,
     get token() {
       return core.latest.token;

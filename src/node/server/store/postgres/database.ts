@@ -7,7 +7,7 @@
 import { getCACertificates, TLSSocket } from 'node:tls';
 import { type Client, DatabaseError, Pool, type QueryResultRow, types } from 'pg';
 import { readAuthorities, readSecret } from '#platform/system';
-import { fail } from '#protocol/base';
+import { fail, HoldfastError } from '#protocol/base';
 
 export interface DatabaseAddress {
   /** A name or address, or the folder of a socket. */
@@ -31,6 +31,13 @@ const authoritiesOf = (caFile: string | undefined): string | string[] =>
   caFile === undefined
     ? [...getCACertificates('default'), ...getCACertificates('system')]
     : readAuthorities(caFile, 'database.caFile');
+
+/** Runs for each connection, because another server may answer after an outage. @throws `configuration` */
+async function requireFsync(client: Client): Promise<void> {
+  const { rows } = await client.query("SELECT current_setting('fsync', true) AS fsync");
+  if (rows[0]?.fsync === 'off')
+    fail('configuration', 'the database has "fsync" off, and may forget what it acknowledged: turn it on');
+}
 
 export class Database {
   /** When the certificate of the latest connection expires; undefined without TLS. */
@@ -61,6 +68,7 @@ export class Database {
         if (stream instanceof TLSSocket)
           this.certificateEndsMs = Date.parse(stream.getPeerCertificate().valid_to);
         await client.query(`SET statement_timeout = ${STATEMENT_MS}`);
+        await requireFsync(client as Client);
       },
       application_name: 'holdfast',
       max: CONNECTIONS_MAX,
@@ -85,41 +93,44 @@ export class Database {
   }
 }
 
-/**
- * What an error says about its statement:
- *
- * - `full`: nothing was written, and a later one may succeed.
- * - `unavailable`: the database did not answer, or is starting, stopping or changing its primary. Nobody
- *   knows whether it wrote.
- * - `refused`: it will not succeed until somebody changes something.
- */
-export type FailureKind = 'full' | 'unavailable' | 'refused';
-
-/** SQLSTATE classes and codes of transient errors (PostgreSQL, appendix A). */
-const TRANSIENT = /^(08|40|53|57)|^25006$/;
+/** SQLSTATE codes (PostgreSQL, appendix A). Poolers report their own trouble as XX000, which is no corruption. */
+const CORRUPTED = ['XX001', 'XX002'];
+const UNDEFINED_TABLE = '42P01';
 const DISK_FULL = '53100';
 
-export function classifyError(error: unknown): FailureKind {
-  const code = codeOf(error);
-  if (code === DISK_FULL) return 'full';
-  // An error without an SQLSTATE is a connection error.
-  return code === undefined || TRANSIENT.test(code) ? 'unavailable' : 'refused';
+/** Whether the statement wrote nothing for lack of space. */
+export const isDiskFull = (error: unknown): boolean => codeOf(error) === DISK_FULL;
+
+/**
+ * Throws if waiting cannot help. Any other error may pass, even a refused password, which poolers report while
+ * they restart. Nobody knows whether its statement wrote.
+ * @throws `store-damaged` for corruption; `configuration` if the tables are gone; our own errors as they are
+ */
+export function throwIfPermanent(error: unknown): void {
+  if (error instanceof HoldfastError) throw error;
+  const sqlstate = codeOf(error) ?? 'none';
+  const says = `the database of the store says "${messageOf(error)}"`;
+  const next = 'Restore it from a backup, or have this node heal from the others over an empty database';
+  if (CORRUPTED.includes(sqlstate))
+    fail('store-damaged', `${says}: the database is damaged. ${next}`, { sqlstate });
+  if (sqlstate === UNDEFINED_TABLE)
+    fail('configuration', `${says}: it has lost the tables of the store. ${next}`, { sqlstate });
 }
 
-/** Fails because the database refuses the node, or is damaged. */
-export function throwDatabaseError(error: unknown): never {
-  const code = codeOf(error) ?? 'none';
-  const message = error instanceof Error ? error.message : 'unknown';
-  // XX: data or an index is corrupted. 58: the disk of the database fails.
-  const isDamaged = /^(XX|58)/.test(code);
-  const next = isDamaged
-    ? 'the database is damaged. Restore it from a backup, or have this node heal from the others over an empty database'
-    : 'correct the database, or the key "database" of the configuration';
-  return fail(
-    isDamaged ? 'store-damaged' : 'configuration',
-    `the database of the store says "${message}": ${next}`,
-    { sqlstate: code },
-  );
+/** Names the cause of an error that may pass. */
+export function describeOutage(error: unknown): string {
+  const message = messageOf(error);
+  const hint = /(read|statement) timeout/.test(message) ? ' (does it wait for a synchronous replica?)' : '';
+  const sqlstate = codeOf(error);
+  return sqlstate === undefined
+    ? `the database of the store does not answer: ${message}${hint}`
+    : `the database of the store says "${message}" (SQLSTATE ${sqlstate})${hint}`;
+}
+
+/** If a name has several addresses, Node.js reports their errors together, without a message. */
+function messageOf(error: unknown): string {
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join('; ');
+  return error instanceof Error ? error.message : 'unknown';
 }
 
 /** The SQLSTATE of an error that the database sent. */

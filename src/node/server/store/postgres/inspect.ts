@@ -22,15 +22,11 @@ export async function inspect(database: Database): Promise<Inspection> {
       expected: VERSION,
     });
   }
-  const [{ fsync, commit = null, replicas, creates } = {}] = await database.run<
-    Record<string, string | null>
-  >(
-    `SELECT current_setting('fsync', true) AS fsync, current_setting('synchronous_commit', true) AS commit,
+  const [{ commit = null, replicas, creates } = {}] = await database.run<Record<string, string | null>>(
+    `SELECT current_setting('synchronous_commit', true) AS commit,
       current_setting('synchronous_standby_names', true) AS replicas,
       has_schema_privilege(current_schema(), 'CREATE')::text AS creates`,
   );
-  if (fsync === 'off')
-    fail('configuration', 'the database has "fsync" off, and may forget what it acknowledged: turn it on');
   if (!exists && creates !== 'true')
     fail('configuration', 'database.user may not create tables: make it the owner of the database');
   const lacksReplica = !!replicas && (await database.run('SELECT 1 FROM pg_stat_replication')).length === 0;

@@ -18,11 +18,12 @@ import type { QueryResultRow } from 'pg';
 import { fail, HoldfastError } from '#protocol/base';
 import type { Write } from '../../../core/store/tables.ts';
 import { columnsOf } from './columns.ts';
-import { classifyError, type Database, throwDatabaseError } from './database.ts';
+import { type Database, describeOutage, isDiskFull, throwIfPermanent } from './database.ts';
 import { inspect, NO_REPLICA } from './inspect.ts';
 import { type OwnerRow, owner, RETIRED, reads, TABLES, WRITE } from './schema.ts';
 
 const RETRY_MS = 250;
+const DISK_FULL = 'the disk of the database is full';
 /** Others wait this multiple of the owner's `silenceMs`, in case their clocks run faster. */
 const DRIFT = 1.1;
 
@@ -93,27 +94,23 @@ async function prepare(database: Database, { waits }: LeaseOptions): Promise<voi
   if (found?.version === RETIRED) await database.run(owner.empty);
 }
 
-/** Tries again while the database does not answer. @throws `configuration` or `store-damaged` */
+/** Tries again while the database fails, and reports each new cause. @throws as `throwIfPermanent` */
 export async function retry<T>(
   { stop, waits }: Pick<LeaseOptions, 'stop' | 'waits'>,
   work: () => Promise<T>,
 ): Promise<T> {
-  for (let reported = false; ; reported = true) {
+  let reported: string | undefined;
+  for (;;) {
     try {
       return await work();
     } catch (error) {
-      if (error instanceof HoldfastError) throw error;
-      if (classifyError(error) === 'refused') return throwDatabaseError(error);
-      if (!reported) waits(describeOutage(error));
+      throwIfPermanent(error);
+      const cause = describeOutage(error);
+      if (cause !== reported) waits(cause);
+      reported = cause;
     }
     await pause(RETRY_MS, undefined, { signal: stop });
   }
-}
-
-function describeOutage(error: unknown): string {
-  const { message } = error as Error;
-  const hint = /(read|statement) timeout/.test(message) ? ' (does it wait for a synchronous replica?)' : '';
-  return `the database of the store does not answer: ${message}${hint}`;
 }
 
 export class Owner {
@@ -127,6 +124,7 @@ export class Owner {
   #slots: number;
   /** When the last acknowledged batch was sent. */
   #heldMs: number;
+  #outage: string | undefined;
 
   constructor(
     database: Database,
@@ -148,6 +146,11 @@ export class Owner {
     return this.#slots;
   }
 
+  /** Why the latest batch is not written yet. */
+  get outage(): string | undefined {
+    return this.#outage;
+  }
+
   /** How long ago the last acknowledged batch was sent. */
   get silentMs(): number {
     return performance.now() - this.#heldMs;
@@ -164,24 +167,32 @@ export class Owner {
    */
   async commit(writes: readonly Write[]): Promise<void> {
     const values = [this.#id, this.#batch, ...columnsOf(writes)];
-    for (let reported = false; ; reported = true) {
-      const sentMs = performance.now();
+    let mayBeWritten = false;
+    const waits = (cause: string): void => {
+      mayBeWritten = true;
+      this.#outage = cause;
+      this.#waits(cause);
+    };
+    await retry({ stop: this.#closed.signal, waits }, async () => {
       try {
-        const [held] = await this.#database.run<Pick<OwnerRow, 'slots'>>(WRITE, values);
-        if (held === undefined) return await this.#explainRejection();
-        this.#batch += 1;
-        this.#slots = held.slots;
-        this.#heldMs = sentMs;
-        return;
+        await this.#send(values);
       } catch (error) {
-        if (error instanceof HoldfastError) throw error;
-        const kind = classifyError(error);
-        if (kind === 'full') throw new HoldfastError('overloaded', 'the disk of the database is full');
-        if (kind === 'refused') throwDatabaseError(error);
-        if (!reported) this.#waits(describeOutage(error));
+        // If an earlier try wrote this batch, the next batch would take that for its own success.
+        if (!isDiskFull(error) || mayBeWritten) throw error;
+        this.#outage = DISK_FULL;
+        fail('overloaded', DISK_FULL);
       }
-      await pause(RETRY_MS, undefined, { signal: this.#closed.signal });
-    }
+    });
+    this.#outage = undefined;
+  }
+
+  async #send(values: readonly unknown[]): Promise<void> {
+    const sentMs = performance.now();
+    const [held] = await this.#database.run<Pick<OwnerRow, 'slots'>>(WRITE, values);
+    if (held === undefined) return this.#explainRejection();
+    this.#batch += 1;
+    this.#slots = held.slots;
+    this.#heldMs = sentMs;
   }
 
   /** Finds out why the database rejected a batch. An earlier try may have written it and lost the reply. */
@@ -231,11 +242,12 @@ export class Owner {
   /** Pooled connections may have ended since their last use. */
   async #tryTwice<T>(work: () => Promise<T>): Promise<T> {
     try {
-      return await work().catch((error) =>
-        classifyError(error) === 'unavailable' ? work() : Promise.reject(error),
-      );
+      return await work().catch((error) => {
+        throwIfPermanent(error);
+        return work();
+      });
     } catch (error) {
-      if (classifyError(error) === 'refused') throwDatabaseError(error);
+      throwIfPermanent(error);
       throw new HoldfastError('store-unavailable', 'the database of the store does not answer', {}, error);
     }
   }

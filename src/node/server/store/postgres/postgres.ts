@@ -14,6 +14,13 @@ const HEARTBEATS = 4;
 /** How long the last batch may take when the store closes. Nobody has been promised that it is durable. */
 const CLOSING_MS = 3_000;
 
+export interface DatabaseHealth {
+  /** When the certificate of the latest connection expires; undefined without TLS. */
+  readonly certificateEndsMs?: number | undefined;
+  /** Why writes wait; undefined while they succeed. */
+  readonly outage?: string | undefined;
+}
+
 /** Waits until the database can keep a store, without taking it. @throws `configuration` */
 export async function waitForDatabase(
   address: DatabaseAddress,
@@ -27,11 +34,11 @@ export async function waitForDatabase(
   }
 }
 
-/** @throws `configuration` if the database refuses; `store-unavailable` if another process uses the store */
+/** @throws `configuration` if the database is unfit; `store-unavailable` if another process uses the store */
 export async function postgresTables(
   address: DatabaseAddress,
   options: Omit<LeaseOptions, 'silenceMs'>,
-): Promise<Tables & Pick<Database, 'certificateEndsMs'>> {
+): Promise<Tables & DatabaseHealth> {
   const database = new Database(address);
   const { silenceMs } = address;
   const owner = await claim(database, { ...options, silenceMs }).catch(async (error) => {
@@ -64,6 +71,9 @@ export async function postgresTables(
     ended: batches.ended,
     get certificateEndsMs() {
       return database.certificateEndsMs;
+    },
+    get outage() {
+      return owner.outage;
     },
     get isCurrent() {
       return owner.isHeld;
