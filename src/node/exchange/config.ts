@@ -32,6 +32,11 @@ export const configSchema = v.strictObject({
         "The claim of the provider's ID tokens that has the account's subject. Only administrators may be able to write it. A login without it is refused. Default: `subjectClaim`.",
         'let people log in as each other, by a claim that they can write',
       ),
+      sameSubjectsAs: documented(
+        v.optional(word),
+        'After a change of `issuer`: the previous one. It confirms that everybody has the same subject at both providers.',
+        "give the new provider's users the accounts of the old one's",
+      ),
     }),
     {},
   ),
@@ -88,7 +93,7 @@ export const configSchema = v.strictObject({
   audience: documented(word, '`aud` of the access tokens.', 'keep everybody out'),
   dataDir: documented(
     word,
-    'Folder of the keys that sign access tokens. The first start makes them.',
+    'Folder of the keys that sign access tokens, and of the name of the provider. The first start makes them.',
     ANYONE,
   ),
   origins: documented(

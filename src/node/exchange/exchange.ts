@@ -174,7 +174,7 @@ async function relay(
 const isAnonymous = (claims: JWTPayload): boolean =>
   claims['is_anonymous'] === true || propertiesOf(claims['firebase'])['sign_in_provider'] === 'anonymous';
 
-const issuerOf = ({ signAs, issuer }: Config): string => signAs.issuer ?? issuer;
+export const issuerOf = ({ signAs, issuer }: Config): string => signAs.issuer ?? issuer;
 export const subjectSource = ({ signAs, subjectClaim }: Config): string => signAs.subjectFrom ?? subjectClaim;
 
 /** @returns why a true ID token gets no access token */

@@ -7,6 +7,7 @@ import { readCertificates, readSecret } from '#platform/system';
 import type { Config } from './config.ts';
 import { accessTokenOf, exchangeFor, subjectSource } from './exchange.ts';
 import { existingKeysIn, keysIn } from './keys.ts';
+import { rememberProvider } from './known-providers.ts';
 import { startExchangeListener } from './listener.ts';
 import { providerAt } from './provider.ts';
 
@@ -20,6 +21,7 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
   const { clientSecretFile: file, caFile, host, port } = config;
   // For the whole process, which speaks to nobody but the provider.
   if (caFile !== undefined) setDefaultCACertificates(readCertificates(caFile, 'caFile').map(String));
+  rememberProvider(config);
   const keys = await keysIn(config.dataDir);
   const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();
   const { logger } = openLogOutput({ level: config.trace.level });

@@ -1,0 +1,74 @@
+/** A new provider's users never get the old provider's accounts unless the configuration says so. */
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { type ConfigFile, readConfig } from '../../../src/node/exchange/config.ts';
+import { keysIn } from '../../../src/node/exchange/keys.ts';
+import { startExchange } from '../../../src/node/exchange/main.ts';
+
+/** Nothing listens there, and an exchange starts without its provider. */
+const [A, B, C] = ['http://127.0.0.1:1/a', 'http://127.0.0.1:1/b', 'http://127.0.0.1:1/c'];
+const NAME = 'https://users.example.org';
+
+function newExchange() {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-known-providers-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = join(folder, 'exchange.json');
+  const dataDir = join(folder, 'data');
+  const common = { port: 0, url: 'http://127.0.0.1', clientId: 'vault', audience: 'nodes', dataDir };
+  async function start(issuer: string, signAs: ConfigFile['signAs'] = {}): Promise<void> {
+    writeFileSync(file, JSON.stringify({ ...common, issuer, signAs, trace: { level: 'error' } }));
+    await (await startExchange(readConfig(file))).close();
+  }
+  return { dataDir, start };
+}
+
+const asksForChoice = (previous: string) => ({
+  code: 'configuration',
+  message: expect.stringMatching(`signAs.subjectFrom.*signAs.sameSubjectsAs to "${previous}"`),
+});
+
+const CHOICES = [{ subjectFrom: 'old_subject' }, { subjectFrom: 'sub' }, { sameSubjectsAs: A }];
+
+test.each(CHOICES)('each change of the provider needs a choice of its own, such as %j', async (choice) => {
+  const { start } = newExchange();
+  await start(A, { issuer: NAME });
+  // A refusal changes nothing.
+  for (const _ of [1, 2]) await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
+  for (const _ of [1, 2]) await start(B, { issuer: NAME, ...choice });
+  await expect(start(C, { issuer: NAME, ...choice })).rejects.toMatchObject(asksForChoice(B));
+  await start(C, { issuer: NAME, ...choice, sameSubjectsAs: B });
+});
+
+test('the claim with the old subject cannot be left out later', async () => {
+  const { start } = newExchange();
+  await start(B, { issuer: NAME, subjectFrom: 'old_subject' });
+  await expect(start(B, { issuer: NAME })).rejects.toThrow('signAs.subjectFrom was "old_subject"');
+});
+
+test("a provider under its own name needs no choice, and the other name's provider stays known", async () => {
+  const { start } = newExchange();
+  await start(A, { issuer: NAME });
+  await start(B);
+  await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
+  await expect(start(C, { issuer: B })).rejects.toMatchObject(asksForChoice(B));
+  await start(A, { issuer: NAME });
+});
+
+test('the folder of an earlier release is not written to, and a change after the upgrade is noticed', async () => {
+  const { start, dataDir } = newExchange();
+  await keysIn(dataDir);
+  await start(A);
+  expect(readdirSync(dataDir)).toEqual(['keys.json']);
+  await expect(start(B, { issuer: A })).rejects.toMatchObject(asksForChoice(A));
+});
+
+test('new keys do not make the exchange forget its provider, and a damaged record stops it', async () => {
+  const { start, dataDir } = newExchange();
+  await start(A, { issuer: NAME });
+  rmSync(join(dataDir, 'keys.json'));
+  await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
+  writeFileSync(join(dataDir, 'providers.json'), '[{');
+  await expect(start(B, { issuer: NAME })).rejects.toThrow('providers.json');
+});
