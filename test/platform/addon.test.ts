@@ -1,16 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { globSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { coded } from '../../src/platform/terminal/error-codes.ts';
+import { ADDONS } from './addons.ts';
 
 test('every addon has stack canaries, read-only relocations, and no executable stack', () => {
-  const addons = globSync(join(import.meta.dirname, '../../src/**/*.node'));
-  expect(addons).not.toEqual([]);
-  const pkcs11js = createRequire(import.meta.url).resolve('pkcs11js/build/Release/pkcs11.node');
-  for (const addon of [...addons, pkcs11js]) {
+  expect(ADDONS.length).toBeGreaterThan(1);
+  for (const addon of ADDONS) {
     const elf = execFileSync('readelf', ['--wide', '--all', addon], { encoding: 'utf8' });
     for (const mark of [/__stack_chk_fail/, /GNU_RELRO/, /BIND_NOW/, /GNU_STACK.* RW /])
       expect(elf, addon).toMatch(mark);
