@@ -67,6 +67,7 @@ export function tryMisuse(
       () => session.copy(key, { [P11.CKA_TOKEN]: false, ...template }),
       (made) => session.destroy(made),
     );
+  const listed = listMechanisms(session);
   const extractable = { [P11.CKA_EXTRACTABLE]: true };
   const found = [
     ...keys.map(({ role, key, control }) =>
@@ -80,11 +81,21 @@ export function tryMisuse(
     ...keys.map((target) => copy(`copy the ${target.role} key`, target, {})),
     ...keys.map((target) => copy(`copy the ${target.role} key as extractable`, target, extractable)),
     ...keys.map((target) => wrapUnderNewKey(session, target, suite)),
-    ...keys.flatMap((target) => otherPurpose(session, target, suite)),
+    ...keys.flatMap((target) => otherPurpose(session, target, suite, listed)),
   ];
   dropTransportKey(session);
   // Last, because a logout ends the handles of private keys.
   return locked === undefined ? found : [...found, lookWithoutPin(session, locked)];
+}
+
+/** Asks again after a random error, which some HSMs give. */
+function listMechanisms(session: Session): ReadonlySet<number> {
+  const { value, refusal } = judge(
+    () => session.mechanisms(),
+    () => undefined,
+  );
+  if (refusal !== undefined) throw refusal;
+  return value;
 }
 
 const STANDARD: ShareSuite = {
@@ -97,13 +108,31 @@ const STANDARD: ShareSuite = {
 /** What the controls sign too. A Luna refuses to sign zeros, with any key. */
 const DIGEST = createHash('sha256').update(TEST_MESSAGE).digest();
 
-/** Tries to use a key for another purpose or with another mechanism. */
-function otherPurpose(session: Session, { role, spec, key, control }: Target, suite: ShareSuite): Misuse[] {
+/** All that a token lists are tried, because it may refuse one for its weak hash or for the length of the key. */
+const OTHER_ECDSA = [P11.CKM_ECDSA_SHA1, P11.CKM_ECDSA_SHA256, P11.CKM_ECDSA_SHA384, P11.CKM_ECDSA_SHA512];
+const OTHER_HMAC = [P11.CKM_SHA_1_HMAC, P11.CKM_SHA224_HMAC, P11.CKM_SHA384_HMAC, P11.CKM_SHA512_HMAC];
+
+/** Tries to use a key for another purpose or with another mechanism. @param listed the token's mechanisms */
+function otherPurpose(
+  session: Session,
+  { role, spec, key, control }: Target,
+  suite: ShareSuite,
+  listed: ReadonlySet<number>,
+): Misuse[] {
   // A value that can be wrapped out is as good as read.
   const derive = (name: string): Misuse =>
     attempt(name, control, () => sharedX(session, suite, key, GENERATOR));
   const sign = (name: string, mechanism: number): Misuse =>
     attempt(name, control, () => session.sign({ mechanism }, key, DIGEST, 64));
+  const signOtherwise = (candidates: readonly number[]): Misuse => {
+    const name = `sign with the ${role} key by another mechanism`;
+    // A token refuses a mechanism that it lacks for every key, which says nothing about this one.
+    const outcomes = candidates
+      .filter((mechanism) => listed.has(mechanism))
+      .map((other) => sign(name, other));
+    const untried = { attempt: name, refused: true, answer: 'not tried, because the token lists no other' };
+    return outcomes.find(({ refused }) => !refused) ?? outcomes[0] ?? untried;
+  };
   switch (spec.kind) {
     case 'p256-derive':
       return [
@@ -111,14 +140,11 @@ function otherPurpose(session: Session, { role, spec, key, control }: Target, su
         derive(`derive a readable value with the ${role} key`),
       ];
     case 'p256-sign':
-      return [
-        derive(`derive with the ${role} key`),
-        sign(`sign with the ${role} key by another mechanism`, P11.CKM_ECDSA_SHA1),
-      ];
+      return [derive(`derive with the ${role} key`), signOtherwise(OTHER_ECDSA)];
     case 'ed25519':
       return [derive(`derive with the ${role} key`)];
     case 'mac':
-      return [sign(`sign with the ${role} key by another mechanism`, P11.CKM_SHA512_HMAC)];
+      return [signOtherwise(OTHER_HMAC)];
   }
 }
 

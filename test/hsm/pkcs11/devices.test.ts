@@ -1,4 +1,6 @@
 /** What the probe makes of each HSM, as its sources describe it (faults/hsm.ts). */
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { findToken } from '../../../src/hsm/pkcs11/binding/find.ts';
 import { type CallHook, HsmError, Module, P11 } from '../../../src/hsm/pkcs11/binding/pkcs11.ts';
@@ -53,7 +55,8 @@ it.each<[Name, object]>([
 it.each<[Name, RegExp]>([
   ['lunaCloudFips', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
   ['cloudHsmByDefault', /no plain result of ECDH.*C_DeriveKey answers CKR_MECHANISM_PARAM_INVALID/],
-  ['yubiHsmWithSessionKeys', /no sealed share opens.*C_UnwrapKey answers CKR_FUNCTION_NOT_SUPPORTED/],
+  ['yubiHsmWithSessionKeys', /opens inside this token: .*C_UnwrapKey answers CKR_FUNCTION_NOT_SUPPORTED/],
+  ['pkcs11rs', /takes PKCS#8 only without the public key.*C_UnwrapKey answers CKR_WRAPPED_KEY_INVALID/],
   ['leaking', /C_GetAttributeValue reveals the result of ECDH with the sealing key/],
 ])('%s is refused, and the call is named', (name, message) => {
   expect(failure(() => shares(name))).toMatchObject({
@@ -86,6 +89,24 @@ it.each(['lunaFips', 'nShield'] as const)(
     expect(open).toEqual([{ attempt: 'derive a readable value with the sealing key', refused: false }]);
   },
 );
+
+it('a misuse by another mechanism is tried with those that the token lists', () => {
+  const otherMechanism = (LACKS: string) => {
+    const folder = mkdtempSync(join(hsm.folder, 'unconfined-'));
+    const module = makeHsm(folder, 'onlyX963', { REFUSES: 'CKA_ALLOWED_MECHANISMS,', LACKS });
+    const creation = openCreation({ ...hsm.config('empty'), module });
+    const tags = { label: 'tags', kind: 'mac' } as const;
+    creation.createKey(tags);
+    const found = creation.tryMisuse({ tags }).find(({ attempt }) => attempt.endsWith('another mechanism'));
+    creation.destroyKey(tags);
+    creation.close();
+    return found;
+  };
+  expect(otherMechanism('CKM_SHA512_HMAC,')).toMatchObject({ refused: false });
+  expect(otherMechanism('CKM_SHA_1_HMAC,CKM_SHA224_HMAC,CKM_SHA384_HMAC,CKM_SHA512_HMAC,')).toMatchObject({
+    answer: 'not tried, because the token lists no other',
+  });
+});
 
 it("HMAC keys come from the standard's own mechanism where generic secrets do not sign", () => {
   const creation = openCreation({ ...hsm.config('empty'), module: makeHsm(hsm.folder, 'onlyHmacKeys') });

@@ -51,6 +51,12 @@ export class Session {
     return withRole(this.#callOn(template, name, run, describe), template);
   }
 
+  /** The mechanisms that this session's token lists. */
+  mechanisms(): ReadonlySet<number> {
+    const { slotID } = this.#call('C_GetSessionInfo', (p11, session) => p11.C_GetSessionInfo(session));
+    return new Set(this.#call('C_GetMechanismList', (p11) => p11.C_GetMechanismList(slotID)));
+  }
+
   /**
    * Runs `look` logged out. This logs out the whole process (section 6.7.4), so no other session may be in
    * use.

@@ -14,6 +14,7 @@ import { SEALING_SUITES } from '#protocol/fleet';
 import { probeObjectFormat } from '../../counters/object-format.ts';
 import {
   type Handle,
+  HsmError,
   type Module,
   modelOf,
   P11,
@@ -29,7 +30,7 @@ import { opens } from '../shares/client-share.ts';
 import { CONTEXT_BYTES, withKeyPair } from '../shares/key-agreement.ts';
 import { dropTransportKey, PLAIN_READ, readouts } from '../shares/readout.ts';
 import { evaluate, type ShareSuite, withShare } from '../shares/share.ts';
-import { requireVector, TEST_ELEMENT, withTestShare } from '../shares/test-share.ts';
+import { requireVector, TEST_ELEMENT, tryWithoutPublicKey, withTestShare } from '../shares/test-share.ts';
 import { firstThatWorks, type Refusal, refusalOf, refuse } from './candidates.ts';
 import { type Claims, claimsOf } from './claims.ts';
 import { isSet } from './refusal.ts';
@@ -172,6 +173,7 @@ export function probeShares(session: Session, has: ReadonlySet<number>, profile:
 function probeOpening(session: Session, has: ReadonlySet<number>, profile: Profile): ShareSuite {
   const { kdf } = profile;
   const all: Refusal[] = [];
+  const refusedAtUnwrap: ShareSuite[] = [];
   for (const unwrap of UNWRAPS) {
     for (const wrapping of wrappingOf(has, profile)) {
       for (const points of profile.points) {
@@ -181,13 +183,22 @@ function probeOpening(session: Session, has: ReadonlySet<number>, profile: Profi
         );
         const [first, ...others] = SEALING_SUITES.filter((_, i) => refusals[i] === undefined);
         if (first !== undefined) return { ...common, sealings: [first, ...others] };
+        for (const [i, name] of SEALING_SUITES.entries())
+          if (isUnwrapRefusal(refusals[i])) refusedAtUnwrap.push({ ...common, sealings: [name] });
         // Other HSMs refuse an attribute of NSS, which says nothing about what they lack.
         if (unwrap.shareExtra === undefined) all.push(...refusals.filter((refusal) => refusal !== undefined));
       }
     }
   }
-  return refuse('no sealed share opens inside this token', all);
+  const isForm = refusedAtUnwrap.some(
+    (suite) => refusalOf(session, () => tryWithoutPublicKey(session, suite)) === undefined,
+  );
+  const cause = isForm ? ', because it takes PKCS#8 only without the public key, which every share has' : '';
+  return refuse(`no sealed share opens inside this token${cause}`, all);
 }
+
+const isUnwrapRefusal = (refusal: Refusal | undefined): boolean =>
+  refusal instanceof HsmError && refusal.call === 'C_UnwrapKey';
 
 /**
  * Opens a share by the first of these suites. Some HSMs accept a template and ignore it, so it asks for each

@@ -119,9 +119,21 @@ export function withShare<T>(
   use: (share: Handle) => T,
   observe?: KeyObserver,
 ): T {
-  const { wrapped } = call.sealed;
-  if (call.context.length !== CONTEXT_BYTES || wrapped.length !== WRAPPED_BYTES)
+  if (call.context.length !== CONTEXT_BYTES || call.sealed.wrapped.length !== WRAPPED_BYTES)
     fail('share-refused', 'a sealed share has the wrong length');
+  return withUnwrapped(session, sealing, suite, call, use, observe);
+}
+
+/** As `withShare`, but for a wrapped key of any length. So never pass it what a client sent. */
+export function withUnwrapped<T>(
+  session: Session,
+  sealing: Handle,
+  suite: ShareSuite,
+  call: ShareCall,
+  use: (share: Handle) => T,
+  observe?: KeyObserver,
+): T {
+  const { wrapped } = call.sealed;
   const kek = keyEncryptionKey(session, sealing, suite, call, P11.CKA_UNWRAP, observe);
   return using(session, kek, (wrapping) => {
     observe?.(wrapping, 'the key that unwraps a share');

@@ -10,7 +10,7 @@ import { copyScalar, type SealedShare } from '#protocol/registration';
 import type { Handle, Session } from '../binding/pkcs11.ts';
 import { agreeOnHost, CONTEXT_BYTES, withKeyPair } from './key-agreement.ts';
 import { wrapOnHost } from './readout.ts';
-import { type OpenCall, wrongResult } from './share.ts';
+import { type OpenCall, type ShareSuite, withUnwrapped, wrongResult } from './share.ts';
 
 const hex = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, 'hex'));
 
@@ -47,9 +47,26 @@ export function testCall(sealingKey: Uint8Array, suite: SealingSuite): OpenCall 
 }
 
 /** @param sealingKey 65 bytes */
-export function sealTestShare(sealingKey: Uint8Array, suite: SealingSuite, context: Uint8Array): SealedShare {
+export function sealTestShare(
+  sealingKey: Uint8Array,
+  suite: SealingSuite,
+  context: Uint8Array,
+  plain = pkcs8(),
+): SealedShare {
   const { key, publicKey } = agreeOnHost(sealingKey, suite, context);
-  return { sealing: suite, ephemeralKey: publicKey, wrapped: wrapOnHost(key, pkcs8()) };
+  return { sealing: suite, ephemeralKey: publicKey, wrapped: wrapOnHost(key, plain) };
+}
+
+/** PKCS#8 up to the scalar, for an ECPrivateKey that leaves out its optional public key (RFC 5915). */
+const WITHOUT_PUBLIC_KEY = hex('3041020100301306072a8648ce3d020106082a8648ce3d030107042730250201010420');
+
+/** Opens the share in that form, which no client sends. @throws `HsmError` if the token refuses it */
+export function tryWithoutPublicKey(session: Session, suite: ShareSuite): void {
+  const [name] = suite.sealings;
+  withTestShare(session, name, (sealing, call, point) => {
+    const sealed = sealTestShare(point, name, call.context, concatBytes(WITHOUT_PUBLIC_KEY, VECTOR.scalar));
+    withUnwrapped(session, sealing, suite, { ...call, sealed }, () => undefined);
+  });
 }
 
 /** The share with a copy for this key, as a depositor makes one. @param sealingKey 65 bytes */

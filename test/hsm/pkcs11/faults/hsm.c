@@ -187,6 +187,8 @@ static CK_RV unwrap(CK_SESSION_HANDLE session, CK_MECHANISM_PTR mechanism, CK_OB
   if (UNWRAP) return UNWRAP;
   if (lacks_override(template, count)) return CKR_TEMPLATE_INCONSISTENT;
   CK_ATTRIBUTE_PTR class = attribute(template, count, CKA_CLASS);
+  /* A P-256 key in PKCS#8 with its public key has at least 138 bytes, and 67 without. */
+  if (UNWRAP_WITH_PUBLIC_KEY && bytes > 138) return UNWRAP_WITH_PUBLIC_KEY;
   if (UNWRAP_SECRET && class && *(CK_OBJECT_CLASS *)class->pValue == CKO_SECRET_KEY) return UNWRAP_SECRET;
   if (UNWRAP_WITHOUT_LENGTH && class && *(CK_OBJECT_CLASS *)class->pValue == CKO_SECRET_KEY) {
     CK_ATTRIBUTE kept[32];

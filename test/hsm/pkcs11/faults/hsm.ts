@@ -38,6 +38,8 @@ const RULES = {
   UNWRAP: 'CKR_OK',
   /** For a secret key whose template lacks CKA_VALUE_LEN. */
   UNWRAP_WITHOUT_LENGTH: 'CKR_OK',
+  /** For a private key whose PKCS#8 includes the public key. */
+  UNWRAP_WITH_PUBLIC_KEY: 'CKR_OK',
   PRIVATE_DATA: 'CKR_OK',
   /** Whether calls that make or find objects hang after that answer. */
   KEEPS_LOCK: '0',
@@ -176,6 +178,8 @@ export const HSMS = {
   yubiHsmWithSessionKeys: { ...yubiHsm, SESSION_KEY: 'CKR_OK' },
   /** [ProtectServer FIPS] */
   protectServerFips: { MANUFACTURER: '"SafeNet Inc."', READABLE_DERIVE: 'CKR_ATTRIBUTE_VALUE_INVALID' },
+  /** github.com/qpernil/pkcs11rs at 9d4b436 */
+  pkcs11rs: { UNWRAP_WITH_PUBLIC_KEY: 'CKR_WRAPPED_KEY_INVALID' },
   /** The rest are nobody's. This one is what the sealing suite x963 is for. */
   onlyX963: { LACKS: 'CKM_AES_CBC_ENCRYPT_DATA,', X963: 'CKD_SHA256_KDF' },
   onlyCbcWrap: { READABLE_DERIVE: 'CKR_TEMPLATE_INCONSISTENT', WRAPS_NOT: 'AES_KWP,CKM_RSA_PKCS_OAEP,' },
