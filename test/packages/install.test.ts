@@ -19,8 +19,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isLong } from '../sweep.ts';
-import { BIN, INSTALL_MS, NODE_22, npmEnvironment, PROJECT, SOURCES, tarball } from './installed.ts';
+import { isLong, sample } from '../sweep.ts';
+import { BIN, INSTALL_MS, NODE_22, NPM_12, npmEnvironment, PROJECT, SOURCES, tarball } from './installed.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-install-'));
 const programs = join(folder, 'programs');
@@ -83,7 +83,26 @@ describe('installed globally from its tarball, the command', () => {
   });
 });
 
+it(
+  'npm 12 installs the tarballs, globally and into a project',
+  () => {
+    const project = mkdtempSync(join(folder, 'project-'));
+    writeFileSync(join(project, 'package.json'), '{"type":"module"}');
+    run(project, 'node', NPM_12, 'install', tarball('@holdfast/client'));
+    expect(run(project, 'node', '-p', 'require("@holdfast/client").VaultClient.name')).toBe('VaultClient\n');
+    run(folder, 'node', NPM_12, 'install', '--global', '--prefix', 'global-12', tarball('holdfast'));
+    expectBackupAndRestore(join(folder, 'global-12/bin/holdfast'));
+  },
+  INSTALL_MS,
+);
+
 describe('from a git URL', () => {
+  const manual = readFileSync(join(PROJECT, 'docs/use/getting-started.md'), 'utf8');
+  const flags = /^npm install --global (.*) git\+file/m.exec(manual)?.[1]?.split(' ') ?? [];
+  const npms = [
+    ['11', join(BIN, 'npm')],
+    ['12', NPM_12],
+  ] as const;
   const repository = join(folder, 'repository');
   const url = `git+file://${repository}`;
   beforeAll(() => {
@@ -97,12 +116,12 @@ describe('from a git URL', () => {
     );
   });
 
-  it(
-    'a project gets the command, and the client with its types',
-    () => {
+  it.each(sample([npms[1]], [npms[0]]))(
+    'with npm %s, a project gets the command, and the client with its types',
+    (_, npm) => {
       const project = mkdtempSync(join(folder, 'project-'));
       writeFileSync(join(project, 'package.json'), '{"type":"module"}');
-      run(project, 'npm', 'install', url);
+      run(project, 'node', npm, 'install', ...flags, url);
       expectBackupAndRestore(join(project, 'node_modules/.bin/holdfast'));
       writeFileSync(
         join(project, 'app.ts'),
@@ -125,10 +144,15 @@ describe('from a git URL', () => {
 
   // It builds the package once more.
   if (isLong)
-    it('the command installs globally', () => {
-      run(folder, 'npm', 'install', '--global', '--prefix', 'global-from-git', url);
-      expectBackupAndRestore(join(folder, 'global-from-git/bin/holdfast'));
-    });
+    it.each(npms)(
+      'with npm %s, the command installs globally',
+      (version, npm) => {
+        const prefix = `from-git-${version}`;
+        run(folder, 'node', npm, 'install', '--global', '--prefix', prefix, ...flags, url);
+        expectBackupAndRestore(join(folder, prefix, 'bin/holdfast'));
+      },
+      INSTALL_MS,
+    );
 
   it('the script that builds the package leaves any other checkout alone', () => {
     run(repository, 'node', 'scripts/packages/prepare.mjs');
