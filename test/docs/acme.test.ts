@@ -63,3 +63,9 @@ test('the service certifies the request at each start, and the timer starts it w
   await host.type('touch -d "8 days ago" /etc/holdfast/tls.pem');
   expect(await serialAfterCheck()).not.toBe(second.serialNumber);
 });
+
+// Debian has no lego 5 to run.
+test('lego 5 names no certificate to replace, which another account or authority would refuse', () => {
+  const unit = readFileSync(join(ROOT, 'deploy/holdfast-certificate.service'), 'utf8');
+  expect(unit).toMatch(/lego run .*--path v5 .*--ari-disable/);
+});

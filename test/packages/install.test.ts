@@ -116,7 +116,7 @@ describe('from a git URL', () => {
     );
   });
 
-  it.each(sample([npms[1]], [npms[0]]))(
+  it.each(sample<(typeof npms)[number]>([npms[1]], [npms[0]]))(
     'with npm %s, a project gets the command, and the client with its types',
     (_, npm) => {
       const project = mkdtempSync(join(folder, 'project-'));
