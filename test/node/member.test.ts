@@ -2,6 +2,7 @@
  * What a node asks itself and the others before it runs its member's machines (src/node/core/member/member.ts, drive.ts).
  */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { SIGN_UP_RATIO } from '../../src/hsm/counters/reserve.ts';
 import { fail } from '../../src/protocol/base/errors.ts';
 import type { ProvenRegistration } from '../../src/protocol/quorum/record.ts';
 import { isRefusal } from '../../src/protocol/quorum/requests.ts';
@@ -82,6 +83,18 @@ it("a node refuses new accounts beyond a tenant's limit, and keeps serving the e
   expect(codeOf(await node.member.ask(node.bench.register(next, node.bench.replacing(next, deal))))).toBe(
     'accepted',
   );
+});
+
+it('a token in its reserve takes no new account, but new slots of an account, and what peers have registered', async () => {
+  Object.assign(node.body.token.counters, { fillRatio: SIGN_UP_RATIO });
+  const stranger = node.bench.deal(1, false, { place: { tenant: 'another tenant' } });
+  expect(codeOf(await node.member.ask(node.bench.register(stranger)))).toBe('token-full');
+  const code = node.bench.deal(1, false, { method: RECOVERY_CODE });
+  expect(codeOf(await node.member.ask(node.bench.register(code, node.bench.replacing(code, deal))))).toBe(
+    'accepted',
+  );
+  // Healing learns records in this way.
+  expect(await node.member.learn({ activeRegistration: node.bench.activateEverywhere(stranger) })).toBe(true);
 });
 
 it('a node locks all slots of the account while it decides about one of them or about an objection', async () => {

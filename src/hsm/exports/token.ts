@@ -3,6 +3,7 @@
  * without counting a guess first. That is why several tokens share a backup key.
  */
 
+export { isInReserve } from '../counters/reserve.ts';
 export type { OpenConfig } from '../pkcs11/binding/find.ts';
 export { isHaGroup, isUnknown, listedAs } from '../pkcs11/capabilities/claims.ts';
 export type { OpenCall } from '../pkcs11/shares/share.ts';

@@ -5,6 +5,7 @@
  * It outlives its servers. So a new server resets no guess delay, rate limit or nonce.
  */
 
+import { isInReserve } from '#hsm/token';
 import { fail, type Id, NO_ID, systemRandom, toBase64url } from '#protocol/base';
 import { nodeOf } from '#protocol/fleet';
 import { requireNoTakeover, signStatement, startsId } from '#protocol/member';
@@ -228,7 +229,7 @@ export class Core implements CorePort {
       ...(this.#forked.size > 0 && { forked: [...this.#forked] }),
       ...(resync && token.counters.quarantined && { resync: resync.obstacles }),
       ...(repairs.length > 0 && { repairs }),
-      hasRoom: token.counters.hasRoom,
+      hasRoom: token.counters.hasRoom && !isInReserve(token.counters),
       fillPercent: Math.floor(100 * (token.counters.fillRatio ?? 0)),
       measurement: this.#code.measurement,
       peerMeasurements: this.#peerMeasurements,

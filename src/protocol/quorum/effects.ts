@@ -34,6 +34,8 @@ export interface SlotState {
   readonly sinceCountedMs: number;
   /** True if the token has room for another slot. */
   readonly hasRoom: boolean;
+  /** True if the room that is left is only for accounts that exist, here or in another fleet. */
+  readonly isInReserve?: boolean;
 }
 
 interface Effects {

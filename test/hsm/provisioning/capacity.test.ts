@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import { afterAll, expect, test } from 'vitest';
 import { PAGE_BYTES_MIN } from '../../../src/hsm/counters/objects.ts';
 import { Pages } from '../../../src/hsm/counters/pages/pages.ts';
+import { isInReserve, SIGN_UP_RATIO } from '../../../src/hsm/counters/reserve.ts';
 import { NODE_KEYS } from '../../../src/hsm/pkcs11/keys/roles.ts';
 import { openToken } from '../../../src/hsm/pkcs11/token.ts';
 import { accountsIn, PAGES_MAX } from '../../../src/hsm/provisioning/capacity.ts';
@@ -35,15 +36,21 @@ test('pages take the accounts that are promised, and a fifth of their room is le
       });
       const pages = new Pages(Array.from({ length: count }, empty), bytes);
       let warnedAt = 0;
+      let signUps = 0;
       let slots = 0;
       for (; pages.hasRoom; slots += 1) {
         if (warnedAt === 0 && pages.fillRatio >= 0.7) warnedAt = slots;
+        if (!isInReserve(pages)) signUps = slots + 1;
         pages.write(digestOf(`${bytes} ${slots}`).subarray(0, 16), VOTED, 1n);
       }
       expect(slots).toBeGreaterThanOrEqual(2 * accountsIn(count, bytes));
       expect(warnedAt).toBeGreaterThan(0.4 * slots);
       expect(warnedAt).toBeLessThan(0.8 * slots);
       expect(pages.fillRatio).toBe(1);
+      // Sign-ups stop well after the warning, and well before the end.
+      expect(signUps).toBeGreaterThanOrEqual(2 * Math.floor(SIGN_UP_RATIO * accountsIn(count, bytes)));
+      expect(warnedAt).toBeLessThan(0.9 * signUps);
+      expect(signUps).toBeLessThan(0.97 * slots);
     }),
     { seed: 75, numRuns: 20 },
   );

@@ -149,7 +149,7 @@ const tenant = v.strictObject({
   ),
   accountsMax: documented(
     v.optional(v.int(1)),
-    'Accounts that this tenant may have, including deleted ones. Each takes one to ten entries in the token for good. Without a limit, one account service can use up the room of all tenants.',
+    'Accounts that this tenant may have, including deleted ones. Each takes 1 to 13 entries in the token for good. Without a limit, one account service can use up the room of all tenants.',
     'keep new people of this tenant out, or let it use up the room of the others',
   ),
   guessDelaysMs: documented(

@@ -5,6 +5,7 @@
  * after a readmission (`#refreshed`).
  */
 
+import { isInReserve } from '#hsm/token';
 import { fastIsProven } from '#platform/openssl';
 import type { Id } from '#protocol/base';
 import {
@@ -273,14 +274,14 @@ export class Driver {
     if (stored === undefined) this.missing.meet(slot, counters);
     if (record !== undefined) await this.#rescheduleLock(slot, record, counters);
     this.#counted.resolve(slot, counters);
-    const sinceCountedMs = this.#counted.sinceMs(slot);
     return {
       counters,
       record,
       sequence: tokenCounters.sequence,
       membership: this.membership,
-      sinceCountedMs,
+      sinceCountedMs: this.#counted.sinceMs(slot),
       hasRoom: tokenCounters.hasRoom,
+      isInReserve: isInReserve(tokenCounters),
     };
   }
 

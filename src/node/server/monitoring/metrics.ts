@@ -60,7 +60,7 @@ function meterHealth(registry: Registry, node: NodeHealth): () => Promise<Health
     'commit_sequence',
     'Number of the last commit of the token (+1 per commit, jumps at each start)',
   );
-  const room = gauge('token_has_room', '1 while the token takes new slots');
+  const room = gauge('token_has_room', '1 while the token takes new accounts');
   const fill = gauge(
     'token_fill_ratio',
     "How much of the token's room for slots is used; 0 with counters on disk",

@@ -17,8 +17,7 @@ import { incarnationOf } from '../../statements/chain.ts';
 import { decodeMessage } from '../../statements/message.ts';
 import type { Signed } from '../../statements/signed.ts';
 import { maxFaulty, verifyNodeStatement } from '../certificate.ts';
-import type { Counters } from '../counters.ts';
-import { type Machine, perform } from '../effects.ts';
+import { type Machine, perform, type SlotState } from '../effects.ts';
 import { haveSameOwners } from '../proofs.ts';
 import { isRefusal, type Member, type MemberRequest, type Refusal, type Reply, refuse } from '../requests.ts';
 import { type Account, isApproved, loadAccount, ownersOf } from './authority.ts';
@@ -29,6 +28,8 @@ import { verifyRequest } from './verify-request.ts';
 
 /** How long the statements of other fleets are valid. */
 const OWNERS_LIFETIME_SECONDS = 300;
+
+const NO_SIGN_UPS = 'the token keeps the rest of its room for the accounts that exist';
 
 /** Signs which owner keys the account has at this member, for members of another fleet. */
 export function* reportOwners(member: Member, request: MemberRequest & { op: 'owners' }): Machine<Reply> {
@@ -54,7 +55,7 @@ export function* reportOwners(member: Member, request: MemberRequest & { op: 'ow
 export function checkAdmission(
   member: Member,
   { open }: Account,
-  counters: Counters,
+  { counters, isInReserve }: SlotState,
   { caller, registration, approval, owners = [] }: MemberRequest & { op: 'register-vote' },
 ): Refusal | undefined {
   const { tombstone, place } = registration.core;
@@ -71,6 +72,7 @@ export function checkAdmission(
     return refuse('not-allowed', 'an account begins with a passcode: deposit under one first');
   // An account whose key was deleted still has its place in the token.
   let exists = counters.voted > 0;
+  const full = isInReserve && !exists ? refuse('token-full', NO_SIGN_UPS) : undefined;
   for (const fleet of member.elsewhere) {
     const ownersThere = ownersIn(fleet, member, slotId(place), owners);
     if (ownersThere === undefined) {
@@ -81,10 +83,14 @@ export function checkAdmission(
       );
     }
     if (ownersThere.length > 0 && !isApproved(member, ownersThere, registration, approval)) {
-      return refuse(
-        'held-elsewhere',
-        'another fleet holds a key of this account, and its owner did not approve this one',
-        { fleet: fleet.id },
+      // Somebody who starts over must learn of the lack of room before the old key is deleted.
+      return (
+        full ??
+        refuse(
+          'held-elsewhere',
+          'another fleet holds a key of this account, and its owner did not approve this one',
+          { fleet: fleet.id },
+        )
       );
     }
     exists ||= ownersThere.length > 0;
@@ -92,7 +98,7 @@ export function checkAdmission(
   // Attack: anybody can make guest logins in any number, and so fill the tokens.
   if (caller.existingAccountOnly && !exists)
     return refuse('not-allowed', 'this anonymous login may not create an account', { anonymous: 1 });
-  return undefined;
+  return exists ? undefined : full;
 }
 
 /**

@@ -151,7 +151,7 @@ function* checkAuthority(
       'not-allowed',
       'only the owner key of the account adds a passkey, contacts or secrets: open another recovery method first',
     );
-  const refusal = hasOwner ? undefined : checkAdmission(member, account, state.counters, request);
+  const refusal = hasOwner ? undefined : checkAdmission(member, account, state, request);
   if (refusal !== undefined || isReset) return refusal;
   const open = checkOpenVotes(account, registration);
   if (open !== undefined || isEmpty) return open;
