@@ -1,5 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 import { MemoryNode } from '../../src/client/testing/node.ts';
+import type { SlotState } from '../../src/protocol/quorum/effects.ts';
 
 /** @returns a function that gives the nodes that have answered so far */
 export function watchNodes(): () => readonly MemoryNode[] {
@@ -9,8 +10,17 @@ export function watchNodes(): () => readonly MemoryNode[] {
 }
 
 /** Leaves a node's token no room for a new slot. */
-export function fillToken(node: MemoryNode): void {
+export const fillToken = (node: MemoryNode): (() => void) => changeRoom(node, { hasRoom: false });
+
+/** Leaves a node's token only its reserve. */
+export const fillToReserve = (node: MemoryNode): (() => void) => changeRoom(node, { isInReserve: true });
+
+/** @returns a function that undoes the change */
+function changeRoom(node: MemoryNode, room: Partial<SlotState>): () => void {
   const inner = node as unknown as { conditions(slot: string): object };
   const conditions = inner.conditions.bind(node);
-  inner.conditions = (slot) => ({ ...conditions(slot), hasRoom: false });
+  inner.conditions = (slot) => ({ ...conditions(slot), ...room });
+  return () => {
+    inner.conditions = conditions;
+  };
 }

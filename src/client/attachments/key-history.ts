@@ -15,7 +15,7 @@ type BackupKey = Secret<Uint8Array>;
 /** What fits into the field `credential` of the slot `key-history`. */
 export const EARLIER_KEYS_MAX = 150;
 /** What fits into that of a passcode. */
-const LATEST_KEYS_MAX = 50;
+export const LATEST_KEYS_MAX = 50;
 const KEY_BYTES = 32;
 const OWNER_KEY_BYTES = 33;
 const BLOCK_BYTES = 64;

@@ -133,7 +133,7 @@ export interface RotateOptions extends CallOptions, Pick<StoreOptions, 'about'> 
   readonly earlierKeys?: readonly Key[];
   /** The person agrees to lose what belongs to a key that they cannot give. */
   readonly deleteUnopened?: boolean;
-  /** The person agrees to lose the earlier keys beyond the latest 150. */
+  /** The person agrees to lose the earlier keys beyond the latest 150, or 50 if the fleet is full. */
   readonly dropOldestKeys?: boolean;
 }
 

@@ -228,6 +228,16 @@ export function writeData(
   );
 }
 
+/**
+ * For a write that the caller can do without. One full token is enough, because the other nodes may be down.
+ * @returns undefined if the write has failed, and a node had no room for the slot
+ */
+export async function unlessFull(writing: Promise<Deposited> | undefined): Promise<Deposited | undefined> {
+  const done = await writing;
+  const refusals = done !== undefined && 'refusals' in done ? done.refusals : [];
+  return refusals.some(({ refusal }) => refusal.refused === 'token-full') ? undefined : done;
+}
+
 /** Deals a registration again into this slot. What opened it before opens the copy. */
 export function writeCopy(slot: Target, registration: Registration, key: BackupKey): Promise<Deposited> {
   return copyWithinLimits(registration, (old) =>

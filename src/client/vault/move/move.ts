@@ -20,11 +20,12 @@ import {
   registrationsOf,
   type Slot,
   slotOf,
+  unlessFull,
   writeCopy,
 } from '../account/slots.ts';
 import type { MoveOptions } from '../results.ts';
 import { unopenedAmong } from '../rotation/consent.ts';
-import { addEarlierKeys } from '../rotation/earlier-keys.ts';
+import { addEarlierKeys, carriesAll } from '../rotation/earlier-keys.ts';
 import { addSecrets, secretsIn } from '../secrets.ts';
 import { claimOlderFleets, isClaim } from './admission.ts';
 import { beginWithCopy } from './first-copy.ts';
@@ -123,9 +124,10 @@ export async function copyAccount(
     fail('not-allowed', 'this account has another backup key: nothing was moved, and nothing was deleted');
   const { policy } = passcode.core;
   const keys = withEarlierKeys([key], registrationsOf([...target, ...source]));
-  const write = async (slot: Slot, writing: Promise<Deposited> | undefined): Promise<void> => {
-    if (writing === undefined) return;
-    requireDeposited(await writing);
+  const write = async (slot: Slot, writing: Promise<Deposited | undefined> | undefined): Promise<void> => {
+    const done = await writing;
+    if (done === undefined) return;
+    requireDeposited(done);
     const written = await readSlot(home, slot.method);
     target = target.map((other) => (other === slot ? written : other));
   };
@@ -151,7 +153,8 @@ export async function copyAccount(
   }
 
   const history = slotOf(target, KEY_HISTORY);
-  await write(history, addEarlierKeys(history, key, keys, policy));
+  const adding = addEarlierKeys(history, key, keys, policy);
+  await write(history, carriesAll(passcode, key, keys) ? unlessFull(adding) : adding);
 
   const from = slotOf(source, SECRETS);
   const to = slotOf(target, SECRETS);

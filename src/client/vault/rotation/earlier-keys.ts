@@ -8,8 +8,15 @@ import {
   sealKeyHistory,
   withEarlierKeys,
 } from '../../attachments/key-history.ts';
-import { type Account, type BackupKey, inAllFleets, refuseKey, skipFleet } from '../account/account.ts';
-import { isMadeWith, readSlot, registrationsOf, type Slot, writeData } from '../account/slots.ts';
+import {
+  type Account,
+  type BackupKey,
+  inAllFleets,
+  refuseKey,
+  requireDeposited,
+  skipFleet,
+} from '../account/account.ts';
+import { isMadeWith, readSlot, registrationsOf, type Slot, unlessFull, writeData } from '../account/slots.ts';
 
 /** @returns the newest first @throws `not-allowed` unless this key has a passcode or a history */
 export async function readEarlierKeys(account: Account, key: BackupKey): Promise<readonly BackupKey[]> {
@@ -55,7 +62,40 @@ export function addEarlierKeys(
   const stored = withEarlierKeys([key], own);
   const wanted = distinctKeys([...stored, ...earlier]).slice(1, 1 + EARLIER_KEYS_MAX);
   if (wanted.length === stored.length - 1) return undefined;
+  return writeHistory(slot, key, wanted, policy);
+}
+
+function writeHistory(
+  slot: Slot,
+  key: BackupKey,
+  earlier: readonly BackupKey[],
+  policy: Policy,
+): Promise<Deposited> {
   requireKeyHistory(slot);
   const { client, tools } = slot.at;
-  return writeData(slot, key, sealKeyHistory(key, client.slot(KEY_HISTORY), wanted, tools.random), policy);
+  return writeData(slot, key, sealKeyHistory(key, client.slot(KEY_HISTORY), earlier, tools.random), policy);
+}
+
+/** Tells whether a passcode leads from this key to all of these, so that the account needs no history. */
+export function carriesAll(passcode: Registration, key: BackupKey, keys: readonly BackupKey[]): boolean {
+  const carried = withEarlierKeys([key], [passcode]);
+  return distinctKeys([...carried, ...keys]).length === carried.length;
+}
+
+/**
+ * Writes the history under the key that is about to be replaced. The next passcode cannot carry all earlier keys,
+ * and the present one may be the only place that has the oldest.
+ * @param slots all that this key may lead to. It gets no other keys, because a thief has it.
+ * @returns false if the tokens have no room for it
+ */
+export async function beginHistory(
+  history: Slot,
+  key: BackupKey,
+  slots: readonly Slot[],
+  policy: Policy,
+): Promise<boolean> {
+  const earlier = withEarlierKeys([key], registrationsOf(slots)).slice(1, 1 + EARLIER_KEYS_MAX);
+  const done = await unlessFull(writeHistory(history, key, earlier, policy));
+  if (done !== undefined) requireDeposited(done);
+  return done !== undefined;
 }

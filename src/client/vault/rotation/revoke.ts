@@ -17,11 +17,12 @@ import {
   readSlots,
   type Slot,
   slotOf,
+  unlessFull,
 } from '../account/slots.ts';
 import { copyAccount } from '../move/move.ts';
 import { addSecrets } from '../secrets.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
-import { addEarlierKeys } from './earlier-keys.ts';
+import { addEarlierKeys, carriesAll } from './earlier-keys.ts';
 
 export interface Revocation {
   readonly home: Account;
@@ -33,6 +34,7 @@ export interface Revocation {
   /** The secrets before the rotation, in case the thief deletes them meanwhile. */
   readonly secrets: AppSecrets;
   readonly deleteUnopened: boolean;
+  readonly dropOldestKeys: boolean;
 }
 
 const ROUNDS_MAX = 12;
@@ -43,13 +45,18 @@ const PAUSE_MS = 400;
 class Overtaken extends Error {}
 
 /** Makes one write, if there is any. */
-type Write = (writing: Promise<Deposited> | undefined) => Promise<void>;
+type Write = (writing: Promise<Deposited | undefined> | Deposited | undefined) => Promise<void>;
 
-/** @returns what ended */
+/**
+ * Needs no new slot. (Attack: the thief fills the tokens with new accounts, and so keeps the old key's power.)
+ * @returns what ended
+ */
 export async function revokeAtHome(revocation: Revocation): Promise<readonly AccountItem[]> {
   const { home, key, keys, secrets } = revocation;
   const ended: AccountItem[] = [];
   let hasCancelled = false;
+  let isFull = false;
+  let lacksKeys = false;
   await repeatUntilSettled(home, revocation, async (slots, write) => {
     const { registration } = slotOf(slots, PASSCODE);
     if (!isMadeWith(registration, key))
@@ -59,10 +66,17 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
       );
     const { policy } = registration.core;
     ended.push(...itemsToEnd(slots, unopenedAmong(slots, keys), revocation));
-    const history = addEarlierKeys(slotOf(slots, KEY_HISTORY), key, keys, policy);
-    if (history !== undefined) return write(history);
+    const adding = isFull ? undefined : addEarlierKeys(slotOf(slots, KEY_HISTORY), key, keys, policy);
+    if (adding !== undefined) {
+      const done = await unlessFull(adding);
+      if (done !== undefined) return write(done);
+      isFull = true;
+      lacksKeys = !carriesAll(registration, key, keys);
+    }
 
-    const open = openVotes(home, slots, revocation);
+    const open = openVotes(home, slots, revocation).filter(
+      ({ method }) => !(isFull && method === KEY_HISTORY),
+    );
     for (const slot of open) await write(overwriteVotes(slot, keys, key));
     if (open.length > 0) return;
 
@@ -70,11 +84,11 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     const slot = slotOf(slots, SECRETS);
     for (const foreignSlot of foreign) if (foreignSlot !== slot) await write(deleteSlot(foreignSlot, key));
     // This deletion is no removal: a fleet that does not answer may have further secrets.
-    if (!isMadeWith(slot.registration, key))
-      await write(
-        addSecrets(slot, key, keys, secrets, policy) ??
-          (isOccupied(slot) ? deleteSlot(slot, key, home.fleet.id) : undefined),
-      );
+    if (foreign.includes(slot))
+      await write(addSecrets(slot, key, keys, secrets, policy) ?? deleteSlot(slot, key, home.fleet.id));
+    // Without room, the secrets stay in their fleet, which `emptyFleet` then cannot finish.
+    else if (slot.version === 'unused') await write(unlessFull(addSecrets(slot, key, keys, secrets, policy)));
+    else if (!isOccupied(slot)) await write(addSecrets(slot, key, keys, secrets, policy));
     if (foreign.length > 0 || hasCancelled) return;
 
     // Only once: what is announced later, a login alone has announced.
@@ -83,6 +97,11 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
     hasCancelled = true;
   });
+  if (lacksKeys && !revocation.dropOldestKeys)
+    fail(
+      'token-full',
+      'the old key has no power in this fleet any more, but it has no room for some earlier keys',
+    );
   return ended;
 }
 
@@ -168,9 +187,9 @@ async function repeatUntilSettled(
     let hasWritten = false;
     try {
       await correct(slots, async (writing) => {
-        if (writing === undefined) return;
-        hasWritten = true;
         const done = await writing;
+        if (done === undefined) return;
+        hasWritten = true;
         if (done.kind === 'superseded') throw new Overtaken();
         requireDeposited(done);
       });

@@ -17,6 +17,7 @@ import {
   distinctKeys,
   EARLIER_KEYS_MAX,
   isSuccessorOf,
+  LATEST_KEYS_MAX,
   sealLatestKeys,
   withEarlierKeys,
 } from '../../attachments/key-history.ts';
@@ -38,6 +39,7 @@ import {
 import type { AccountItem } from '../account/items.ts';
 import {
   isMadeWith,
+  isOccupied,
   overwriteVotes,
   readSlot,
   readSlots,
@@ -52,7 +54,7 @@ import { beginFrom, beginWithCopy } from '../move/first-copy.ts';
 import type { RotateOptions } from '../results.ts';
 import { secretsOfAll } from '../secrets.ts';
 import { requireConsent, unopenedAmong } from './consent.ts';
-import { requireKeyHistory } from './earlier-keys.ts';
+import { beginHistory, requireKeyHistory } from './earlier-keys.ts';
 import {
   forgetPasscodes,
   refuseExposed,
@@ -114,9 +116,18 @@ export async function rotate(
   const key = resumed
     ? await findSuccessor(current, old, input, chosen)
     : (chosen ?? new Secret(home.tools.random(32)));
-  const keys = keysToKeep([key, old], given, slots, options.dropOldestKeys === true);
+  const dropOldestKeys = options.dropOldestKeys === true;
+  const keys = keysToKeep([key, old], given, slots, dropOldestKeys);
   const secrets = secretsOfAll(slots, keys);
-  const revocation = { home, old, key, keys, secrets, deleteUnopened: options.deleteUnopened === true };
+  const revocation = {
+    home,
+    old,
+    key,
+    keys,
+    secrets,
+    deleteUnopened: options.deleteUnopened === true,
+    dropOldestKeys,
+  };
   requireConsent(unopenedAmong(slots, keys), revocation.deleteUnopened);
 
   const approver = resumed ? key : old;
@@ -136,6 +147,7 @@ export async function rotate(
     approver,
     policy,
   );
+  await requireRoomForKeys(revocation, slots, approver, policy);
   try {
     // Without a guess it is not known that the passcode in force is this one, and has guesses left.
     if (!resumed || key === chosen) await registerNewKey(revocation, { approver, input, policy, replaced });
@@ -291,6 +303,24 @@ async function beginAtHome(
   if (begun.generation !== generation)
     requireDeposited({ kind: 'superseded', generation, mayBeInForce: true });
   return begun;
+}
+
+/** Makes sure that the account has a history before it needs one. @throws `too-large` if keys would be lost */
+async function requireRoomForKeys(
+  { keys, dropOldestKeys }: Revocation,
+  slots: readonly Slot[],
+  approver: BackupKey,
+  policy: Policy,
+): Promise<void> {
+  const earlierKeys = keys.length - 1;
+  const history = slotOf(slots, KEY_HISTORY);
+  if (earlierKeys <= LATEST_KEYS_MAX || isOccupied(history)) return;
+  if ((await beginHistory(history, approver, slots, policy)) || dropOldestKeys) return;
+  fail(
+    'too-large',
+    `the fleet is full, and keeps only ${LATEST_KEYS_MAX} earlier keys now, so the oldest would be lost: that needs consent`,
+    { earlierKeys },
+  );
 }
 
 interface NewPasscode {

@@ -1,0 +1,168 @@
+/** Sign-ups that fill the tokens keep nobody from rotating a key, and the reserve keeps nobody from moving. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { generateKey, ownerOf } from '../../../src/client/index.ts';
+import type { MemoryFleet } from '../../../src/client/testing/index.ts';
+import type { MemoryNode } from '../../../src/client/testing/node.ts';
+import { runs } from '../../sweep.ts';
+import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
+import { fillToken, fillToReserve, watchNodes } from '../watch-nodes.ts';
+import {
+  attempt,
+  connectThrough,
+  cutAfter,
+  fullAccount,
+  inForce,
+  kindsInForce,
+  plainAccount,
+  refused,
+  SEED,
+  secret,
+} from './account.ts';
+
+const THIRD_PIN = '60937152';
+
+/** @returns a function that gives the nodes of a fleet's active part */
+function watchActiveNodes(): (fleet: MemoryFleet) => Promise<readonly MemoryNode[]> {
+  const seen = watchNodes();
+  return async (fleet) => {
+    const vault = await fleet.connect('visitor');
+    await vault.status();
+    return seen().filter(({ member }) => member.fleet.id === vault.client.fleet);
+  };
+}
+
+async function expectNoPower(fleet: MemoryFleet, old: string): Promise<void> {
+  const owners = (await inForce(fleet)).map(({ core }) => core.ownerKey);
+  expect(owners).not.toContainEqual(ownerOf(secret(old)).publicKey);
+}
+
+test('whichever tokens are full, and wherever it is interrupted, a rotation ends the old key and loses nothing', async () => {
+  const nodesOf = watchActiveNodes();
+  await fc.assert(
+    fc.asyncProperty(
+      fc.subarray([0, 1, 2], { minLength: 2 }),
+      fc.integer({ min: 1, max: 12 }),
+      async (full, writes) => {
+        const { fleet, vault, key, device } = await fullAccount();
+        for (const [i, node] of (await nodesOf(fleet)).entries()) if (full.includes(i)) fillToken(node);
+        await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, NEW_PIN));
+        const second = await (await device()).rotate(key, NEW_PIN);
+        expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets']);
+        await expectNoPower(fleet, key);
+        await attempt((await device()).account.delete({ owners: [ownerOf(secret(key))] }));
+        expect(await vault.account.lastRotation()).toBe('rotated');
+        expect((await vault.account.read()).rotation).toBe('rotated');
+
+        await vault.addRecoveryCode(second.key);
+        const third = await vault.rotate(second.key, THIRD_PIN);
+        expect(await (await device()).recover(THIRD_PIN)).toMatchObject({ key: third.key });
+        expect(await vault.earlierKeys(third.key)).toEqual([second.key, key]);
+        expect(await vault.secrets(third.key)).toEqual(new Map([['seed', SEED]]));
+      },
+    ),
+    { numRuns: runs(4, 60) },
+  );
+}, 600_000);
+
+test('with one token full and another node down, the old key loses its slots, and the call ends once that node is back', async () => {
+  const nodesOf = watchActiveNodes();
+  const { fleet, vault, key } = await fullAccount();
+  const [full, down] = (await nodesOf(fleet)) as [MemoryNode, MemoryNode];
+  fillToken(full);
+  down.isUp = false;
+  // The third node has voted for a history, so the call cannot confirm that nothing is left.
+  const abort = new AbortController();
+  const rotating = attempt(vault.rotate(key, NEW_PIN, { signal: abort.signal }));
+  await expect.poll(() => kindsInForce(fleet), { timeout: 60_000 }).toEqual(['passcode', 'secrets']);
+  await expect.poll(() => expectNoPower(fleet, key).then(() => true, String), { timeout: 60_000 }).toBe(true);
+  abort.abort();
+  await rotating;
+  fleet.start(1, 2, 3);
+  expect(await vault.rotate(key, NEW_PIN)).toMatchObject({ resumed: true, unfinished: [] });
+});
+
+/** An account in full tokens, whose passcode carries as many earlier keys as it can. */
+async function withFiftyKeys() {
+  const nodesOf = watchActiveNodes();
+  const account = await plainAccount();
+  const undo = (await nodesOf(account.fleet)).map(fillToken);
+  const earlierKeys = Array.from({ length: 49 }, generateKey);
+  const { key } = await account.vault.rotate(account.key, NEW_PIN, { earlierKeys });
+  return { ...account, key, earlier: [account.key, ...earlierKeys], undo };
+}
+
+test('in full tokens, the 51st earlier key is dropped only with consent', async () => {
+  const { vault, key, earlier } = await withFiftyKeys();
+  await expect(vault.rotate(key, THIRD_PIN)).rejects.toMatchObject(refused('too-large', { earlierKeys: 51 }));
+  expect(await vault.earlierKeys(key)).toEqual(earlier);
+  const done = await vault.rotate(key, THIRD_PIN, { dropOldestKeys: true });
+  expect(await vault.earlierKeys(done.key)).toEqual([key, ...earlier].slice(0, 50));
+});
+
+test.each([1, 2, 3, 4])(
+  'once there is room, a rotation that is interrupted after %i writes keeps that key',
+  async (writes) => {
+    const { fleet, key, earlier, undo, device } = await withFiftyKeys();
+    for (const makeRoom of undo) makeRoom();
+    await attempt((await connectThrough(fleet, cutAfter(writes))).rotate(key, THIRD_PIN));
+    const other = await device();
+    const done = await other.rotate(key, THIRD_PIN);
+    expect(await other.earlierKeys(done.key)).toEqual([key, ...earlier]);
+  },
+);
+
+test('a key that a repeated call brings, and for which there is no room, is reported', async () => {
+  const nodesOf = watchActiveNodes();
+  const { fleet, vault, key } = await fullAccount();
+  for (const node of await nodesOf(fleet)) fillToken(node);
+  await attempt((await connectThrough(fleet, cutAfter(2))).rotate(key, NEW_PIN));
+  const repeated = vault.rotate(key, NEW_PIN, { earlierKeys: [generateKey()] });
+  await expect(repeated).rejects.toMatchObject({ code: 'token-full' });
+  await expectNoPower(fleet, key);
+});
+
+test('the reserve refuses a sign-up, and serves an account that exists or was deleted', async () => {
+  const nodesOf = watchActiveNodes();
+  const { fleet, vault, key } = await plainAccount();
+  for (const node of await nodesOf(fleet)) fillToReserve(node);
+  await expect((await fleet.connect('bob')).store(PIN, generateKey())).rejects.toMatchObject({
+    code: 'token-full',
+  });
+  await vault.addRecoveryCode(key);
+  await vault.setSecret(key, 'seed', SEED);
+  const done = await vault.rotate(key, NEW_PIN);
+  expect(await kindsInForce(fleet)).toEqual(['passcode', 'secrets', 'key-history']);
+  await vault.delete(done.key);
+  await vault.store(PIN, generateKey());
+});
+
+test.each(['move', 'rotate'] as const)(
+  'the reserve of a new fleet takes an account that comes by %s',
+  async (call) => {
+    const nodesOf = watchActiveNodes();
+    const { fleet, key, device } = await fullAccount();
+    fleet.replace();
+    for (const node of await nodesOf(fleet)) fillToReserve(node);
+    await expect((await fleet.connect('bob')).store(PIN, generateKey())).rejects.toMatchObject({
+      code: 'token-full',
+    });
+    const vault = await device();
+    if (call === 'move') expect(await vault.move(key)).toMatchObject({ left: [] });
+    else expect(await vault.rotate(key, NEW_PIN)).toMatchObject({ unfinished: [] });
+  },
+);
+
+test('a reset deletes nothing if the reserve of the new fleet would refuse the new key', async () => {
+  const nodesOf = watchActiveNodes();
+  const { fleet, vault, key, device } = await plainAccount();
+  const { handle } = await vault.startOver();
+  fleet.advance(7 * DAY_MS);
+  fleet.replace();
+  for (const node of await nodesOf(fleet)) fillToReserve(node);
+  const later = await device({ fleet: vault.client.fleet });
+  await expect(later.finishStartOver(NEW_PIN, generateKey(), { handle })).rejects.toMatchObject({
+    code: 'token-full',
+  });
+  expect(await later.checkKey(key)).toBe('current');
+});
