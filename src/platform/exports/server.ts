@@ -6,7 +6,14 @@ export {
   requireClientKey,
   serveKnownClients,
 } from '../http/client-certificates.ts';
-export { createApp, type HttpsServerOptions, limitRate, serveHttps } from '../http/https-server.ts';
+export { comesFrom } from '../http/connections-per-address.ts';
+export {
+  clientAddress,
+  createApp,
+  type HttpsServerOptions,
+  limitRate,
+  serveHttps,
+} from '../http/https-server.ts';
 export {
   type Answer,
   HEALTH_PAGE,

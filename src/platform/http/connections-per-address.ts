@@ -23,7 +23,8 @@ export const networkOf = ({ remoteAddress = '' }: Socket): string => ipKeyGenera
 export class ConnectionsPerAddress {
   readonly #limit: AddressLimit;
   readonly #isExempt: (socket: Socket) => boolean;
-  readonly #counts = new Map<string, number>();
+  /** The counted connections of each address, the oldest first. No set is empty. */
+  readonly #open = new Map<string, Set<Socket>>();
   readonly #counted = new Map<Socket, string>();
 
   constructor(limit: AddressLimit) {
@@ -35,12 +36,29 @@ export class ConnectionsPerAddress {
   admit(socket: Socket): boolean {
     if (this.#isExempt(socket)) return true;
     const address = networkOf(socket);
-    const before = this.#counts.get(address) ?? 0;
-    if (before >= this.#limit.connectionsMax) return false;
-    this.#counts.set(address, before + 1);
+    const open = this.#open.get(address) ?? new Set();
+    if (open.size >= this.#limit.connectionsMax) return false;
+    this.#open.set(address, open.add(socket));
     this.#counted.set(socket, address);
     socket.once('close', () => this.#release(socket));
     return true;
+  }
+
+  /**
+   * Closes the oldest connection of the address that has most, unless the new connection's address would then have
+   * more. (Attack: a few addresses, each within its limit, hold all connections.)
+   * @param socket an admitted connection, or one of a proxy
+   * @returns the closed connection
+   */
+  evictFor(socket: Socket): Socket | undefined {
+    const address = this.#counted.get(socket);
+    const own = (address === undefined ? undefined : this.#open.get(address)?.size) ?? 1;
+    let most = new Set<Socket>();
+    for (const open of this.#open.values()) if (open.size > most.size) most = open;
+    const [oldest] = most;
+    if (oldest === undefined || most.size <= own) return undefined;
+    this.#release(oldest);
+    return oldest.destroy();
   }
 
   /** Call it when the TLS handshake is done. */
@@ -52,16 +70,16 @@ export class ConnectionsPerAddress {
     const address = this.#counted.get(socket);
     if (address === undefined) return;
     this.#counted.delete(socket);
-    const left = (this.#counts.get(address) ?? 1) - 1;
-    if (left === 0) this.#counts.delete(address);
-    else this.#counts.set(address, left);
+    const open = this.#open.get(address);
+    open?.delete(socket);
+    if (open?.size === 0) this.#open.delete(address);
   }
 }
 
 const familyOf = (address: string) => (isIP(address) === 6 ? 'ipv6' : 'ipv4');
 
 /** @param addresses also subnets */
-export function comesFrom(addresses: readonly string[]): (socket: Socket) => boolean {
+export function comesFrom(addresses: readonly string[]): (socket: Pick<Socket, 'remoteAddress'>) => boolean {
   const list = new BlockList();
   for (const entry of addresses) {
     const [address = '', bits] = entry.split('/');

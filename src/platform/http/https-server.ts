@@ -10,9 +10,9 @@ import {
   type ServerOptions,
   ServerResponse,
 } from 'node:http';
-import type { Express, RequestHandler } from 'express';
+import type { Express, Request, RequestHandler } from 'express';
 import express from 'express';
-import { rateLimit } from 'express-rate-limit';
+import { ipKeyGenerator, rateLimit } from 'express-rate-limit';
 import type { Logger } from 'pino';
 import { HoldfastError } from '#protocol/base';
 import type { TlsCredentials } from '../tls/credentials.ts';
@@ -146,6 +146,9 @@ function limitPipelining(handle: RequestListener): RequestListener {
     handle(request, response);
   };
 }
+
+/** The address that `limitRate` counts a request for: behind a proxy its client's, and in IPv6 a subnet. */
+export const clientAddress = ({ ip = '' }: Request): string => ipKeyGenerator(ip);
 
 export function limitRate(requestsPerMinute: number): RequestHandler {
   return rateLimit({

@@ -57,7 +57,7 @@ export class Acceptor {
   }
 
   #acceptFromProxy(socket: Socket): void {
-    if (!this.#makeRoom()) return void socket.destroy();
+    if (!this.#makeRoom(socket)) return void socket.destroy();
     this.#awaitingHeader.add(socket);
     socket.once('close', () => this.#awaitingHeader.delete(socket));
     readProxyHeader(socket, this.#options.handshakeLimitMs, () => {
@@ -68,7 +68,7 @@ export class Acceptor {
   }
 
   #accept(socket: Socket): void {
-    if (this.#perAddress?.admit(socket) === false || !this.#makeRoom()) return void socket.destroy();
+    if (this.#perAddress?.admit(socket) === false || !this.#makeRoom(socket)) return void socket.destroy();
     const { clientCertificate, handshakeLimitMs, idleLimitMs, report } = this.#options;
     const { remoteAddress: address = '' } = socket;
     const onRefusal = ({ code = 'unknown' }: NodeJS.ErrnoException): void => report({ address, cause: code });
@@ -95,13 +95,16 @@ export class Acceptor {
 
   /**
    * Where only known clients are served, a stranger gives way. (Attack: a few machines hold all
-   * connections without a handshake, and no peer can connect.)
+   * connections without a handshake, and no peer can connect.) Elsewhere, the address that has most does.
    */
-  #makeRoom(): boolean {
+  #makeRoom(socket: Socket): boolean {
     const { connectionsMax, clientCertificate } = this.#options;
     if (this.#awaitingHeader.size + this.#strangers.size + this.#secure.size < connectionsMax) return true;
-    const stranger = clientCertificate === 'known' ? this.#strangers.nextToClose() : undefined;
-    return stranger !== undefined && this.#strangers.delete(stranger.destroy());
+    const closed =
+      clientCertificate === 'known'
+        ? this.#strangers.nextToClose()?.destroy()
+        : this.#perAddress?.evictFor(socket);
+    return closed !== undefined && (this.#strangers.delete(closed) || this.#secure.delete(closed));
   }
 
   /** Waits for half of a handshake's time. Otherwise, in a crowd, every signature would come just too late. */

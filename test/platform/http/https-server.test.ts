@@ -1,11 +1,12 @@
 /** What every listener for many people does before a route sees a request, also behind load balancers. */
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
+import { connect as connectPlain, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { connect } from 'node:tls';
 import { pino } from 'pino';
 import { Agent, request } from 'undici';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { createApp, limitRate, serveHttps } from '../../../src/platform/http/https-server.ts';
 import type { Listener } from '../../../src/platform/http/listen.ts';
 import {
@@ -90,6 +91,41 @@ it('a listener answers ENOSPC with 503 overloaded, and does not treat it as a bu
     });
   }
 });
+
+it.each([
+  ['have not begun TLS', false],
+  ['are idle after the handshake', true],
+])(
+  'connections of a few addresses that %s give way to another address, and those of a proxy do not',
+  async (_, isTls) => {
+    const port = await serve(['127.0.0.9']);
+    const hold = async (localAddress: string): Promise<Socket> => {
+      const plain = connectPlain({ port, host: '127.0.0.1', localAddress });
+      const socket = isTls ? connect({ socket: plain, rejectUnauthorized: false }) : plain;
+      onTestFinished(() => void socket.destroy());
+      await once(socket.on('error', () => undefined).resume(), isTls ? 'secureConnect' : 'connect');
+      return socket;
+    };
+    const statusFrom = async (localAddress: string) => {
+      const dispatcher = new Agent({ localAddress, connect: { rejectUnauthorized: false } });
+      onTestFinished(() => dispatcher.destroy());
+      return request(`https://127.0.0.1:${port}/`, { dispatcher }).then(
+        ({ statusCode }) => statusCode,
+        () => 'closed',
+      );
+    };
+    const held: Socket[] = [];
+    for (const [address, count] of [
+      ['127.0.0.9', 10],
+      ['127.0.0.2', 5],
+      ['127.0.0.3', 5],
+    ] as const)
+      for (let i = 0; i < count; i += 1) held.push(await hold(address));
+    expect(await statusFrom('127.0.0.2')).toBe('closed');
+    expect([await statusFrom('127.0.0.4'), await statusFrom('127.0.0.9')]).toEqual([404, 404]);
+    await expect.poll(() => held.flatMap(({ closed }, i) => (closed ? i : []))).toEqual([10, 15]);
+  },
+);
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
