@@ -108,6 +108,12 @@ const GOALS: readonly Goal[] = [
     figure: 'refusalP99Ms',
     goal: '<= 1000',
   },
+  {
+    measure: "the same: other people's rate while a thief floods / before",
+    ...SLOW_HSM_OVERLOAD,
+    figure: 'othersInFloodOfRate',
+    goal: '>= 0.8',
+  },
   { measure: 'history, a day: bytes / restic', bench: 'history', figure: 'dayBytesOfRestic', goal: '<= 0.1' },
   {
     measure: 'history, the first backup: time / restic',

@@ -1,7 +1,7 @@
 /**
  * Measures a fleet to which people come at five times the rate that it can serve: how many it serves, how
  * soon it refuses the others, and how soon it is back at its full rate. Each person has a new connection,
- * whose handshake the token signs.
+ * whose handshake the token signs. Then it measures the people's rate while a thief floods with one login.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
@@ -13,6 +13,7 @@ import { clientSetupOf, type FleetLoad } from './fleet-recoveries.ts';
 import { type LoadResult, type OpenLoadResult, requireAllDone } from './load.ts';
 import { logProgress, percentile, report, round } from './report.ts';
 import { moduleAt } from './slow-hsm.ts';
+import type { TheftResult } from './theft-process.ts';
 
 const TIMES_CAPACITY = 5;
 const NICE = '10';
@@ -55,6 +56,16 @@ export async function overload(options: FleetLoad): Promise<void> {
     const perSecond = TIMES_CAPACITY * capacity;
     const crowd = (await completed('arrive', { perSecond, durationMs })) as OpenLoadResult;
     const afterwards = await completed('recover', { inFlight, durationMs: AFTERWARDS_MS });
+    logProgress('a thief floods with one login');
+    const theft = Child.start(new URL('./theft-process.ts', import.meta.url));
+    await theft.call('prepare', clientSetupOf(at, options));
+    const before = await completed('recover', { inFlight, durationMs });
+    const [during, { thiefServed, owner }] = await Promise.all([
+      completed('recover', { inFlight, durationMs }),
+      theft.call<TheftResult>('flood', durationMs),
+    ]);
+    requireAllDone(owner);
+    await theft.end();
     report('overload', {
       nodes,
       deviceMs,
@@ -65,6 +76,9 @@ export async function overload(options: FleetLoad): Promise<void> {
       refusalP50Ms: percentile(crowd.refusalsMs, 0.5),
       refusalP99Ms: percentile(crowd.refusalsMs, 0.99),
       afterwardsOfCapacity: round(rateOf(afterwards) / capacity),
+      othersInFloodOfRate: round(rateOf(during) / rateOf(before)),
+      thiefServedPerSecond: round(thiefServed / (durationMs / 1000)),
+      ownerInFloodP50Ms: percentile(owner.latenciesMs, 0.5),
     });
     await clients.end();
   } finally {

@@ -77,7 +77,7 @@ export async function listenFor(
       ...calm,
       vault,
       accessTokens: {} as never,
-      limitTenant: () => undefined,
+      limitTenant: async () => undefined,
       admission: new Admission(60_000),
       entryLine: first.entry.line,
       publication,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { SlotLocks } from '../../src/node/core/member/slot-locks.ts';
+import { SlotLocks, WAITING_MAX } from '../../src/node/core/member/slot-locks.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 
 const [a, b] = ['a'.repeat(64) as Id, 'b'.repeat(64) as Id];
@@ -58,11 +58,11 @@ describe("a slot's lock", () => {
     const first = held();
     const outcomes = [
       locks.hold([a], first.work),
-      ...Array.from({ length: 40 }, () => locks.hold([b, a], async () => undefined)),
+      ...Array.from({ length: 2 * WAITING_MAX + 8 }, () => locks.hold([b, a], async () => undefined)),
     ];
     const settledAll = Promise.allSettled(outcomes);
     await settled();
-    expect(locks.waiting).toBeLessThanOrEqual(32);
+    expect(locks.waiting).toBeLessThanOrEqual(2 * WAITING_MAX);
     first.end();
     const refused = (await settledAll).filter((one) => one.status === 'rejected');
     expect(refused.length).toBeGreaterThan(0);

@@ -58,7 +58,7 @@ export async function openSite() {
       token,
       publication: unpublished,
       entryLine: '{}',
-      limitTenant: () => undefined,
+      limitTenant: async () => undefined,
       admission: new Admission(60_000),
     },
     {

@@ -69,7 +69,7 @@ const publicListener = v.strictObject({
   ),
   requestsPerMinute: documented(
     v.optional(count, 600),
-    'Requests that one address may make in a minute.',
+    'Requests under `/v1` that one address may make in a minute. It may make as many health checks, and as many other requests, but at least 600.',
     'deny service, or allow a flood',
   ),
   operatorRoutes: documented(

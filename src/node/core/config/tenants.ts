@@ -144,7 +144,7 @@ const tenant = v.strictObject({
   ),
   requestsPerMinute: documented(
     v.optional(count, 100_000),
-    "Requests that this tenant's people may make in a minute. Others then still get their turn.",
+    "Requests that this tenant's people may make in a minute. Beyond that, its accounts take turns.",
     'deny service to this tenant, or let it slow down the others',
   ),
   accountsMax: documented(

@@ -6,10 +6,10 @@
 import { fail, type Id } from '#protocol/base';
 
 /**
- * Maximum number of waiting calls for one slot. A client has one conversation at a time, so more is a flood,
- * and must not fill the memory.
+ * Maximum number of waiting calls for one slot, so that they do not fill the memory. It is more than seven
+ * coordinators run for one account (server/overload/account-queues.ts), so a thief's flood refuses no call of the owner.
  */
-const WAITING_MAX = 16;
+export const WAITING_MAX = 128;
 
 export class SlotLocks {
   /** The waiting calls by slot. Every locked slot has an entry. */

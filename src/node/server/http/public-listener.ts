@@ -6,10 +6,11 @@
  * see no user's secret.
  */
 import cors from 'cors';
-import type { Express, Request } from 'express';
+import type { Express, Request, RequestHandler } from 'express';
 import helmet from 'helmet';
 import type { Listener } from '#platform/http';
 import {
+  comesFrom,
   createApp,
   errorHandler,
   type HttpsServerOptions,
@@ -34,6 +35,32 @@ function isForEveryone({ method, path }: Request): boolean {
   return method === 'GET' && ['/v1/bundle', '/v1/live', '/v1/quote'].includes(path);
 }
 
+/** A low `requestsPerMinute` must not fail a load balancer's checks, or double what a browser's requests count. */
+const OTHERS_PER_MINUTE_MIN = 600;
+
+/**
+ * Limits what the routes for clients and for the operator do not: health checks, preflights, the description and
+ * unknown paths. Health checks are counted apart, and those of a known proxy not at all, because its clients may
+ * seem to have its address.
+ */
+function limitOtherRequests({
+  requestsPerMinute,
+  proxies,
+  proxyProtocol = [],
+  operator,
+}: Omit<PublicListenerOptions, 'address' | 'credentials'>): RequestHandler {
+  const perMinute = Math.max(requestsPerMinute, OTHERS_PER_MINUTE_MIN);
+  const [checks, others] = [limitRate(perMinute), limitRate(perMinute)];
+  const isProxy = comesFrom([...(typeof proxies === 'number' ? [] : proxies), ...proxyProtocol]);
+  return (request, response, next) => {
+    const { method, path } = request;
+    if (path === '/ready' || path === '/health')
+      return isProxy({ remoteAddress: request.ip }) ? next() : checks(request, response, next);
+    const hasOwnLimit = path.startsWith('/v1/') || (operator !== undefined && path.startsWith('/operator/'));
+    return hasOwnLimit && method !== 'OPTIONS' ? next() : others(request, response, next);
+  };
+}
+
 /** The Express application with everything before and after the routes. A test examines it. */
 export function publicApp(
   dependencies: PublicDependencies,
@@ -48,6 +75,7 @@ export function publicApp(
     response.setHeader('cache-control', 'no-store');
     next();
   });
+  app.use(limitOtherRequests(options));
   const configured = cors({
     origin: [...origins],
     methods: ['GET', 'POST'],
@@ -62,7 +90,10 @@ export function publicApp(
     (isForEveryone(request) ? anyOrigin : configured)(request, response, next),
   );
   app.use('/v1', limitRate(requestsPerMinute));
-  addPublicRoutes(app, dependencies, limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)));
+  addPublicRoutes(app, dependencies, {
+    costly: limitRate(Math.min(requestsPerMinute, COSTLY_PER_MINUTE)),
+    waitingMax: Math.ceil(options.connectionsMax / 2),
+  });
   if (options.operator) addOperatorRoutes(app, options.operator, limitRate(requestsPerMinute));
   app.use(notFoundHandler);
   app.use(errorHandler(logger));

@@ -4,7 +4,7 @@
  */
 
 import type { Express, Request, RequestHandler, Response } from 'express';
-import { jsonBody } from '#platform/server';
+import { clientAddress, jsonBody } from '#platform/server';
 import {
   ACCESS_TOKEN_LENGTH_MAX,
   BUNDLE_HEADER,
@@ -29,8 +29,10 @@ import { parseRegistration, slotId, withOldMembershipName } from '#protocol/regi
 import type { Signed } from '#protocol/statements';
 import type { AccessTokenVerifier } from '../../core/login/access-token.ts';
 import type { CoordinatorPort } from '../../core/member/ports.ts';
+import { AccountQueues } from '../overload/account-queues.ts';
 import type { Admission, Stage } from '../overload/admission.ts';
 import { LoadShedder } from '../overload/load-shedding.ts';
+import type { TenantBudget } from '../overload/tenant-budget.ts';
 import { withoutChains, withoutReplacements } from './old-clients.ts';
 import { refuseFormat1, withUpdateNotice } from './old-requests.ts';
 import type { PublicationPort, ServicePort } from './ports.ts';
@@ -39,8 +41,7 @@ import { type NodeHealth, readinessOf, troublesIn } from './readiness.ts';
 
 export interface PublicDependencies extends NodeHealth {
   readonly accessTokens: AccessTokenVerifier;
-  /** Called for each request of a tenant's people. @throws `rate-limited` */
-  readonly limitTenant: (name: string) => void;
+  readonly limitTenant: TenantBudget;
   readonly admission: Admission;
   /** The fleet entry as one line of JSON. */
   readonly entryLine: string;
@@ -172,35 +173,60 @@ export function performerOf(
   };
 }
 
-/** @param costly the rate limit for routes that cost signatures */
+export interface RouteLimits {
+  /** The rate limit for routes that cost signatures. */
+  readonly costly: RequestHandler;
+  /** How many requests may wait behind others of their account. */
+  readonly waitingMax: number;
+}
+
 export function addPublicRoutes(
   app: Express,
   dependencies: PublicDependencies,
-  costly: RequestHandler,
+  { costly, waitingMax }: RouteLimits,
 ): void {
   const { vault, accessTokens, limitTenant, admission, entryLine, publication } = dependencies;
   const perform = performerOf(vault);
   const shedder = new LoadShedder(admission);
+  const queues = new AccountQueues(waitingMax);
+  const isCongested = ({ said, refused }: Envelope): boolean =>
+    said.length < vault.fleet.quorum &&
+    refused.some(({ refusal }) => refusal.evidence?.['tokenWaitMs'] !== undefined);
   let description: object | undefined;
   for (const operation of publicOperations) {
-    const serve = async (request: Request, response: Response): Promise<void> => {
-      const arrivedMs = performance.now();
+    const authenticate = async (request: Request) => {
       refuseFormat1(request.body);
       const body = decodeJson<RequestOf<PublicOperation>>(requests[operation], request.body, 'the body');
       const caller = await accessTokens.check(accessTokenOf(request), body.method, body.clientKey);
       if (isFirst(operation)) shedder.learn(accessTokenOf(request), caller.place.tenant);
-      limitTenant(caller.place.tenant);
+      return { body, caller };
+    };
+    const serve = async (request: Request, response: Response): Promise<void> => {
+      const arrivedMs = performance.now();
+      const accessToken = accessTokenOf(request);
+      const { body, caller } = await (isFirst(operation)
+        ? shedder.run(accessToken, () => authenticate(request))
+        : authenticate(request));
+      const checkMs = performance.now() - arrivedMs;
       const bundle = bundleFor(request.get(BUNDLE_HEADER), publication);
       const { tenant, account } = caller.place;
-      const stage = await stageOf(operation, caller, dependencies);
-      const outcome = await admission.run(
-        { tenant, account, stage, waitedMs: performance.now() - arrivedMs },
-        (giveUp) => (response.closed ? giveUp() : response.once('close', giveUp)),
-        () => perform(request.get('accept') ?? '', operation, body, caller),
-        ({ said, refused }) =>
-          said.length < vault.fleet.quorum &&
-          refused.some(({ refusal }) => refusal.evidence?.['tokenWaitMs'] !== undefined),
-      );
+      const onLeft = (giveUp: () => void) => (response.closed ? giveUp() : response.once('close', giveUp));
+      const admit = async (): Promise<Envelope> => {
+        const beganMs = performance.now();
+        const stage = await stageOf(operation, caller, dependencies);
+        return admission.run(
+          { tenant, account, stage, waitedMs: checkMs + performance.now() - beganMs },
+          onLeft,
+          () => perform(request.get('accept') ?? '', operation, body, caller),
+          isCongested,
+        );
+      };
+      const sender = { account, address: clientAddress(request), device: caller.clientKeyId };
+      const outcome = await queues.run(sender, onLeft, async () => {
+        await limitTenant(tenant);
+        // Requests that wait for their own account do not count. Otherwise one flood would have everybody shed.
+        return isFirst(operation) ? shedder.count(accessToken, admit) : admit();
+      });
       const answer = encodeText(envelope, { ...bundle, ...outcome });
       // Our later clients all send this header.
       const mayBeOld =
@@ -216,9 +242,7 @@ export function addPublicRoutes(
         next();
       },
       ...jsonBody(PUBLIC_BODY_BYTES_MAX),
-      isFirst(operation)
-        ? (request, response) => shedder.run(accessTokenOf(request), () => serve(request, response))
-        : serve,
+      serve,
     );
   }
   app.get('/v1/fleet', (_, response) => void response.type('application/json').send(entryLine));

@@ -27,16 +27,22 @@ export class LoadShedder {
   }
 
   /**
-   * Runs a first request. Its access token is not verified yet, so that decides only whether to refuse it.
+   * Runs the check of a first request. Its access token is not verified yet, so that decides only whether to refuse it.
    * @throws `overloaded` without having called `perform`
    */
-  async run(accessToken: string, perform: () => Promise<void>): Promise<void> {
+  async run<T>(accessToken: string, perform: () => Promise<T>): Promise<T> {
     const issuer = this.#issuers.get(issuerOf(accessToken));
-    if (issuer === undefined) return perform();
-    const { tenant, accessTokens } = issuer;
-    if (!accessTokens.has(accessToken)) this.#admission.requireRoom(tenant, accessTokens.size);
+    if (issuer !== undefined && !issuer.accessTokens.has(accessToken))
+      this.#admission.requireRoom(issuer.tenant, issuer.accessTokens.size);
+    return this.count(accessToken, perform);
+  }
+
+  /** Runs a later step of a first request, which is not refused any more. */
+  async count<T>(accessToken: string, perform: () => Promise<T>): Promise<T> {
+    const accessTokens = this.#issuers.get(issuerOf(accessToken))?.accessTokens;
+    if (accessTokens === undefined) return perform();
     add(accessTokens, accessToken, 1);
-    await perform().finally(() => add(accessTokens, accessToken, -1));
+    return perform().finally(() => add(accessTokens, accessToken, -1));
   }
 }
 

@@ -1,4 +1,8 @@
 /** A rate limit per name (a token bucket): it allows a burst of calls, and then a fixed number per second. */
+import { LruCache } from '#protocol/base';
+
+/** A name that is forgotten has its whole burst again. */
+const NAMES_MAX = 16_384;
 
 /**
  * @param burst calls that one name may make at once
@@ -10,13 +14,13 @@ export function tokenBucket(
   perSecond: number,
   clock: () => number = () => performance.now(),
 ): (name: string) => boolean {
-  const left = new Map<string, { count: number; atMs: number }>();
+  const left = new LruCache<string, { count: number; atMs: number }>(NAMES_MAX);
   return (name) => {
     const now = clock();
-    const before = left.get(name) ?? { count: burst, atMs: now };
+    const before = left.find(name) ?? { count: burst, atMs: now };
     const count = Math.min(burst, before.count + ((now - before.atMs) * perSecond) / 1000);
     if (count < 1) return false;
-    left.set(name, { count: count - 1, atMs: now });
+    left.keep(name, { count: count - 1, atMs: now });
     return true;
   };
 }

@@ -6,7 +6,7 @@ import { fastVerify } from '#platform/openssl';
 import { type LogOutput, servePages } from '#platform/server';
 import type { Closers, SignedHttpMessage } from '#platform/system';
 import { fileCredentials, tokenKey } from '#platform/tls';
-import { systemClock as clock, fail, type Id } from '#protocol/base';
+import { systemClock as clock, type Id } from '#protocol/base';
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import type { Signed } from '#protocol/statements';
 import { parseBundle, parseSignedEntry } from '#protocol/trust';
@@ -28,7 +28,7 @@ import { operatorPages } from '../monitoring/metrics.ts';
 import { createMetrics } from '../monitoring/request-metrics.ts';
 import { type SelfCheck, startSelfCheck } from '../monitoring/self-check.ts';
 import { Admission } from '../overload/admission.ts';
-import { tokenBucket } from '../overload/token-bucket.ts';
+import { tenantBudget } from '../overload/tenant-budget.ts';
 import { connectPeers } from '../peers/client.ts';
 import { comparePeerClocks } from '../peers/clock-skew.ts';
 import { leafCredentials } from '../peers/credentials.ts';
@@ -152,7 +152,7 @@ export async function startNetwork(server: OpenServer) {
   const node = {
     vault,
     accessTokens,
-    limitTenant: limitTenants(config),
+    limitTenant: tenantBudget(config.tenants),
     admission,
     tenants: {
       accountServices: () => core.latest.accountServices,
@@ -297,18 +297,4 @@ function peerAddresses(config: Config, entryFleet: EntryFleet, self: Id): Map<Id
     });
   }
   return addresses;
-}
-
-/** @returns a function to call for each request of a tenant's people; it throws `rate-limited` */
-function limitTenants({ tenants }: Config): (name: string) => void {
-  const limits = new Map(
-    tenants.map(({ name, requestsPerMinute }) => [
-      name,
-      tokenBucket(requestsPerMinute, requestsPerMinute / 60),
-    ]),
-  );
-  return (name) => {
-    if (limits.get(name)?.(name) === false)
-      fail('rate-limited', 'this service makes too many requests at the moment', { secondsLeft: 1 });
-  };
 }

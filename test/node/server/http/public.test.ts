@@ -116,7 +116,7 @@ const parts = {
   surroundings: { ...calm.surroundings, certificate },
   vault,
   accessTokens,
-  limitTenant: (name: string) => limited.push(name),
+  limitTenant: async (name: string) => void limited.push(name),
   admission: new Admission(60_000),
   tenants: {
     accountServices: () => [{ issuer: 'https://accounts.example.org', trouble, fetchedMs: 5000 }],
