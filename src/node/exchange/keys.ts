@@ -40,11 +40,10 @@ export interface Keys {
 
 const FILE = 'keys.json';
 
-export const hasKeysIn = (folder: string): boolean => existsSync(join(folder, FILE));
-
 /** Makes the keys if there are none. @throws `configuration` if the file is damaged */
 export async function keysIn(folder: string): Promise<Keys> {
-  if (!hasKeysIn(folder)) writeAtomically(join(folder, FILE), JSON.stringify(await newKeys()));
+  const file = join(folder, FILE);
+  if (!existsSync(file)) writeAtomically(file, JSON.stringify(await newKeys()));
   return existingKeysIn(folder);
 }
 

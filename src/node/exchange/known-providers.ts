@@ -10,7 +10,6 @@ import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Config } from './config.ts';
 import { issuerOf } from './exchange.ts';
-import { hasKeysIn } from './keys.ts';
 
 const FILE = 'providers.json';
 
@@ -23,22 +22,27 @@ const knownProvider = v.strictObject({
 type KnownProvider = v.Output<typeof knownProvider>;
 
 /**
- * Call it before the keys are made: keys without this file are from a release that signed only under the
- * provider's own name.
+ * It believes the first configuration that it sees for a name.
+ * @param warn called if that cannot be recorded. Earlier releases ran from a folder that is only readable.
  * @throws `configuration` if the provider or the claim has changed, and nothing confirms that
  */
-export function rememberProvider(config: Config): void {
+export function rememberProvider(config: Config, warn: (message: string) => void): void {
   const file = join(config.dataDir, FILE);
   const all = existsSync(file) ? readConfiguration(file, v.array(knownProvider)).value : [];
   const now = { name: issuerOf(config), provider: config.issuer, subjectFrom: config.signAs.subjectFrom };
-  const hasRun = all.length > 0 || hasKeysIn(config.dataDir);
-  const assumed: KnownProvider | undefined = hasRun ? { name: now.name, provider: now.name } : undefined;
-  const before = all.find(({ name }) => name === now.name) ?? assumed;
+  const before = all.find(({ name }) => name === now.name);
   if (before !== undefined) {
     if (before.provider === now.provider && before.subjectFrom === now.subjectFrom) return;
     requireChoice(before, config);
   }
-  writeAtomically(file, JSON.stringify([...all.filter(({ name }) => name !== now.name), now]));
+  try {
+    writeAtomically(file, JSON.stringify([...all.filter(({ name }) => name !== now.name), now]));
+  } catch (error) {
+    if (before !== undefined) throw error;
+    warn(
+      `${file} cannot be written (${(error as Error).message}), so a change of the provider will go unnoticed`,
+    );
+  }
 }
 
 /** A setting that is left from an earlier change confirms nothing. */

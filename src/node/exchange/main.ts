@@ -21,10 +21,10 @@ export async function startExchange(config: Config): Promise<RunningExchange> {
   const { clientSecretFile: file, caFile, host, port } = config;
   // For the whole process, which speaks to nobody but the provider.
   if (caFile !== undefined) setDefaultCACertificates(readCertificates(caFile, 'caFile').map(String));
-  rememberProvider(config);
   const keys = await keysIn(config.dataDir);
   const secret = file === undefined ? undefined : readSecret(file, 'clientSecretFile').trim();
   const { logger } = openLogOutput({ level: config.trace.level });
+  rememberProvider(config, (message) => logger.warn({}, message));
   if (config.allowAnonymous === undefined)
     logger.warn(
       {},

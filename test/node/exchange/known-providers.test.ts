@@ -1,5 +1,5 @@
 /** A new provider's users never get the old provider's accounts unless the configuration says so. */
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -56,12 +56,16 @@ test("a provider under its own name needs no choice, and the other name's provid
   await start(A, { issuer: NAME });
 });
 
-test('the folder of an earlier release is not written to, and a change after the upgrade is noticed', async () => {
+test('the folder of an earlier release starts, even if it takes no file, and a later change is noticed', async () => {
   const { start, dataDir } = newExchange();
   await keysIn(dataDir);
-  await start(A);
-  expect(readdirSync(dataDir)).toEqual(['keys.json']);
-  await expect(start(B, { issuer: A })).rejects.toMatchObject(asksForChoice(A));
+  // Root ignores the folder's mode, so a folder takes the place of the temporary file.
+  const obstacle = join(dataDir, 'providers.json.new');
+  mkdirSync(obstacle);
+  await start(A, { issuer: NAME });
+  rmSync(obstacle, { recursive: true });
+  await start(A, { issuer: NAME });
+  await expect(start(B, { issuer: NAME })).rejects.toMatchObject(asksForChoice(A));
 });
 
 test('new keys do not make the exchange forget its provider, and a damaged record stops it', async () => {
