@@ -79,9 +79,12 @@ test('a fleet on PostgreSQL keeps every deposit when its database is killed, rep
       ready: false,
       token: true,
       store: false,
-      troubles: expect.arrayContaining([expect.stringMatching(/^waits-for-store: the database .*connect/)]),
+      troubles: expect.arrayContaining(['waits-for-store']),
     });
   const metrics = await fetch(requireLayout(fleet.folder).nodes[0]?.metrics ?? expect.fail('a first node'));
+  expect(await (await fetch(new URL('/ready', metrics.url))).text()).toMatch(
+    /waits-for-store: the database .*connect/,
+  );
   expect(await metrics.text()).toContain('\nholdfast_store_answers 0\n');
   await server.up();
   await during;
