@@ -49,7 +49,7 @@ export function rememberProvider(config: Config, warn: (message: string) => void
 function requireChoice(before: KnownProvider, { issuer, signAs }: Config): void {
   const namesNewClaim = signAs.subjectFrom !== undefined && signAs.subjectFrom !== before.subjectFrom;
   if (namesNewClaim) return;
-  if (issuer === before.provider)
+  if (signAs.subjectFrom !== before.subjectFrom)
     fail(
       'configuration',
       `signAs.subjectFrom was "${before.subjectFrom}", and is missing now, so people could get each other's accounts. Set it again, or name the claim that takes its place`,

@@ -45,6 +45,10 @@ test('the claim with the old subject cannot be left out later', async () => {
   const { start } = newExchange();
   await start(B, { issuer: NAME, subjectFrom: 'old_subject' });
   await expect(start(B, { issuer: NAME })).rejects.toThrow('signAs.subjectFrom was "old_subject"');
+  // At C, everybody has B's subject. That is not the subject of their account.
+  await expect(start(C, { issuer: NAME, sameSubjectsAs: B })).rejects.toThrow(
+    'signAs.subjectFrom was "old_subject"',
+  );
 });
 
 test("a provider under its own name needs no choice, and the other name's provider stays known", async () => {
