@@ -47,12 +47,12 @@ export class ConnectionsPerAddress {
   /**
    * Closes the oldest connection of the address that has most, unless the new connection's address would then have
    * more. (Attack: a few addresses, each within its limit, hold all connections.)
-   * @param socket an admitted connection, or one of a proxy
+   * @param socket an admitted connection, or one of a proxy, to which every address gives way
    * @returns the closed connection
    */
   evictFor(socket: Socket): Socket | undefined {
     const address = this.#counted.get(socket);
-    const own = (address === undefined ? undefined : this.#open.get(address)?.size) ?? 1;
+    const own = (address === undefined ? undefined : this.#open.get(address)?.size) ?? 0;
     let most = new Set<Socket>();
     for (const open of this.#open.values()) if (open.size > most.size) most = open;
     const [oldest] = most;

@@ -127,6 +127,18 @@ it.each([
   },
 );
 
+it('a proxy gets a connection even if all others come from different addresses', async () => {
+  const port = await serve(['127.0.0.9']);
+  for (let i = 1; i <= 20; i += 1) {
+    const socket = connectPlain({ port, host: '127.0.0.1', localAddress: `127.0.1.${i}` });
+    onTestFinished(() => void socket.destroy());
+    await once(socket.on('error', () => undefined).resume(), 'connect');
+  }
+  const dispatcher = new Agent({ localAddress: '127.0.0.9', connect: { rejectUnauthorized: false } });
+  onTestFinished(() => dispatcher.destroy());
+  expect((await request(`https://127.0.0.1:${port}/`, { dispatcher })).statusCode).toBe(404);
+});
+
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
   all?.some(({ address }) => address === '::1'),
 );
