@@ -16,14 +16,13 @@ async function open(place: DatabaseAddress, waits: (why: string) => void = () =>
   return tables;
 }
 
+const faultOf = (sqlstate: string): string =>
+  `CREATE OR REPLACE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql AS
+     $$ BEGIN RAISE 'made up' USING ERRCODE = '${sqlstate}'; END $$;
+   CREATE OR REPLACE TRIGGER fault BEFORE UPDATE ON store FOR EACH ROW EXECUTE FUNCTION fault()`;
+
 /** Has the database answer each write with this SQLSTATE. */
-const failWrites = (name: string, sqlstate: string) =>
-  server.query(
-    name,
-    `CREATE OR REPLACE FUNCTION fault() RETURNS trigger LANGUAGE plpgsql AS
-       $$ BEGIN RAISE 'made up' USING ERRCODE = '${sqlstate}'; END $$;
-     CREATE OR REPLACE TRIGGER fault BEFORE UPDATE ON store EXECUTE FUNCTION fault()`,
-  );
+const failWrites = (name: string, sqlstate: string) => server.query(name, faultOf(sqlstate));
 
 /** A code of each class of PostgreSQL's appendix A that a server or a pooler may send, and an unknown one. */
 const PASSING =
@@ -54,6 +53,21 @@ test('a full disk refuses the write, and the next one succeeds', async () => {
   await expect(tables.write([])).rejects.toMatchObject({ code: 'overloaded' });
   await server.query('full_disk', 'DROP TRIGGER fault ON store');
   await tables.write([]);
+});
+
+test('a full disk does not refuse a batch whose reply was lost', async () => {
+  const tables = await open(await server.database('lost_reply'));
+  await failWrites('lost_reply', '08006');
+  const written = tables.write([]);
+  await expect.poll(() => tables.outage).toContain('08006');
+  // One transaction: the batch is written after all, and the disk is full from then on.
+  await server.query(
+    'lost_reply',
+    `DROP TRIGGER fault ON store; UPDATE store SET batch = batch + 1; ${faultOf('53100')}`,
+  );
+  await expect.poll(() => tables.outage).toContain('53100');
+  await server.query('lost_reply', 'DROP TRIGGER fault ON store');
+  await written;
 });
 
 test.each([

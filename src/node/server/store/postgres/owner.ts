@@ -164,10 +164,11 @@ export class Owner {
   /**
    * Implements `Commit` (store/group-commit.ts). It keeps retrying during an outage, because the database may have
    * written the batch.
+   * @param isForWritten it confirms an earlier batch, so a full disk must not be reported as "nothing was written"
    */
-  async commit(writes: readonly Write[]): Promise<void> {
+  async commit(writes: readonly Write[], isForWritten = false): Promise<void> {
     const values = [this.#id, this.#batch, ...columnsOf(writes)];
-    let mayBeWritten = false;
+    let mayBeWritten = isForWritten;
     const waits = (cause: string): void => {
       mayBeWritten = true;
       this.#outage = cause;
@@ -202,7 +203,7 @@ export class Owner {
       this.#batch += 1;
       // The server may have lost its connection before its replicas had the batch. An empty batch after it
       // makes sure that they do.
-      return this.commit([]);
+      return this.commit([], true);
     }
     // A database that was rolled back may also name an owner from before this process started.
     if (now === undefined || now.owner === this.#id || now.batch < this.#batch) {
