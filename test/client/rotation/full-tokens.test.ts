@@ -4,6 +4,8 @@ import { expect, test } from 'vitest';
 import { generateKey, ownerOf } from '../../../src/client/index.ts';
 import type { MemoryFleet } from '../../../src/client/testing/index.ts';
 import type { MemoryNode } from '../../../src/client/testing/node.ts';
+import { envelope } from '../../../src/protocol/codec/client-api.ts';
+import { encodeJson } from '../../../src/protocol/codec/json.ts';
 import { runs } from '../../sweep.ts';
 import { DAY_MS, NEW_PIN, PIN } from '../device.ts';
 import { fillToken, fillToReserve, watchNodes } from '../watch-nodes.ts';
@@ -165,4 +167,30 @@ test('a reset deletes nothing if the reserve of the new fleet would refuse the n
     code: 'token-full',
   });
   expect(await later.checkKey(key)).toBe('current');
+});
+
+test('a history that exists is never deleted because a full token refuses its successor', async () => {
+  const nodesOf = watchActiveNodes();
+  const { fleet, vault, key: first, device } = await plainAccount();
+  const earlierKeys = Array.from({ length: 60 }, generateKey);
+  const { key } = await vault.rotate(first, NEW_PIN, { earlierKeys });
+  // One token has never had the slot, and another node is unavailable for this one write.
+  const [full, slow] = (await nodesOf(fleet)) as [MemoryNode, MemoryNode];
+  const refusals = [
+    { node: full.id, refusal: { refused: 'token-full', message: 'no room' } },
+    { node: slow.id, refusal: { refused: 'token-unavailable', message: 'no answer' } },
+  ] as const;
+  let firstWrite: string | undefined;
+  const refusing = await connectThrough(fleet, ({ op, kind, init }) => {
+    if (op !== 'register' || kind !== 'key-history') return undefined;
+    const { registration } = JSON.parse(String(init.body));
+    firstWrite ??= registration;
+    return (
+      registration === firstWrite && Response.json(encodeJson(envelope, { said: [], refused: [...refusals] }))
+    );
+  });
+  await attempt(refusing.rotate(key, THIRD_PIN));
+  const other = await device();
+  const done = await other.rotate(key, THIRD_PIN);
+  expect(await other.earlierKeys(done.key)).toEqual([key, first, ...earlierKeys]);
 });

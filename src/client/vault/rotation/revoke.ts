@@ -56,7 +56,7 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
   const ended: AccountItem[] = [];
   let hasCancelled = false;
   let isFull = false;
-  let lacksKeys = false;
+  let mustRepeat = false;
   await repeatUntilSettled(home, revocation, async (slots, write) => {
     const { registration } = slotOf(slots, PASSCODE);
     if (!isMadeWith(registration, key))
@@ -66,21 +66,25 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
       );
     const { policy } = registration.core;
     ended.push(...itemsToEnd(slots, unopenedAmong(slots, keys), revocation));
-    const adding = isFull ? undefined : addEarlierKeys(slotOf(slots, KEY_HISTORY), key, keys, policy);
+    const history = slotOf(slots, KEY_HISTORY);
+    const adding = isFull ? undefined : addEarlierKeys(history, key, keys, policy);
     if (adding !== undefined) {
       const done = await unlessFull(adding);
       if (done !== undefined) return write(done);
       isFull = true;
-      lacksKeys = !carriesAll(registration, key, keys);
+      mustRepeat =
+        history.version !== 'unused' || !(revocation.dropOldestKeys || carriesAll(registration, key, keys));
     }
+    // A history that could not be replaced may be the only place of the oldest keys. It gives no authority.
+    const mayChange = (slot: Slot): boolean => !(isFull && slot === history);
 
-    const open = openVotes(home, slots, revocation).filter(
-      ({ method }) => !(isFull && method === KEY_HISTORY),
-    );
+    const open = openVotes(home, slots, revocation).filter(mayChange);
     for (const slot of open) await write(overwriteVotes(slot, keys, key));
     if (open.length > 0) return;
 
-    const foreign = slots.filter((slot) => isOccupied(slot) && !isMadeWith(slot.registration, key));
+    const foreign = slots.filter(
+      (slot) => mayChange(slot) && isOccupied(slot) && !isMadeWith(slot.registration, key),
+    );
     const slot = slotOf(slots, SECRETS);
     for (const foreignSlot of foreign) if (foreignSlot !== slot) await write(deleteSlot(foreignSlot, key));
     // This deletion is no removal: a fleet that does not answer may have further secrets.
@@ -97,7 +101,7 @@ export async function revokeAtHome(revocation: Revocation): Promise<readonly Acc
     await cancelChanges(client, waiting, { registration, owner: ownerOf(key) });
     hasCancelled = true;
   });
-  if (lacksKeys && !revocation.dropOldestKeys)
+  if (mustRepeat)
     fail(
       'token-full',
       'the old key has no power in this fleet any more, but it has no room for some earlier keys',
