@@ -16,6 +16,7 @@ import {
   fullAccount,
   inForce,
   kindsInForce,
+  offline,
   plainAccount,
   refused,
   SEED,
@@ -193,4 +194,21 @@ test('a history that exists is never deleted because a full token refuses its su
   const other = await device();
   const done = await other.rotate(key, THIRD_PIN);
   expect(await other.earlierKeys(done.key)).toEqual([key, first, ...earlierKeys]);
+});
+
+test('without a history, a rotation counts as interrupted while the thief holds votes', async () => {
+  const { fleet, vault, key } = await plainAccount();
+  const thief = await connectThrough(fleet, ({ op }) => op === 'activate' && offline());
+  let isActive = false;
+  const owner = await connectThrough(fleet, async ({ op }) => {
+    if (isActive) offline();
+    if (op !== 'activate') return;
+    await attempt(thief.addRecoveryCode(key));
+    isActive = true;
+  });
+  await attempt(owner.rotate(key, NEW_PIN));
+  expect(await vault.account.lastRotation()).toBe('interrupted');
+  expect((await vault.account.read()).rotation).toBe('interrupted');
+  await vault.rotate(key, NEW_PIN);
+  expect(await vault.account.lastRotation()).toBe('rotated');
 });

@@ -7,7 +7,15 @@ import type { CheckKeyOptions, KeyState, RotationState } from '../results.ts';
 import { type Account, type BackupKey, inAllFleets } from './account.ts';
 import { type AccountItem, itemsOf } from './items.ts';
 import { readMethods } from './overview.ts';
-import { controlsAccount, isMadeWith, readRecord, readSlot, readSlots, type Slot } from './slots.ts';
+import {
+  controlsAccount,
+  isMadeWith,
+  isSettledWithoutHistory,
+  readRecord,
+  readSlot,
+  readSlots,
+  type Slot,
+} from './slots.ts';
 
 export const checkKey = (account: Account, key: BackupKey, options?: CheckKeyOptions): Promise<KeyState> =>
   stateOf(account, (passcode) => isMadeWith(passcode, key), options);
@@ -43,9 +51,9 @@ export async function usesOwner(account: Account, ownerKey: Uint8Array): Promise
 export async function lastRotation(account: Account): Promise<RotationState> {
   const passcode = await account.client.registration(PASSCODE);
   if (passcode === undefined || !isFromRotation(passcode)) return 'none';
-  // A full fleet has no room for the history.
   const history = await readSlot(account, KEY_HISTORY);
-  const others = [...(history.version === 'unused' ? [] : [history]), ...(await readMethods(account))].map(
+  const needsNone = history.version === 'unused' && isSettledWithoutHistory(await readSlots(account));
+  const others = [...(needsNone ? [] : [history]), ...(await readMethods(account))].map(
     ({ registration }) => registration,
   );
   const isDone = others.every((other) => other && equalBytes(other.core.ownerKey, passcode.core.ownerKey));

@@ -3,6 +3,7 @@ import { equalBytes, fail, type Id, RECORD_LOST, Secret, toHex, unlessLost } fro
 import {
   type Deposited,
   type FromSnapshot,
+  isSettled,
   type Owner,
   openKept,
   ownerOf,
@@ -124,6 +125,17 @@ export const isOccupied = ({ registration, isLost }: Slot): boolean => registrat
 
 /** Tells whether a slot has a recovery method or secrets. The earlier keys give no say in the account. */
 export const controlsAccount = (slot: Slot): boolean => isOccupied(slot) && slot.method !== KEY_HISTORY;
+
+/**
+ * Tells whether an account looks like one whose rotation has ended in full tokens, which have no room for a history.
+ * (Attack: the thief gets votes before the new passcode is active, and the rotation is interrupted right after that.)
+ * @param slots of one fleet, from `readSlots`
+ */
+export function isSettledWithoutHistory(slots: readonly Slot[]): boolean {
+  const history = slotOf(slots, KEY_HISTORY);
+  const others = slots.filter((slot) => slot !== history);
+  return history.version === 'unused' && isSettled(history.at.fleet, others, others);
+}
 
 export const namesOwner = ({ registration }: Slot, { publicKey }: Owner): boolean =>
   registration !== undefined && equalBytes(registration.core.ownerKey, publicKey);

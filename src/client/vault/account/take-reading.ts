@@ -25,6 +25,7 @@ import {
   controlsAccount,
   currentPasscodeAmong,
   isMadeWith,
+  isSettledWithoutHistory,
   readSlot,
   readSlots,
   requireKnownFleets,
@@ -135,9 +136,9 @@ async function readDetails(
   const otherOwners = [
     ...new Set(held.filter((slot) => !isOwn(slot)).flatMap((slot) => ownerIn(slot) ?? [])),
   ];
-  const history = slotOf(home.slots, KEY_HISTORY);
-  // A full fleet has no room for the history.
-  const isRotated = otherOwners.length === 0 && (isOwn(history) || history.version === 'unused');
+  const isRotated =
+    otherOwners.length === 0 &&
+    (isOwn(slotOf(home.slots, KEY_HISTORY)) || isSettledWithoutHistory(home.slots));
   const isUnmoved = held.some((slot) => !slot.at.isActive && isOwn(slot));
   const waitsMs = held.flatMap(({ registration }) =>
     registration ? 1000 * registration.core.policy.coolingOffSeconds : [],
