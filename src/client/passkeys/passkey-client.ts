@@ -36,6 +36,7 @@ import type { DepositOptions } from '../low-level/options.ts';
 import { type WithOwnerOrKey, withOwner } from '../low-level/owner-or-key.ts';
 import { VaultClient } from '../low-level/vault-client.ts';
 import { methodOf, type WithEitherMethodName } from '../old-names.ts';
+import { readAll } from '../transport/read-all.ts';
 import type { CreatedPasskey } from './create-passkey.ts';
 import {
   type Authenticators,
@@ -291,7 +292,7 @@ export class PasskeyClient extends VaultClient {
   }
 
   async #activeAmong(methods: readonly RecoveryMethodId[]): Promise<readonly ActiveMethod[]> {
-    const registrations = await Promise.all(methods.map((method) => this.registration(method)));
+    const registrations = await readAll(methods, (method) => this.registration(method));
     return methods.flatMap((method, i) => {
       const registration = registrations[i];
       return registration === undefined ? [] : activeMethodOf(method, registration);

@@ -122,7 +122,11 @@ export class FleetHttp {
     const { urls } = this.#transport;
     const requestId = newRequestId();
     const abort = new AbortController();
-    const timer = setTimeout(() => abort.abort(new Error('it did not answer in time')), limitMs);
+    let isLate = false;
+    const timer = setTimeout(() => {
+      isLate = true;
+      abort.abort(new Error('it did not answer in time'));
+    }, limitMs);
     const stop = () => abort.abort();
     if (signal?.aborted) stop();
     signal?.addEventListener('abort', stop);
@@ -162,6 +166,7 @@ export class FleetHttp {
     return fail('no-quorum', `no node answered (${causes.join('; ')})`, {
       nodes: urls.length,
       request: requestId,
+      ...(isLate ? { timedOut: 1 } : {}),
     });
   }
 

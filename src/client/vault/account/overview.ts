@@ -1,4 +1,5 @@
 /** Reads what a settings screen shows of an account. `AccountManager` documents these calls. */
+
 import { type AboutMethod, equalBytes, type Id, unlessLost, withOldMethodName } from '#protocol/base';
 import type { Conflict, SeenEvent, SlotStatus } from '#protocol/client';
 import { ALL_METHODS, PASSCODE, type RecoveryMethodId } from '#protocol/registration';
@@ -6,6 +7,7 @@ import { conflictsMember } from '../../fleet-restore/conflicts.ts';
 import { countGuesses, type GuessCounts } from '../../low-level/count-guesses.ts';
 import { type PendingChange, pendingChanges } from '../../low-level/pending-changes.ts';
 import { type ActiveMethod, activeMethodOf } from '../../passkeys/passkey-client.ts';
+import { readAll } from '../../transport/read-all.ts';
 import { type Account, skipFleet } from './account.ts';
 
 /** A recovery method of an account, or its secrets. */
@@ -36,7 +38,7 @@ export interface Overview {
 
 /** Leaves out what opens nothing because its record is lost. */
 export async function methodsIn({ client, fleet }: Account): Promise<readonly RecoveryMethod[]> {
-  const statuses = await Promise.all(ALL_METHODS.map((method) => client.status(method).catch(unlessLost)));
+  const statuses = await readAll(ALL_METHODS, (method) => client.status(method).catch(unlessLost));
   return ALL_METHODS.flatMap((method, i) => {
     const { registration, lost } = statuses[i] ?? {};
     return registration?.core.tombstone !== false || lost

@@ -25,7 +25,7 @@ import { publicKeyOf } from '#protocol/statements';
 import type { SwapOptions } from '../../low-level/options.ts';
 import { withinLimits } from '../../low-level/tenant-limits.ts';
 import { sleep } from '../../transport/abort.ts';
-import { allEnded } from '../../transport/all-settled.ts';
+import { readAll } from '../../transport/read-all.ts';
 import { fleetForClosing } from '../move/tombstones.ts';
 import { type Account, type BackupKey, inAllFleets, keeps, skipFleet } from './account.ts';
 
@@ -110,10 +110,7 @@ export async function readRecord(at: Account, method: RecoveryMethodId): Promise
  */
 export async function readSlots(at: Account): Promise<readonly Slot[]> {
   const methods = [...ALL_METHODS.filter((method) => method !== PASSCODE), KEY_HISTORY];
-  const reading = methods.map((method) => readSlot(at, method));
-  // No request may outlive this call's turn.
-  await allEnded(reading);
-  const others = await Promise.all(reading);
+  const others = await readAll(methods, (method) => readSlot(at, method));
   return [await readSlot(at, PASSCODE), ...others];
 }
 

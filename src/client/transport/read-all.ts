@@ -1,0 +1,34 @@
+/**
+ * Reads several slots of an account at once. During a flood with the same login, a node serves this device's requests
+ * one by one, between the thief's. So the last ones can time out in every try, although the first ones are answered.
+ * (Attack: a thief floods a busy fleet, and the owner never gets the complete reading that a rotation begins with.)
+ */
+import { HoldfastError } from '#protocol/base';
+import { allEnded } from './all-settled.ts';
+
+const isTimeout = (error: unknown): boolean =>
+  error instanceof HoldfastError && error.evidence['timedOut'] !== undefined;
+
+/** Repeats the readings that timed out, as long as each round completes another. No request outlives it. */
+export async function readAll<Item, T>(
+  items: readonly Item[],
+  read: (item: Item) => Promise<T>,
+): Promise<readonly T[]> {
+  const results: T[] = [];
+  let left = [...items.entries()];
+  while (left.length > 0) {
+    const late: typeof left = [];
+    const round = left.map(async ([i, item]) => {
+      results[i] = await read(item);
+    });
+    await allEnded(round);
+    for (const [i, entry] of left.entries()) {
+      await round[i]?.catch((error: unknown) => {
+        late.push(entry);
+        if (!isTimeout(error) || late.length === left.length) throw error;
+      });
+    }
+    left = late;
+  }
+  return results;
+}
