@@ -212,3 +212,38 @@ test('without a history, a rotation counts as interrupted while the thief holds 
   await vault.rotate(key, NEW_PIN);
   expect(await vault.account.lastRotation()).toBe('rotated');
 });
+
+test('a history under the old key has no key that the old key did not open before', async () => {
+  const { fleet, vault, key, earlier, undo } = await withFiftyKeys();
+  for (const makeRoom of undo) makeRoom();
+  const interrupted = await connectThrough(fleet, cutAfter(2));
+  await attempt(interrupted.rotate(key, THIRD_PIN, { earlierKeys: [generateKey()] }));
+  expect(await kindsInForce(fleet)).toEqual(['passcode', 'key-history']);
+  expect(await vault.earlierKeys(key)).toEqual(earlier);
+});
+
+/** Replaces the fleet. @returns a device for which the new tokens have room for nothing but the passcode */
+async function withRoomForPasscode(fleet: MemoryFleet) {
+  const nodesOf = watchActiveNodes();
+  fleet.replace();
+  const nodes = [...(await nodesOf(fleet))];
+  return connectThrough(fleet, ({ op, kind }) => {
+    if (op === 'register' && kind === 'key-history') for (const node of nodes.splice(0)) fillToken(node);
+  });
+}
+
+test('a move deletes no history for which the new fleet has no room', async () => {
+  const { fleet, vault, key: first, device } = await plainAccount();
+  const earlierKeys = Array.from({ length: 60 }, generateKey);
+  const { key } = await vault.rotate(first, NEW_PIN, { earlierKeys });
+  await expect((await withRoomForPasscode(fleet)).move(key)).rejects.toMatchObject({ code: 'token-full' });
+  expect(await (await device()).earlierKeys(key)).toEqual([first, ...earlierKeys]);
+});
+
+test('without room for the secrets, a rotation returns the new key and lists their fleet as unfinished', async () => {
+  const { fleet, vault, key } = await plainAccount();
+  await vault.setSecret(key, 'seed', SEED);
+  expect(await (await withRoomForPasscode(fleet)).rotate(key, NEW_PIN)).toMatchObject({
+    unfinished: [{ fleet: vault.client.fleet, code: 'token-full' }],
+  });
+});

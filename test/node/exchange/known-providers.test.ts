@@ -80,3 +80,10 @@ test('new keys do not make the exchange forget its provider, and a damaged recor
   writeFileSync(join(dataDir, 'providers.json'), '[{');
   await expect(start(B, { issuer: NAME })).rejects.toThrow('providers.json');
 });
+
+test('a change that cannot be recorded stops the exchange, or the old provider could return unnoticed', async () => {
+  const { start, dataDir } = newExchange();
+  await start(A, { issuer: NAME });
+  mkdirSync(join(dataDir, 'providers.json.new'));
+  await expect(start(B, { issuer: NAME, sameSubjectsAs: A })).rejects.toThrow('providers.json');
+});

@@ -150,3 +150,11 @@ test('whoever leaves or is refused is not served, everybody else is, and no plac
     ),
     FEW,
   ));
+
+test('beyond the limit of waiting requests, the sender that has most is refused', async () => {
+  const node = newNode(4);
+  const senders = [...Array<Sender>(20).fill(from('alice', 'thief')), from('alice', 'home')];
+  const ends = Promise.allSettled(senders.map((sender) => node.send(sender)));
+  await vi.runAllTimersAsync();
+  expect((await ends).flatMap(({ status }, i) => (status === 'rejected' ? i : []))).toEqual([19]);
+});

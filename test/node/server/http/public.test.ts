@@ -225,7 +225,7 @@ test('beyond its limit the listener refuses a guess before the vault is asked, b
   await Promise.all(busy);
   expect(await post('/v1/attempt', spell('attempt'), {}, at)).toMatchObject({ status: 200 });
   calls.splice(before);
-  limited.length = 0;
+  expect(limited.splice(0)).toEqual(['example', 'example', 'example']);
 });
 
 test('the listener sheds a status before its pass is checked, and logs no more than for any request', async () => {
