@@ -1,4 +1,4 @@
-/** The real verifier of each release follows a root that adds a standby, and then the standby's takeover. */
+/** The real verifier of each release reads the later members of a root: a standby with its takeover, and a threshold. */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -17,6 +17,11 @@ import { RELEASES } from './releases.ts';
 
 const FOLDERS: Record<string, string> = { '0.1': 'trust', '0.2': 'verify/trust', '0.3': 'verify/trust' };
 
+const verifierOf = (version: string, commit: string): typeof Verifier =>
+  createRequire(import.meta.url)(
+    join(checkOut(commit), 'src', FOLDERS[version] ?? 'protocol/trust', 'verify.ts'),
+  );
+
 const world = new World();
 const first = await standbyRoot({ standby: undefined });
 const second = await standbyRoot({ version: 2 });
@@ -34,9 +39,7 @@ const after = await world.bundle({
 test.for(RELEASES)(
   'a client of $version may register under the standby, and leaves the witness',
   ({ version, commit }) => {
-    const { verifyBundle }: typeof Verifier = createRequire(import.meta.url)(
-      join(checkOut(commit), 'src', FOLDERS[version] ?? 'protocol/trust', 'verify.ts'),
-    );
+    const { verifyBundle } = verifierOf(version, commit);
     const verify = (line: string, options = {}) => {
       const policy = { thirdParties: 1, allowSimulated: false };
       const { checks, seenAfter } = verifyBundle(
@@ -52,5 +55,14 @@ test.for(RELEASES)(
       expect(followed).toMatchObject({ failed: [], seen: { origin: seen?.origin, size: 2 } });
       expect(verify(ofOldWitness.line, { seen: followed.seen }).failed[0]?.name).toBe('inclusion');
     }
+  },
+);
+
+test.for(RELEASES)(
+  'a client of $version reads a root with a threshold, and registers with one cosigner',
+  async ({ version, commit }) => {
+    const roots = world.makeRoot({ cosignerMajority: true }, [...world.operatorRoots, ...world.witnessRoots]);
+    const options = world.options({ roots, policy: { thirdParties: 1, allowSimulated: false } });
+    expect(verifierOf(version, commit).verifyBundle((await world.bundle()).line, options).trusted).toBe(true);
   },
 );

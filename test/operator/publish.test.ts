@@ -5,6 +5,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { cosignersNeeded } from '../../src/operator/publish/cosigners-needed.ts';
 import { publish, refresh } from '../../src/operator/publish/publish.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
@@ -26,6 +27,51 @@ afterEach(() => at.remove());
 const trusted = (bundle = at.state.bundle!) =>
   requireTrusted(verifyBundle(bundle, at.world.options({ nowMs: at.nowMs })));
 const fleetOf = (index: number) => at.fleets[index]!.id as Id;
+
+describe('under a root with a threshold of cosigners', () => {
+  const registers = () => verifyBundle(at.state.bundle!, at.world.options({ nowMs: at.nowMs })).trusted;
+  const setCosigners = (count: number) => {
+    at.cosigners = [at.world.witness, ...at.world.cosigners.slice(0, count)];
+  };
+  beforeEach(async () => {
+    at.world.rotate({ cosignerMajority: true });
+    setCosigners(2);
+    await publish(at.context);
+    setCosigners(1);
+  });
+
+  test('an ordinary entry reaches no node before a majority has cosigned it', async () => {
+    const before = at.state.bundle;
+    for (const command of [() => publish(at.context, { renew: true }), () => refresh(at.context)])
+      await expect(command()).rejects.toMatchObject({ code: 'unreachable', evidence: { wanted: 2 } });
+    expect(new Set(at.served.values())).toEqual(new Set([before]));
+    setCosigners(2);
+    expect(await refresh(at.context)).toMatchObject({ sequence: 2, warnings: [] });
+    expect(registers()).toBe(true);
+  });
+
+  test('a readmission is published and refreshed with one cosigner, and registering waits for the majority', async () => {
+    const readmit = at.fleets[0]!.nodes.map(({ id }) => id as Id);
+    for (const command of [() => publish(at.context, { readmit }), () => refresh(at.context)]) {
+      const { sequence, serving, warnings } = await command();
+      expect([sequence, serving.length, registers()]).toEqual([2, 3, false]);
+      expect(warnings.join()).toContain('registering needs a majority');
+    }
+    // The next entry repeats the readmission, and so repairs nothing.
+    await expect(publish(at.context, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+  });
+
+  test('a restore and a replacement need one cosigner, but only in the entry that first has them', () => {
+    const { entry, roots } = trusted();
+    const fleet = entry.fleets[0]!;
+    const replaced = { successions: [{ node: fleet.nodes[0]!.id, tokens: [{}, {}] }] };
+    for (const repair of [{ restored: { entry: 2 } }, replaced]) {
+      const next = { ...entry, digest: 'next', fleets: [{ ...fleet, ...repair }] } as unknown as typeof entry;
+      expect(cosignersNeeded(next, entry, roots, 1)).toBe(1);
+      expect(cosignersNeeded({ ...next, digest: 'later' as Id }, next, roots, 1)).toBe(2);
+    }
+  });
+});
 
 describe('publish', () => {
   test('puts an entry into the log, and gives every node a bundle that clients accept', async () => {

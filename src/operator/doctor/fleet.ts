@@ -9,7 +9,8 @@ import { REMEDIES, remedyFor, troubleName } from '#protocol/base';
 import { type EntryFleet, type FleetEntry, parseEntry } from '#protocol/fleet';
 import { parse } from '#protocol/schema';
 import { isAbsent } from '#protocol/spares';
-import { describeSpread } from '#protocol/trust';
+import { tryVerify } from '#protocol/statements';
+import { describeSpread, openRoot, type Root } from '#protocol/trust';
 import { hostOf, isExample } from '../clients/https.ts';
 import type { Endpoint } from '../clients/node-pages.ts';
 import { parseReadyJson } from '../clients/ready-json.ts';
@@ -22,6 +23,7 @@ import type { Expiry } from '../status-page/overview.ts';
 import { certificateDuty, checkAuthorities } from './certificates.ts';
 import { adviseFleet, adviseHost, type NamedState } from './lost-quorum.ts';
 import { checkClock } from './network.ts';
+import { checkRootTerms } from './root.ts';
 import { checkListedClasses } from './token-classes.ts';
 
 const ANSWER_MS = 10_000;
@@ -53,6 +55,11 @@ export async function checkFleet(
   if (caFile !== undefined && !(await checkAuthorities(report, 'nodes', caFile))) return [];
   const ca = caFile && readAuthorities(caFile, 'caFile');
   const served = await report.check('fleet keys', () => keysOf(pinned, ca));
+  // If no node serves a bundle, the pinned root is the newest that is known here.
+  const roots =
+    served?.roots ??
+    ('rootFile' in pinned && tryVerify(() => openRoot(readJsonLine(pinned.rootFile, 'rootFile'))));
+  if (roots) checkRootTerms(report, roots);
   const keys: typeof served = served ?? (made && { entry: made });
   if (keys === undefined) {
     await listCertificates(report, 'urls' in pinned ? pinned.urls : []);
@@ -109,7 +116,10 @@ async function listCertificates(report: Report, urls: readonly string[]): Promis
     if (one !== undefined) certificateDuty(report, urls[i] ?? '', validityOf(one));
 }
 
-async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: FleetEntry; root?: string }> {
+async function keysOf(
+  pinned: Pinned,
+  ca: string | undefined,
+): Promise<{ entry: FleetEntry; root?: string; roots?: Root }> {
   if ('entryFile' in pinned) return { entry: parseEntry(readJsonLine(pinned.entryFile, 'entryFile')) };
   const root = readJsonLine(pinned.rootFile, 'rootFile');
   const web = fetchWith(ca);
@@ -122,7 +132,7 @@ async function keysOf(pinned: Pinned, ca: string | undefined): Promise<{ entry: 
     fetch: web.fetch,
     verify: fastVerify(),
   }).finally(() => web.close());
-  return { entry: trusted.entry, root };
+  return { entry: trusted.entry, root, roots: trusted.roots };
 }
 
 function reportNode(report: Report, name: string, node: NodeState): void {

@@ -11,53 +11,65 @@ import {
   cosignersOf,
   FRESHNESS_MS,
   makeBundle,
+  parseBundle,
   parseSignedEntry,
   requireTrusted,
   verifyBundle,
 } from '#protocol/trust';
 import type { CheckedLog } from './check-log.ts';
 import type { OperatorContext } from './context.ts';
+import { cosignersNeeded } from './cosigners-needed.ts';
 
+const TOO_FEW =
+  'fewer than a majority of the cosigners have cosigned in the last week. People can recover, but registering needs a majority from the last two weeks. Run "holdfast operator refresh" when they are back, or replace them in a new root';
 const POLL_MS = 1_000;
 /** The cosignatures in a new bundle must not be older than half of what clients accept. */
 const COSIGNATURE_AGE_MAX_MS = FRESHNESS_MS / 2;
 
 /**
  * @param checked from check-log.ts just now, because nothing else may be countersigned
- * @returns the bundle, and the names of cosigners that are not in it although enough others are
+ * @returns the bundle, and warnings about the cosigners that it lacks
  * @throws `unreachable` naming those whose cosignatures are missing
  */
 export async function countersignAndBundle(
   context: OperatorContext,
   checked: CheckedLog,
-): Promise<{ readonly bundle: Bundle; readonly missing: readonly string[] }> {
+): Promise<{ readonly bundle: Bundle; readonly warnings: readonly string[] }> {
   const { roots, clock, witness, state, report } = context;
   const { text } = checked.checkpoint.note;
   const { operator, log } = roots.latest;
   const line = await cosign(text, operator, Math.floor(clock() / 1000), context.cosign);
   await witness.countersign({ text, signatures: [line] });
   report({ step: 'countersign', message: 'countersigned the log' });
-  const { checkpoint, missing } = await awaitCosignatures(context, text);
   const { note, index, proof } = checked.last;
+  const delivered =
+    state.bundle === undefined ? undefined : parseSignedEntry(parseBundle(state.bundle).entry).entry;
+  const needed = cosignersNeeded(parseSignedEntry(note).entry, delivered, roots.latest, context.minCosigners);
+  const { checkpoint, missing } = await awaitCosignatures(context, text, needed);
+  const isShort = cosignersOf(roots.latest).length - missing.length < (roots.latest.cosignerThreshold ?? 0);
   const bundle = makeBundle({
     entry: note,
     proof: formatProof({ index, hashes: proof, checkpoint }),
     roots: roots.chain,
   });
-  requireValidBundle(context, bundle);
+  requireValidBundle(context, bundle, isShort);
   state.saveBundle(bundle.line);
   const cosigners = openCheckpoint(checkpoint, log).note.signatures.length - 1;
   report({
     step: 'bundle',
     message: `made the bundle: ${cosigners} cosignatures, ${bundle.line.length} bytes`,
   });
-  return { bundle, missing };
+  const warnings = missing.map(
+    (name) => `the cosigner ${name} has not cosigned in the last week: tell the witness`,
+  );
+  return { bundle, warnings: isShort ? [...warnings, TOO_FEW] : warnings };
 }
 
 /** Waits until enough parties have cosigned this checkpoint recently. */
 async function awaitCosignatures(
-  { roots, witness, minCosigners, cosignaturesLimitMs, clock, sleep, report }: OperatorContext,
+  { roots, witness, cosignaturesLimitMs, clock, sleep, report }: OperatorContext,
   text: string,
+  minCosigners: number,
 ): Promise<{ readonly checkpoint: string; readonly missing: readonly string[] }> {
   const { log, ...root } = roots.latest;
   if (cosignersOf(root).length < minCosigners)
@@ -99,11 +111,15 @@ async function awaitCosignatures(
   }
 }
 
-/** Checks the bundle as a client that pins the first root. */
-function requireValidBundle({ roots, minCosigners, clock, verify }: OperatorContext, bundle: Bundle): void {
+/** Checks the bundle as a client that pins the first root. @param isShort whether it may serve only recoveries */
+function requireValidBundle(
+  { roots, minCosigners, clock, verify }: OperatorContext,
+  bundle: Bundle,
+  isShort: boolean,
+): void {
   const { fleets } = parseSignedEntry(bundle.entry).entry;
   const [fleet] = fleets;
-  const registers = fleets.some(({ state }) => state === 'active');
+  const registers = !isShort && fleets.some(({ state }) => state === 'active');
   const verdict = verifyBundle(bundle.line, {
     roots: roots.first,
     policy: { minCosigners, allowSimulated: true },

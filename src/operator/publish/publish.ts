@@ -224,7 +224,7 @@ async function distribute(
   const { sequence, digest, validUntil } = entry;
   requireNotEnded('root', roots.latest.expires, clock());
   requireNotEnded('entry', validUntil, clock());
-  const { bundle, missing } = await countersignAndBundle(context, checked);
+  const { bundle, warnings } = await countersignAndBundle(context, checked);
   if (entry.fleets.some(({ waiting }) => waiting)) context.state.saveWaiting(sequence, bundle.line);
   if (changeIdsIn(entry).length > 0)
     context.state.saveCheckpoint(sequence, parseProof(bundle.proof).checkpoint);
@@ -236,10 +236,7 @@ async function distribute(
     admitted,
     validUntil: isoTime(validUntil),
     rootExpires: isoTime(roots.latest.expires),
-    warnings: [
-      ...endingSoon(entry, roots.latest, clock()),
-      ...missing.map((name) => `the cosigner ${name} has not cosigned in the last week: tell the witness`),
-    ],
+    warnings: [...endingSoon(entry, roots.latest, clock()), ...warnings],
     ...(await deliver(context, bundle)),
   };
 }

@@ -7,7 +7,7 @@ export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
 export { ALLOWANCES, checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export { checkPresent, isoTime, type RuleResult, violation } from '../trust/entry-rules.ts';
-export { FRESHNESS_MS } from '../trust/log-checks.ts';
+export { cosignersToRegister, FRESHNESS_MS } from '../trust/log-checks.ts';
 export { cosignersOf, messageOf, minCosignersOf } from '../trust/old-names.ts';
 export { parseRoot, ROOT_BYTES_MAX, type Root, tufKey, tufKeyId } from '../trust/root.ts';
 export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';

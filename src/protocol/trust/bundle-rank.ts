@@ -1,10 +1,10 @@
 /**
  * Decides which of two verified bundles is newer. Clients use the newest bundle, and nodes serve it.
  *
- * The later entry wins. For the same entry, the larger tree wins, and then the later cosignatures, the
- * operator's first. If these are equal, the bundle with more cosigners and roots wins. (Attack: anybody
- * may offer a bundle to a node. Somebody removes from one everything that this node does not need, so that it
- * serves a bundle that clients refuse.)
+ * The later entry wins. For the same entry, the larger tree wins, and then the later cosignatures: the operator's,
+ * the witness's, and those of the root's threshold of cosigners. If these are equal, the bundle with more cosigners
+ * and roots wins. (Attack: anybody may offer a bundle to a node. Somebody removes from one everything that this node
+ * does not need, or puts old cosignatures into it, so that it serves a bundle that clients refuse.)
  */
 import type { Id } from '../base/bytes.ts';
 import { openCheckpointWith } from '../tlog/checkpoint.ts';
@@ -19,7 +19,7 @@ export interface Rank {
   readonly entry: Id;
   /**
    * Compared from the left; the first difference decides: size of the tree, cosignature times of operator and
-   * witness, number of cosigners, number of roots.
+   * witness, time since which the root's threshold of cosigners has cosigned, number of cosigners, number of roots.
    */
   readonly marks: readonly number[];
 }
@@ -34,8 +34,12 @@ export function rankOf(
     algorithms.ed25519,
   );
   const at = (vkey: Vkey): number => cosignatureTimeWith(note, vkey, algorithms) ?? 0;
-  const cosigners = cosignersOf(roots).filter((vkey) => at(vkey) > 0).length;
-  const marks = [size, at(roots.operator), at(roots.witness), cosigners, bundle.roots.length];
+  const times = cosignersOf(roots)
+    .map(at)
+    .sort((a, b) => b - a);
+  const byThreshold = times[(roots.cosignerThreshold ?? 0) - 1] ?? 0;
+  const cosigners = times.filter((time) => time > 0).length;
+  const marks = [size, at(roots.operator), at(roots.witness), byThreshold, cosigners, bundle.roots.length];
   return { sequence: entry.sequence, entry: entry.digest, marks };
 }
 

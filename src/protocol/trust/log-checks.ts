@@ -61,6 +61,10 @@ export function checkCosignature(
   return { value: time, message, evidence: { ...evidence, at } };
 }
 
+/** How many cosigners a registration needs. A policy can demand more than the root, but not fewer. */
+export const cosignersToRegister = (root: Root, minCosigners: number): number =>
+  Math.max(minCosigners, root.cosignerThreshold ?? 0);
+
 /**
  * @returns the times of different cosigners, the latest first, but those from the future last. Otherwise one
  *   cosigner could date its cosignature ahead, and nobody could register although enough others have cosigned.
@@ -76,14 +80,16 @@ export function checkCosigners(
   const cosigners = cosignersOf(root);
   const all = cosigners.map((vkey) => cosignatureTimeWith(checkpoint.note, vkey, algorithms));
   const times = all.flatMap((time) => time ?? []).sort((a, b) => worth(b) - worth(a));
-  const missing = cosigners.flatMap(({ name }, i) => (all[i] === undefined ? name : [])).join(', ');
+  const namesOf = (hasSigned: boolean): string =>
+    cosigners.flatMap(({ name }, i) => ((all[i] !== undefined) === hasSigned ? name : [])).join(', ');
+  const missing = namesOf(false);
   const evidence = { got: times.length, expected: wanted };
   if (times.length < wanted)
     failCheck('too few cosigners signed the log', { ...evidence, ...(missing && { missing }) });
   if (wanted === 0) return { value: times, message: 'No cosigner is required.', evidence };
   return {
     value: times,
-    message: `Cosigners that are neither operator nor witness signed the log: ${times.length}.`,
+    message: `${times.length} of ${cosigners.length} cosigners signed the log: ${namesOf(true)}.`,
     evidence,
   };
 }
@@ -131,27 +137,30 @@ export function checkLogConsistency(
  * Checks that every needed party has cosigned recently, and that the entry is the last leaf of what they cosigned.
  * Without the first check, a node could serve long-replaced keys with their old proof for ever. Without the second,
  * it could serve them with a fresh proof, because an old entry stays in the log.
+ * @param toRegister the times that a registration needs, if there are enough. The evidence of a passed check is about
+ *   these, also in a recovery, because monitoring computes from it when registrations end.
  */
 export function checkFreshness(
   { checkpoint, newer }: Included,
   times: readonly number[],
+  toRegister: readonly number[] | undefined,
   { nowMs, freshnessMs }: { readonly nowMs: number; readonly freshnessMs: number },
 ): Passed<true> {
   if (newer > 0) failCheck('the log has a newer entry than this one', { newer, size: checkpoint.size });
   const latest = Math.max(...times) * 1000;
   if (latest > nowMs + AHEAD_MS)
     failCheck('a cosignature is from the future: check the clock of this device', { at: isoTime(latest) });
-  const oldest = Math.min(...times) * 1000;
-  const evidence = {
-    oldest: isoTime(oldest),
-    days: Math.floor((nowMs - oldest) / DAY_MS),
+  const ageSince = (sinceMs: number) => ({
+    oldest: isoTime(sinceMs),
+    days: Math.floor((nowMs - sinceMs) / DAY_MS),
     max: freshnessMs / DAY_MS,
-  };
+  });
+  const oldest = Math.min(...times) * 1000;
   if (nowMs - oldest > freshnessMs)
-    failCheck('the cosignatures are too old to say that these keys are still in use', evidence);
+    failCheck('the cosignatures are too old to say that these keys are still in use', ageSince(oldest));
   return {
     value: true,
-    message: `Every required party has cosigned since ${evidence.oldest}, and the log has no newer entry.`,
-    evidence,
+    message: `Every required party has cosigned since ${isoTime(oldest)}, and the log has no newer entry.`,
+    evidence: toRegister ? ageSince(Math.min(...toRegister) * 1000) : {},
   };
 }

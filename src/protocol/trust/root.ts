@@ -77,6 +77,7 @@ const metadata = v.strictObject({
     // Outside `holdfast`, because earlier releases refuse a root with an unknown member there.
     holdfast_spread: v.optional(v.string()),
     holdfast_custody: v.optional(ids),
+    holdfast_cosigner_threshold: v.optional(v.int(1, 32)),
   }),
 });
 
@@ -102,6 +103,8 @@ export interface Root {
   readonly cosigners?: readonly Vkey[];
   /** @deprecated Use `cosigners`. */
   readonly thirdParties: readonly Vkey[];
+  /** How many cosigners a registration needs: a majority. Without it, the client's policy alone decides. */
+  readonly cosignerThreshold?: number;
   /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
   readonly spread: Spread;
   /** If present, only these fleets may take registrations, and they must be in TPM custody. */
@@ -151,6 +154,7 @@ export function parseRoot(text: string): Root {
     operator: vkeyOf(operator, COSIGNATURE_KEY),
     cosigners,
     thirdParties: cosigners,
+    ...(signed.holdfast_cosigner_threshold && { cosignerThreshold: signed.holdfast_cosigner_threshold }),
     spread: signed.holdfast_spread === 'regions' ? 'regions' : 'regions-and-operators',
     ...(signed.holdfast_custody && { custody: signed.holdfast_custody }),
     text: line,
@@ -227,6 +231,13 @@ function checkRules(root: Root, signed: Signed): void {
     );
   if (release.threshold > release.keys.length)
     fail('malformed', 'root.json: the release threshold cannot be reached');
+  // Two groups of this size must share a cosigner, or each could cosign another history.
+  const { cosignerThreshold: needed } = root;
+  if (needed !== undefined && (2 * needed <= cosigners.length || needed > cosigners.length))
+    fail(
+      'malformed',
+      'root.json: the threshold of cosigners must be a majority, and not exceed their number',
+    );
   // A signature for one purpose must not count for another.
   const vkeys = [...release.keys, root.log, root.witness, root.operator, ...cosigners];
   const all = [...keys.values(), ...vkeys.map((vkey) => vkey.key)].map(toHex);

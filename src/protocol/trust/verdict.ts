@@ -27,6 +27,7 @@ import {
   checkFreshness,
   checkInclusion,
   checkLogConsistency,
+  cosignersToRegister,
   FRESHNESS_MS,
 } from './log-checks.ts';
 import { messageOf, minCosignersOf } from './old-names.ts';
@@ -38,7 +39,8 @@ import { type Seen, viewOf } from './seen.ts';
 export interface BundlePolicy {
   /**
    * How many different cosigners must have cosigned. The default is one. With none, operator and
-   * witness together could publish keys that nobody else sees.
+   * witness together could publish keys that nobody else sees. A registration also needs the root's
+   * `cosignerThreshold`.
    */
   readonly minCosigners?: number;
   /** @deprecated Use `minCosigners`. If both are given, the higher one counts. */
@@ -100,10 +102,13 @@ export function verifyBundleWith(
   algorithms: Algorithms,
 ): Verdict {
   const { policy, nowMs, purpose, seen, verify } = options;
-  const minCosigners = minCosignersOf(policy);
   const checklist = new Checklist((name) => purpose.kind === 'register' || NEEDED_TO_RECOVER.includes(name));
   const bundle = checklist.check('bundle-form', [], () => checkBundleForm(text));
   const roots = checklist.check('roots', [bundle], (b) => checkRoots(b, options, algorithms));
+  const minCosigners = minCosignersOf(policy);
+  const toRegister = roots ? cosignersToRegister(roots, minCosigners) : minCosigners;
+  // A recovery must not depend on most cosigners: the backup names its fleet's keys.
+  const wanted = purpose.kind === 'register' ? toRegister : minCosigners;
   const signed = checklist.check('entry-form', [bundle], (b) => checkEntryForm(b.entry));
   checklist.check('namespace', [signed, roots], ({ entry }, root) => checkNamespace(entry, root));
   checklist.check('release', [signed, roots], (signedEntry, root) =>
@@ -120,7 +125,7 @@ export function verifyBundleWith(
     checkCosignature('operator', log, root.operator, algorithms),
   );
   const others = checklist.check('third-parties', [included, roots], (log, root) =>
-    checkCosigners(log, root, minCosigners, nowMs, algorithms),
+    checkCosigners(log, root, wanted, nowMs, algorithms),
   );
   checklist.check('sequence', [signed], ({ entry }) => checkNotOlder(entry, seen));
   checklist.check('log-forward', [included], (log) => checkLogConsistency(log, seen, options.consistency));
@@ -128,11 +133,12 @@ export function verifyBundleWith(
   checklist.check(
     'freshness',
     [included, witness, operator, others],
-    (log, byWitness, byOperator, byOthers) =>
-      checkFreshness(log, [byWitness, byOperator, ...byOthers.slice(0, minCosigners)], {
-        nowMs,
-        freshnessMs: policy.freshnessMs ?? FRESHNESS_MS,
-      }),
+    (log, byWitness, byOperator, byOthers) => {
+      const timesWith = (count: number) => [byWitness, byOperator, ...byOthers.slice(0, count)];
+      const registering = byOthers.length < toRegister ? undefined : timesWith(toRegister);
+      const freshnessMs = policy.freshnessMs ?? FRESHNESS_MS;
+      return checkFreshness(log, timesWith(wanted), registering, { nowMs, freshnessMs });
+    },
   );
   const fleet = checklist.check('fleet', [signed], ({ entry }) =>
     checkFleet(entry, purpose, roots, policy.custody === 'tpm'),

@@ -13,6 +13,7 @@ import {
   checkFleetSpread,
   checkSimulated,
   messageOf,
+  type Root,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -23,6 +24,7 @@ import {
 import { auditNames } from './confusable-names.ts';
 import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
+import { describeThreshold } from './root-terms.ts';
 import { auditStandbyWitness } from './standby-witness.ts';
 
 /** The result of auditing one bundle. */
@@ -67,6 +69,7 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
     findingOf(
       worst([check, ...ofFleets.filter(({ name }) => name === check.name)]),
       recovering?.checks.find(({ name }) => name === check.name),
+      registering.unverified.roots,
     ),
   );
   const { bundle, entry, roots, seenAfter } = recovering ?? registering;
@@ -110,9 +113,11 @@ function anyFleet(entry: FleetEntry | undefined): Id | undefined {
   return (fleets.find(({ state }) => state === 'active') ?? fleets[0])?.fleet.id;
 }
 
-function findingOf(check: Check, recovering: Check | undefined): Finding {
+function findingOf(check: Check, recovering: Check | undefined, root: Root | undefined): Finding {
   const { name, result, evidence } = check;
-  const found = (as: Finding['result']) => finding(name, as, messageOf(check), evidence);
+  const isOfCosigners = name === 'third-parties' && root !== undefined && result !== 'skipped';
+  const message = isOfCosigners ? `${messageOf(check)} ${describeThreshold(root)}` : messageOf(check);
+  const found = (as: Finding['result']) => finding(name, as, message, evidence);
   switch (result) {
     case 'passed':
       return found('good');
@@ -121,6 +126,8 @@ function findingOf(check: Check, recovering: Check | undefined): Finding {
     case 'skipped':
       return found('unknown');
     case 'failed':
+      // Enough for a recovery. The others may be down, or may have been shown another log.
+      if (isOfCosigners && recovering?.result === 'passed') return found('unknown');
       return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
   }
 }

@@ -11,6 +11,7 @@ import type { Verify } from '#protocol/statements';
 import { cosignatureTime, leafHash, MemoryTree, type SignedCheckpoint, treeRoot } from '#protocol/tlog';
 import {
   cosignersOf,
+  cosignersToRegister,
   FRESHNESS_MS,
   isoTime,
   minCosignersOf,
@@ -31,6 +32,7 @@ import {
 } from './log-source.ts';
 import { Replay } from './replay.ts';
 import { type Finding, finding, type Report, reportOf } from './report.ts';
+import { describeThreshold } from './root-terms.ts';
 
 /** Options of `auditLog`. */
 export interface AuditLogOptions {
@@ -132,11 +134,13 @@ async function readRoots(
 }
 
 function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogOptions): readonly Finding[] {
-  const findingFor = (name: string, vkeys: readonly Vkey[], wanted: number): Finding => {
+  const findingFor = (name: string, vkeys: readonly Vkey[], wanted: number, toRecover = wanted): Finding => {
     const times = vkeys.flatMap((vkey) => cosignatureTime(note, vkey) ?? []).sort((a, b) => b - a);
     const evidence = { got: times.length, expected: wanted };
     if (times.length < wanted)
-      return finding(name, 'bad', 'Did not cosign the checkpoint, or too few did.', evidence);
+      return times.length < toRecover
+        ? finding(name, 'bad', 'Did not cosign the checkpoint, or too few did.', evidence)
+        : finding(name, 'unknown', `Too few cosigned the checkpoint. ${describeThreshold(root)}`, evidence);
     const needed = times[wanted - 1];
     if (needed === undefined) return finding(name, 'noted', 'Not asked for.', evidence);
     const at = isoTime(needed * 1000);
@@ -147,10 +151,11 @@ function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogO
       });
     return finding(name, 'good', `Cosigned the checkpoint at ${at}.`, { ...evidence, at });
   };
+  const minCosigners = minCosignersOf(options);
   return [
     findingFor('witness', [root.witness], 1),
     findingFor('operator', [root.operator], 1),
-    findingFor('third-parties', cosignersOf(root), minCosignersOf(options)),
+    findingFor('third-parties', cosignersOf(root), cosignersToRegister(root, minCosigners), minCosigners),
   ];
 }
 

@@ -7,7 +7,7 @@ import { print } from '#platform/output';
 import { readJsonLine } from '#platform/system';
 import { systemClock } from '#protocol/base';
 import { verifyP256 } from '#protocol/statements';
-import { minCosignersOf, openRoot } from '#protocol/trust';
+import { cosignersToRegister, minCosignersOf, openRoot } from '#protocol/trust';
 import { auditLog, type LogAudit } from '../audit/log.ts';
 import { policyOf } from '../audit/tlog-policy.ts';
 import { readSeen, writeSeen } from '../auditor/seen-file.ts';
@@ -51,7 +51,7 @@ function policy(): Command {
     .addOption(thirdPartiesOption())
     .action(async (options: Pick<Options, 'root' | 'minCosigners' | 'thirdParties'>) => {
       const roots = openRoot(readJsonLine(options.root, '--root'));
-      process.stdout.write(policyOf(roots, minCosignersOf(options)));
+      process.stdout.write(policyOf(roots, cosignersToRegister(roots, minCosignersOf(options))));
     })
     .addHelpText('after', '\nExample:\n  holdfast log policy --root root.json > policy.txt');
 }

@@ -106,8 +106,9 @@ class Bundle:
 
     def cosigners(self):
         times = [cosigned_at(self.checkpoint, one) for one in self.roots.cosigners]
-        self.others = sorted(filter(None, times), key=lambda time: (time <= self.now + 3600, time), reverse=True)[: self.wanted]
-        check(len(self.others) == self.wanted, 'too few cosigners cosigned')
+        wanted = max(self.wanted, self.roots.cosigner_threshold if self.purpose == 'register' else 0)
+        self.others = sorted(filter(None, times), key=lambda time: (time <= self.now + 3600, time), reverse=True)[:wanted]
+        check(len(self.others) == wanted, 'too few cosigners cosigned')
 
     def sequence(self):
         if self.seen:

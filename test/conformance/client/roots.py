@@ -42,6 +42,7 @@ class Root:
         self.release = own['release']['threshold'], [read_vkey(one, NOTE) for one in own['release']['keys']]
         self.log = read_vkey(own['log'], NOTE)
         self.witness, self.operator = (read_vkey(own[side], COSIGNATURE) for side in ('witness', 'operator'))
+        self.cosigner_threshold = signed.get('holdfast_cosigner_threshold', 0)
         self.cosigners = [read_vkey(one, *COSIGNERS) for one in own['thirdParties'] if kind_of(one) in COSIGNERS]
 
     def require_signed(self, by):

@@ -82,6 +82,7 @@ test('the oldest required cosignature decides freshness, and the latest may be a
     checkFreshness(
       { checkpoint: { size: 1 }, newer } as Included,
       offsetsMs.map((ms) => (NOW_MS + ms) / 1000),
+      undefined,
       { nowMs: NOW_MS, freshnessMs: DAY_MS },
     ).value;
   expect(check([0, -DAY_MS, 3_600_000])).toBe(true);

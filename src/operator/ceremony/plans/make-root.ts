@@ -27,6 +27,8 @@ export interface RootPlan {
   readonly witness: string;
   readonly operator: string;
   readonly cosigners: readonly string[];
+  /** Whether a registration needs a majority of them. Roots of earlier releases have no such threshold. */
+  readonly cosignerMajority?: boolean | undefined;
   /** By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
   /** See `Root.custody`. */
@@ -47,6 +49,8 @@ export function makeRoot(plan: RootPlan): Uint8Array {
   const role = (keys: readonly Id[], threshold: number) => ({ keyids: keys, threshold });
   const release = role(releaseKeys.map(tufKeyId), plan.release.threshold);
   const keys = [...plan.operatorRootKeys, ...plan.witnessRootKeys, ...releaseKeys];
+  // Clients demand one cosigner by default, so a root with a single one needs no threshold.
+  const hasThreshold = plan.cosignerMajority && plan.cosigners.length > 1;
   const signed = {
     _type: 'root',
     spec_version: '1.0.31',
@@ -69,6 +73,7 @@ export function makeRoot(plan: RootPlan): Uint8Array {
       operator: plan.operator,
       thirdParties: plan.cosigners,
     },
+    ...(hasThreshold && { holdfast_cosigner_threshold: Math.floor(plan.cosigners.length / 2) + 1 }),
     ...(plan.spread === 'regions' && { holdfast_spread: plan.spread }),
     ...(plan.custody && { holdfast_custody: plan.custody }),
     ...(plan.standby && { holdfast_standby: plan.standby }),
@@ -78,6 +83,14 @@ export function makeRoot(plan: RootPlan): Uint8Array {
   if (plan.standby) draftTakeover(root);
   return root.signedBytes;
 }
+
+/** For parameters that people write by hand. */
+export const thresholdWarnings = (cosigners: readonly unknown[], cosignerMajority = false): string[] =>
+  cosigners.length > 1 && !cosignerMajority
+    ? [
+        'With this root any one cosigner suffices, so two of them can be shown different logs. Add "cosignerMajority": true.',
+      ]
+    : [];
 
 export interface RootSignature {
   readonly publicKey: Uint8Array;

@@ -32,7 +32,7 @@ import {
 } from '../steps/sign-root.ts';
 import { signingKeyOf, signingKeyStepId } from '../steps/signing-token.ts';
 import { type CeremonyKind, locationsOf, namesIn } from './kind.ts';
-import { makeRoot, serialiseRoot } from './make-root.ts';
+import { makeRoot, serialiseRoot, thresholdWarnings } from './make-root.ts';
 import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
 import { nextRootTemplate } from './templates.ts';
 
@@ -61,6 +61,7 @@ const changes = v.strictObject({
   witness: v.optional(shortText),
   operator: v.optional(shortText),
   thirdParties: v.optional(v.list(longVkey, 0, 32)),
+  cosignerMajority: v.optional(v.boolean()),
   spread: v.optional(v.picklist(SPREADS)),
 });
 
@@ -111,6 +112,7 @@ function draftNextRoot({ before: text, changes: changed, signed }: NextRoot): Ro
     witness: changed?.witness ?? before.witness.text,
     operator: changed?.operator ?? before.operator.text,
     cosigners: changed?.thirdParties ?? cosignersOf(before).map(textOf),
+    cosignerMajority: changed?.cosignerMajority ?? before.cosignerThreshold !== undefined,
     spread: changed?.spread ?? before.spread,
   });
   return parseRoot(serialiseRoot(bytes, []));
@@ -205,6 +207,10 @@ export const nextRootKind: CeremonyKind = {
     parse,
     locations: (value) => locationsOf(parse(value).tokens),
     template: nextRootTemplate,
+    warnings: (value) => {
+      const next = draftNextRoot(parse(value));
+      return thresholdWarnings(cosignersOf(next), next.cosignerThreshold !== undefined);
+    },
     prepare: async (folder, value, prompter, prerequisite) => {
       const params = parse(value);
       const before = parseRoot(params.before);

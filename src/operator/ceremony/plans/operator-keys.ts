@@ -48,6 +48,7 @@ const rootKeys = {
   log: shortText,
   witness: shortText,
   thirdParties: v.list(longVkey, 0, 32),
+  cosignerMajority: v.optional(v.boolean()),
   standby: v.optional(standbyWitnessSchema),
 };
 

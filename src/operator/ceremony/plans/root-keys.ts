@@ -31,7 +31,7 @@ import {
 } from '../steps/sign-root.ts';
 import { signingKeyOf, signingKeySteps } from '../steps/signing-token.ts';
 import { type CeremonyKind, locationsOf, namesIn } from './kind.ts';
-import { assembleRoot, makeRoot } from './make-root.ts';
+import { assembleRoot, makeRoot, thresholdWarnings } from './make-root.ts';
 import { asFacts, longVkey, parametersParser, shortText } from './parameters.ts';
 import { rootKeysTemplate } from './templates.ts';
 
@@ -64,6 +64,7 @@ const shape = v.strictObject({
     0,
     32,
   ),
+  cosignerMajority: v.optional(v.boolean()),
   spread: v.optional(v.picklist(SPREADS)),
 });
 type RootKeys = v.Output<typeof shape>;
@@ -99,25 +100,17 @@ function keepsSidesApart({ custody, sides }: RootKeys): boolean {
 }
 
 /** Returns the bytes that both sides sign. @throws `malformed` if clients would refuse the root */
-function bytesOf(
-  { namespace, expires, threshold, sides, release, log, witness, operator, thirdParties, spread }: RootKeys,
-  recorded: RecordedFacts,
-): Uint8Array {
+function bytesOf(params: RootKeys, recorded: RecordedFacts): Uint8Array {
   const keys = (side: RootKeys['sides']['operator']): Uint8Array[] =>
     side.map(({ name }) => signingKeyOf(recorded, name));
   return makeRoot({
+    ...params,
+    // That of the parameters is about cards.
+    custody: undefined,
     version: 1,
-    expires,
-    namespace,
-    operatorRootKeys: keys(sides.operator),
-    witnessRootKeys: keys(sides.witness),
-    threshold,
-    release,
-    log,
-    witness,
-    operator,
-    cosigners: thirdParties,
-    spread,
+    operatorRootKeys: keys(params.sides.operator),
+    witnessRootKeys: keys(params.sides.witness),
+    cosigners: params.thirdParties,
   });
 }
 
@@ -167,5 +160,10 @@ export const rootKeysKind: CeremonyKind = {
   description: 'make the root keys of operator and witness, and sign the first root.json',
   plan: rootKeys,
   derive: (value, recorded) => ({ files: { [ROOT_FILE]: rootOf(parse(value), recorded) } }),
-  attended: { parse, locations: (value) => locationsOf(tokensOf(parse(value))), template: rootKeysTemplate },
+  attended: {
+    parse,
+    locations: (value) => locationsOf(tokensOf(parse(value))),
+    template: rootKeysTemplate,
+    warnings: (value) => thresholdWarnings(parse(value).thirdParties, parse(value).cosignerMajority),
+  },
 };

@@ -184,6 +184,7 @@ export function rootKeysTemplate({ softhsm, nowMs }: TemplateOptions): unknown {
     witness: placeholder('vkey by which the witness cosigns, as "holdfast witness setup" printed it'),
     operator: placeholder('vkey by which the operator countersigns, as release-signing gave it'),
     thirdParties: [placeholder('vkey of a third party')],
+    cosignerMajority: true,
   };
 }
 
@@ -204,7 +205,7 @@ export function nextRootTemplate(options: TemplateOptions): unknown {
     people: participants,
     custody: { ceremony: placeholder('the ceremony that the cards name'), ...custody },
     before: placeholder('the text of the newest root.json; or {"file": "1.root.json"}'),
-    changes: { expires: isoSeconds(options.nowMs + 5 * YEAR_MS) },
+    changes: { expires: isoSeconds(options.nowMs + 5 * YEAR_MS), cosignerMajority: true },
     tokens: [...sides.operator, ...sides.witness].map(({ name }) => ({
       name,
       token: existingLocation(name, options.softhsm),

@@ -5,7 +5,7 @@ import type { EntryFleet } from '#protocol/fleet';
 import { isTakeoverOf, takeoverOf } from '#protocol/publishing';
 import { checkTpmCustody, type Root, type Spread, spreadViolation } from '#protocol/trust';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';
-import { makeRoot, serialiseRoot } from '../../ceremony/plans/make-root.ts';
+import { makeRoot, type RootPlan, serialiseRoot } from '../../ceremony/plans/make-root.ts';
 import { type FirstRoot, OPERATOR_KEYS } from '../../ceremony/plans/operator-keys.ts';
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';
@@ -66,7 +66,8 @@ export async function rootCeremony(
     return undefined;
   }
   // If the witness has not signed the operator's newest root, this one takes its place.
-  const next = serialiseRoot(bytesAfter(context, last, signed.length + 1, nowMs + VALID_MS), []);
+  const dates = { version: signed.length + 1, expires: isoSeconds(nowMs + VALID_MS) };
+  const next = serialiseRoot(makeRoot({ ...planFromFile(context, last), ...dates }), []);
   return { kind, parameters: nextRootParameters(context, signed.at(-1) ?? last, next) };
 }
 
@@ -112,6 +113,7 @@ function partnerKeys(deployment: Deployment, ceremonies: CeremonyHistory) {
     witness: witness.vkey,
     witnessRootKey: witness.log.rootKey,
     thirdParties: cosigners.map(({ vkey }) => vkey),
+    cosignerMajority: true,
   };
 }
 
@@ -170,27 +172,29 @@ export async function firstRootOf({ deployment, ceremonies }: Context, nowMs: nu
   };
 }
 
-/** The operator's keys of `last`, with the partners in the file. */
-function bytesAfter({ deployment, ceremonies }: Folder, last: Root, version: number, expiresMs: number) {
+/** The operator's keys, version and date of `last`, with the partners in the file. */
+function planFromFile({ deployment, ceremonies }: Folder, last: Root): RootPlan {
   const { witnessRootKey, ...partners } = partnerKeys(deployment, ceremonies);
-  return makeRoot({
+  return {
     ...partners,
     cosigners: partners.thirdParties,
     custody: partners.tpmCustody,
-    version,
-    expires: isoSeconds(expiresMs),
+    version: last.version,
+    expires: isoSeconds(last.expires),
     operatorRootKeys: last.sides.operator.flatMap((id) => last.keys.get(id) ?? []),
     witnessRootKeys: [fromBase64url(witnessRootKey)],
     threshold: last.threshold,
     release: { threshold: last.release.threshold, keys: last.release.keys.map(({ text }) => text) },
     operator: last.operator.text,
     ...newPublishingKeysOf(ceremonies),
-  });
+  };
 }
 
-/** Whether the root names exactly the partners in the file. */
-const isCurrent = (folder: Folder, last: Root): boolean =>
-  equalBytes(bytesAfter(folder, last, last.version, last.expires), last.signedBytes);
+/** Whether the root names exactly the partners in the file. A missing threshold alone calls nobody to a ceremony. */
+function isCurrent(folder: Folder, last: Root): boolean {
+  const cosignerMajority = last.cosignerThreshold !== undefined;
+  return equalBytes(makeRoot({ ...planFromFile(folder, last), cosignerMajority }), last.signedBytes);
+}
 
 export function isRootOutdated(folder: Folder): boolean {
   const [last] = folder.deployment.level === 'logged' ? proposedRoots(folder.ceremonies) : [];

@@ -11,7 +11,7 @@ export function rootOption(): Option {
 export function minCosignersOption(): Option {
   return new Option(
     '--min-cosigners <n>',
-    'how many cosigners must have signed the log (default: 1)',
+    'how many cosigners must have signed the log (default: 1); the root may demand more',
   ).argParser(parseCount);
 }
 

@@ -12,6 +12,7 @@ import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { fail, jsonText, toBase64url } from '#protocol/base';
 import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { cosignersOf, isoTime, type Root } from '#protocol/trust';
+import { describeThreshold } from '../../audit/root-terms.ts';
 import { type Config, readConfig } from '../../witness/config.ts';
 import {
   firstConfig,
@@ -168,6 +169,7 @@ function showRoot(root: Root, digest: string): void {
   );
   say(`  entry signing:  ${release.threshold} of ${names(release.keys)}`);
   say(`  cosigners:      ${names(cosignersOf(root))}`);
+  say(`                  ${describeThreshold(root)}`);
   const standby = standbyWitnessOf(root);
   if (standby !== undefined) {
     const days = +(standby.silenceSeconds / 86_400).toFixed(2);

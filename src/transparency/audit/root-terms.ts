@@ -1,0 +1,15 @@
+/** Says what a root allows, for `verify`, `doctor` and a partner that joins. */
+import { cosignersOf, type Root } from '#protocol/trust';
+
+/** Whether two cosigners could each sign another history, and clients would accept both. */
+export const lacksThreshold = (root: Root): boolean =>
+  root.cosignerThreshold === undefined && cosignersOf(root).length > 1;
+
+export function describeThreshold(root: Root): string {
+  const { length } = cosignersOf(root);
+  if (root.cosignerThreshold !== undefined)
+    return `Registering a key needs ${root.cosignerThreshold} of the ${length} cosigners, and a recovery needs one. Clients before release 0.8 register with one.`;
+  return lacksThreshold(root)
+    ? `This root lets clients register with any one of its ${length} cosigners. So operator and witness could show two users different logs, although every cosigner is honest.`
+    : `The root names ${length === 1 ? 'one cosigner, which clients demand' : 'no cosigner'}.`;
+}
