@@ -197,7 +197,9 @@ function SignedIn({ session, onEnded }: SignedInProps) {
       </div>
       <Shown key={Shown === Setup ? '' : hash} />
       <footer class="bottom">
-        {session.settings.allowSimulated && <p class="small muted">{texts.development}</p>}
+        {session.settings.allowSimulated && (
+          <p class="small muted">{session.settings.relay ? texts.development : texts.softwareTokens}</p>
+        )}
         {(Shown === Overview || Shown === Account) && (
           <p class="small">
             <a href="#security">{texts.keys.title}</a>

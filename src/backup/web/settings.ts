@@ -23,7 +23,7 @@ const shared = {
   passkeyOrigins: v.exactOptional(v.array(v.string())),
   /** Where access tokens come from if the provider cannot make them: an exchange (docs/integrate/exchange.md). */
   exchange: v.exactOptional(v.url()),
-  /** Accept tokens that protect nothing: for development. */
+  /** Accept software tokens. */
   allowSimulated: v.optional(v.boolean(), false),
   /** Reach the nodes through the page's own server, below this path: for development. */
   relay: v.exactOptional(v.string()),

@@ -51,6 +51,7 @@ export const texts = {
   letters: 'Use letters',
   digits: 'Use digits',
   development: 'For development: this vault protects nothing',
+  softwareTokens: 'This vault may keep its keys in software, without security hardware',
   loading: 'One moment',
 
   welcome: {

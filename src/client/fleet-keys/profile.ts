@@ -21,7 +21,7 @@ export interface Profile {
   readonly thirdParties?: number;
   /** PEM: the authorities of the nodes' TLS certificates, if the system does not trust those. */
   readonly ca?: string;
-  /** Accepts simulated tokens, which protect nothing. For development only. */
+  /** Accepts software tokens, whose keys can be copied with their hosts' disks. */
   readonly allowSimulated?: boolean;
   /** With `root`: accepts nodes without an HSM, whose keys only a TPM protects. */
   readonly allowTpmOnly?: boolean;

@@ -16,7 +16,7 @@ export interface PinnedFleet {
    * The id of the fleet that a backup names, or that `findFleet` returns. By default the first active one.
    */
   readonly fleet?: Id;
-  /** Accepts simulated tokens, which protect nothing. For development only. */
+  /** Accepts software tokens, whose keys can be copied with their hosts' disks. */
   readonly allowSimulated?: boolean;
 }
 

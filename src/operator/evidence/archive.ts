@@ -29,6 +29,7 @@ import {
   type Listed,
   parseIndex,
   parseList,
+  tokenNoticeOf,
 } from '#transparency/evidence';
 import { readStylesheet } from './stylesheet.ts';
 
@@ -93,6 +94,7 @@ export class EvidenceArchive {
     return this.#listed.map((publication, i) => ({
       ...publication,
       changes: changesBetween(entries[i - 1], entries[i] as FleetEntry),
+      notice: tokenNoticeOf(entries[i] as FleetEntry),
     }));
   }
 

@@ -15,6 +15,8 @@ import {
   LIST_NOTE_FILE,
   type Listed,
   signList,
+  type TokenNotice,
+  tokenNoticeOf,
 } from '#transparency/evidence';
 import type { OperatorConfig } from '../config.ts';
 import { openCosigningKey } from '../keys.ts';
@@ -30,23 +32,28 @@ export interface PublishEvidenceOptions extends CollectOptions {
   readonly signing: SigningOptions | undefined;
 }
 
-/**
- * @returns the publication; `added` is false if the folder had it already
- * @throws `path` if this entry was published today with another bundle; errors of the token
- */
+export interface PublishedEvidence {
+  readonly listed: Listed;
+  /** False if the folder had it already. */
+  readonly added: boolean;
+  readonly notice: TokenNotice | undefined;
+}
+
+/** @throws `path` if this entry was published today with another bundle; errors of the token */
 export function publishEvidence(
   folder: string,
   { signing, ...options }: PublishEvidenceOptions,
-): Promise<{ listed: Listed; added: boolean }> {
+): Promise<PublishedEvidence> {
   mkdirSync(folder, { recursive: true });
   return withFolderLock(folder, async () => {
     const archive = new EvidenceArchive(folder);
     const material = { ...(await collectEvidence(options)), look: readStylesheet() };
     const { entry } = parseSignedEntry(parseBundle(material.bundle).entry);
+    const notice = tokenNoticeOf(entry);
     const existing = archive.listed(folderName(material.published, entry.sequence));
     if (existing !== undefined) {
       requireSameBundle(existing, material.bundle, archive);
-      return { listed: existing, added: false };
+      return { listed: existing, added: false, notice };
     }
     const { newest } = archive;
     const previous = newest && { listed: newest, entry: archive.read(newest, 'entry.json') };
@@ -57,7 +64,7 @@ export function publishEvidence(
             compose({ ...material, previous, signer }),
           );
     archive.add(composed);
-    return { listed: composed.listed, added: true };
+    return { listed: composed.listed, added: true, notice };
   });
 }
 

@@ -29,7 +29,7 @@ const commonFields = {
   /** For apps that connect with the same file (client/fleet-keys/profile.ts). */
   passkeyOrigins: v.exactOptional(v.array(v.string())),
   tenant: v.pipe(v.string(), v.minLength(1), v.maxLength(64)),
-  /** Accepts tokens that protect nothing. */
+  /** Accepts software tokens. */
   allowSimulated: v.boolean(),
 };
 /** With a pinned entry, whoever provides it decides which fleet this device trusts. */

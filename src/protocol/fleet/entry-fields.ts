@@ -48,7 +48,7 @@ export const tokenKind = v.strictObject({
    * rolls back the counters.
    */
   class: v.picklist(['device', 'host']),
-  /** A simulated token protects nothing. */
+  /** A simulated token is software: its keys can be copied with its host's disk. */
   simulated: v.boolean(),
 });
 

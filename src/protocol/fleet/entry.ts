@@ -297,7 +297,7 @@ export function nodeText({ line }: Pick<FleetEntry, 'line'>, wanted: Id): string
 }
 
 export interface Tolerance {
-  /** Accepts tokens that protect nothing. For development only, when the user asked for it explicitly. */
+  /** Accepts software tokens, whose keys can be copied with their host's disk. */
   readonly allowSimulated: boolean;
 }
 
@@ -356,7 +356,7 @@ function refuseSimulated(found: EntryFleet, { allowSimulated }: Tolerance): Entr
   const names = simulated.map((node) => node.name).join(', ');
   return fail(
     'untrusted-answer',
-    'this fleet keeps keys in simulated tokens, which protect nothing; allow them only in development',
+    'this fleet keeps keys in simulated tokens: in software, without an HSM. A profile accepts that with "allowSimulated"',
     {
       nodes: names,
     },

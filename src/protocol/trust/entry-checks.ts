@@ -52,7 +52,7 @@ export function checkReleaseSignatures(
   if (signers.length < release.threshold) failCheck('too few entry-signing keys signed the entry', evidence);
   return {
     value: true,
-    message: `The operator released the entry: ${signers.length} of its entry-signing keys signed.`,
+    message: `The operator released the entry: ${signers.length} of its entry-signing keys signed (${evidence.signers}).`,
     evidence,
   };
 }
@@ -172,10 +172,13 @@ export function checkSimulated(
     return { value: true, message: sentence(message), evidence: { tpmOnly: evidence.nodes }, warning: true };
   }
   if (!allowSimulated)
-    failCheck('nodes of this fleet keep keys in simulated tokens, which protect nothing', evidence);
+    failCheck(
+      'nodes of this fleet keep keys in simulated tokens: in software, without an HSM. A profile accepts that with "allowSimulated"',
+      evidence,
+    );
   return {
     value: true,
-    message: 'Nodes keep keys in simulated tokens, which protect nothing; that was allowed here.',
+    message: 'Nodes keep keys in simulated tokens: in software, without an HSM. That was allowed here.',
     evidence,
     warning: true,
   };

@@ -56,8 +56,8 @@ export function checkCosignature(
   const at = isoTime(time * 1000);
   const message =
     who === 'witness'
-      ? `The witness audited the log and cosigned it at ${at}.`
-      : `The operator countersigned the log at ${at}.`;
+      ? `The witness ${vkey.name} cosigned the log at ${at}.`
+      : `The operator countersigned the log at ${at}, as ${vkey.name}.`;
   return { value: time, message, evidence: { ...evidence, at } };
 }
 

@@ -45,7 +45,7 @@ export interface BundlePolicy {
   readonly minCosigners?: number;
   /** @deprecated Use `minCosigners`. If both are given, the higher one counts. */
   readonly thirdParties?: number;
-  /** Accept fleets whose tokens are simulated, which protect nothing. Only for development. */
+  /** Accept fleets with software tokens, whose keys can be copied with their hosts' disks. */
   readonly allowSimulated: boolean;
   /** Accept nodes without an HSM, whose keys only a TPM protects. The root must name their fleet. */
   readonly allowTpmOnly?: boolean | undefined;

@@ -13,7 +13,6 @@ import {
   checkFleetSpread,
   checkSimulated,
   messageOf,
-  type Root,
   sharedOrganisation,
   signingFleets,
   type Trusted,
@@ -25,6 +24,7 @@ import { auditNames } from './confusable-names.ts';
 import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
 import { describeThreshold } from './root-terms.ts';
+import { describeSoftwareTokens } from './software-tokens.ts';
 import { auditStandbyWitness } from './standby-witness.ts';
 
 /** The result of auditing one bundle. */
@@ -40,7 +40,7 @@ export interface BundleAudit {
 export const BUNDLE_PROVES_NOT: readonly string[] = [
   'that a node runs the code it names: each node reports its own measurement, and a compromised node can report anything. Fewer compromised nodes than the threshold still learn nothing of any key.',
   'that a security module does what its vendor says. The attestation, where the entry names one, is as good as its vendor.',
-  'that the operators and regions named in the entry are independent of each other: the witness checked only that the names differ.',
+  'that different names are different organisations: the operator chose the witness, the cosigners, and the names of the operators and regions in the entry.',
   'that the organisations that sign are honest: together they could show you a log made for you alone. Compare the keys with other people.',
   'that nobody guesses your passcode: a thief who signs in as you has ten tries. Choose a long passcode.',
 ];
@@ -69,7 +69,7 @@ export function auditBundle(text: string, given: Omit<VerifyBundleOptions, 'purp
     findingOf(
       worst([check, ...ofFleets.filter(({ name }) => name === check.name)]),
       recovering?.checks.find(({ name }) => name === check.name),
-      registering.unverified.roots,
+      registering.unverified,
     ),
   );
   const { bundle, entry, roots, seenAfter } = recovering ?? registering;
@@ -113,10 +113,23 @@ function anyFleet(entry: FleetEntry | undefined): Id | undefined {
   return (fleets.find(({ state }) => state === 'active') ?? fleets[0])?.fleet.id;
 }
 
-function findingOf(check: Check, recovering: Check | undefined, root: Root | undefined): Finding {
+/** Adds what a reader needs, and a client does not: what the root allows, and what software tokens protect. */
+function explained(
+  check: Check,
+  { entry, roots }: Verdict['unverified'],
+): Pick<Finding, 'evidence'> & { message: string } {
   const { name, result, evidence } = check;
-  const isOfCosigners = name === 'third-parties' && root !== undefined && result !== 'skipped';
-  const message = isOfCosigners ? `${messageOf(check)} ${describeThreshold(root)}` : messageOf(check);
+  if (name === 'third-parties' && roots && result !== 'skipped')
+    return { message: `${messageOf(check)} ${describeThreshold(roots)}`, evidence };
+  const software = name === 'simulated' && 'nodes' in evidence && entry && describeSoftwareTokens(entry);
+  return software
+    ? { message: software, evidence: { ...evidence, softwareTokens: true } }
+    : { message: messageOf(check), evidence };
+}
+
+function findingOf(check: Check, recovering: Check | undefined, shown: Verdict['unverified']): Finding {
+  const { name, result } = check;
+  const { message, evidence } = explained(check, shown);
   const found = (as: Finding['result']) => finding(name, as, message, evidence);
   switch (result) {
     case 'passed':
@@ -127,7 +140,7 @@ function findingOf(check: Check, recovering: Check | undefined, root: Root | und
       return found('unknown');
     case 'failed':
       // Enough for a recovery. The others may be down, or may have been shown another log.
-      if (isOfCosigners && recovering?.result === 'passed') return found('unknown');
+      if (name === 'third-parties' && recovering?.result === 'passed') return found('unknown');
       return found(TIME.includes(name) && recovering?.result === 'warning' ? 'stale' : 'bad');
   }
 }

@@ -42,8 +42,9 @@ const CHECKS: Readonly<Record<CheckName, Meaning>> = {
     provesNot: 'That everybody is shown the same log: for that, compare with others.',
   },
   witness: {
-    means: 'Another organisation checked the entry by its published rules before it let it into the log.',
-    provesNot: 'That it looked with care, or that it is independent of the operator.',
+    means:
+      'The witness that the root names checked the entry by its published rules before it let it into the log.',
+    provesNot: 'That it looked with care, or who runs it.',
   },
   operator: {
     means:
@@ -51,9 +52,9 @@ const CHECKS: Readonly<Record<CheckName, Meaning>> = {
     provesNot: 'That the operator is honest.',
   },
   'third-parties': {
-    means: 'A cosigner, neither operator nor witness, saw that this log only grew.',
+    means: 'These cosigners, which the root names, saw that this log only grew.',
     provesNot:
-      'That the cosigner is independent of the operator and the witness. Cosigners do not check what the entries say.',
+      'Who runs them: compare their keys with those that they publish. Cosigners do not check what the entries say.',
   },
   sequence: {
     means: 'You are not shown an older entry than you saw before.',
@@ -118,7 +119,7 @@ const OTHERS = {
     provesNot: 'That it is harmless. Rebuild an image, and read its source, before the time is over.',
   },
   standby: {
-    means: 'Another organisation is ready to continue the log if the witness is lost.',
+    means: 'The root names a standby, which may continue the log if the witness is lost.',
     provesNot: 'That it waits until then. Trust it only as far as you would trust it as the witness.',
   },
   guesses: {
@@ -196,7 +197,7 @@ const OTHERS = {
   },
   mirror: {
     means: 'A copy kept elsewhere shows the same history.',
-    provesNot: 'That the keeper of the copy is independent of the log.',
+    provesNot: 'Who keeps the copy.',
   },
 } as const satisfies Record<string, Meaning>;
 

@@ -3,7 +3,7 @@
  * finding's own message has the details.
  */
 import { type CheckName, messageOf } from '#protocol/trust';
-import type { Finding } from './report.ts';
+import type { Finding, Outcome } from './report.ts';
 
 export interface Failure {
   /** What is wrong, in one sentence. */
@@ -36,7 +36,7 @@ const FAILED: Readonly<Record<CheckName, Failure>> = {
   inclusion: stop("These keys are not in the vault's public log, so others may be shown different ones."),
   witness: stop('The witness, who must check all keys, did not confirm these.'),
   operator: stop("The vault's operator did not confirm the public log that has these keys."),
-  'third-parties': stop("Too few outside organisations confirmed the vault's public log."),
+  'third-parties': stop("Too few of those who watch the vault's public log confirmed it."),
   sequence: stop('These keys are older than those that you saw before, or contradict them.'),
   'log-forward': stop("The vault's public log has lost or changed something since you last saw it."),
   validity: wait('These keys are not valid today.'),
@@ -60,12 +60,23 @@ const OTHERS: Readonly<Record<string, (what: string) => string>> = {
   views: () => 'The vault shows different keys in different places.',
 };
 
+/** Whether the finding is about software tokens in a fleet that is not for development. */
+export const hasSoftwareTokens = ({ evidence }: Finding): boolean => 'softwareTokens' in evidence;
+
+/** The finding that explains an outcome. Any other failure matters more than simulated tokens. */
+export function worstOf(findings: readonly Finding[], outcome: Outcome): Finding | undefined {
+  const worst = findings.filter(({ result }) => result === outcome);
+  return worst.find(({ name }) => name !== 'simulated') ?? worst[0];
+}
+
 /** @returns undefined for a finding that is no failure */
 export function failureOf(found: Finding): Failure | undefined {
   const { name, result, evidence } = found;
   const message = messageOf(found);
   if (result === 'good' || result === 'noted') return undefined;
   if (result === 'unknown') return { problem: message, next: 'why' in evidence ? RETRY : ASK };
+  if (hasSoftwareTokens(found))
+    return { problem: message, next: 'Decide whether that is enough for your backups.' };
   if (name === 'roots' && result === 'stale')
     return wait('The list of who may vouch for the vault has expired.');
   if (Object.hasOwn(FAILED, name)) return FAILED[name as CheckName];

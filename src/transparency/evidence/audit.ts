@@ -16,7 +16,7 @@ import { derive, type Files } from './derived.ts';
 import {
   ABOUT_FILE,
   type About,
-  isDevelopment,
+  hasSimulatedTokens,
   LIST_FILE,
   LIST_NOTE_FILE,
   parseAbout,
@@ -132,7 +132,7 @@ function isAbout(about: About, { bundle, entry }: Pick<VerifiedKeys, 'bundle' | 
     about.entry === entry.digest &&
     about.sequence === entry.sequence &&
     about.namespace === entry.namespace &&
-    // Detects a development fleet that is not declared as one.
-    about.development === isDevelopment(entry)
+    // Detects simulated tokens that are not declared.
+    about.development === hasSimulatedTokens(entry)
   );
 }

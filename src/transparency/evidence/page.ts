@@ -9,11 +9,12 @@ import { isAbsent, replacementsOf } from '#protocol/spares';
 import { describeSpread, isoTime, lastSignedBy } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
+import { describeThreshold } from '../audit/root-terms.ts';
 import type { Claim, Section } from './claims/claim.ts';
 import { nodeFolder } from './derived.ts';
 import { BRAND, htmlPage, lines, type Markup, markup } from './html.ts';
 import { LIST_FILE, LIST_NOTE_FILE, PAGE_FILE, type Publication } from './publication.ts';
-import { ABOUT_PAGE, DEVELOPMENT, UNSIGNED } from './texts.ts';
+import { ABOUT_PAGE, labelled, tokenNoticeOf, UNSIGNED } from './texts.ts';
 
 /** What the evidence adds to the look of all pages. */
 export const EVIDENCE_STYLE = `
@@ -26,7 +27,7 @@ tbody th { color: var(--muted); font-weight: 400; white-space: normal; }
 `;
 
 /** Answers first what most people come for: who holds the keys, and who vouches for that. */
-function summaryOf({ entry, derived, changes }: Publication): Markup {
+function summaryOf({ entry, root, derived, changes }: Publication): Markup {
   const inUse = entry.fleets.filter(({ state }) => state !== 'retired');
   const outside = derived.signers.filter(({ file }) => /^(witness|third-party)/.test(file));
   const changed =
@@ -38,6 +39,7 @@ function summaryOf({ entry, derived, changes }: Publication): Markup {
 <dl class="facts">
 ${lines(inUse, ({ fleet, nodes, state }) => markup`<dt>Fleet ${fleet.id.slice(0, 8)}, ${state}</dt><dd>${describeSpread(nodes, fleet.threshold)}</dd>`)}
 <dt>Witnessed by</dt><dd>${outside.map(({ vkey }) => vkey.name).join(', ')}</dd>
+<dt>The root allows</dt><dd>${describeThreshold(root)}</dd>
 <dt>Valid until</dt><dd>${isoTime(entry.validUntil)}</dd>
 <dt>What changed</dt><dd>${changed}</dd>
 </dl>
@@ -52,7 +54,8 @@ export function publicationPage(
   look: string,
 ): string {
   const { about, entry, bundle, derived, changes, files } = publication;
-  const title = `Entry ${entry.sequence} of ${about.namespace}${about.development ? ' (DEVELOPMENT)' : ''}`;
+  const notice = tokenNoticeOf(entry);
+  const title = labelled(`Entry ${entry.sequence} of ${about.namespace}`, notice);
   const signers = derived.signers.map(({ file, vkey, time }) => ({
     file,
     name: vkey.name,
@@ -61,7 +64,7 @@ export function publicationPage(
   const body = markup`<main class="page">
 ${BRAND}
 <h1>${title}</h1>
-${about.development ? warning(DEVELOPMENT) : ''}
+${notice ? warning(notice.text) : ''}
 <p class="muted">The keys of a backup vault, published <time datetime="${about.published}">${about.published}</time>. <a href="../index.html">All publications</a>, <a href="../feed.xml">feed</a>.</p>
 ${summaryOf(publication)}
 <h2>This entry</h2>
@@ -161,7 +164,7 @@ function nodeOf(
     [
       'Simulated',
       simulatedNodes(fleet, true).some((simulated) => simulated.id === id)
-        ? markup`<strong class="bad">yes: protects nothing</strong>`
+        ? markup`<strong class="bad">yes: software, without an HSM</strong>`
         : real,
     ],
     [

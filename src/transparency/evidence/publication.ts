@@ -29,7 +29,7 @@ const about = v.strictObject({
   sequence: v.int(1),
   entry: id,
   bundle: id,
-  /** Whether tokens are simulated, and so protect nothing. */
+  /** Whether tokens are simulated, also in a fleet that is not for development. Released verifiers compare it. */
   development: v.boolean(),
   /** The address of the log. */
   log: v.url(255),
@@ -77,7 +77,7 @@ export interface Publication {
 }
 
 /** Whether a fleet in use has simulated tokens. */
-export function isDevelopment(entry: FleetEntry): boolean {
+export function hasSimulatedTokens(entry: FleetEntry): boolean {
   return signingFleets(entry).some((fleet) => simulatedNodes(fleet, true).length > 0);
 }
 

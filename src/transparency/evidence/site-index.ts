@@ -11,7 +11,7 @@ import { hash } from '#protocol/statements';
 import { BRAND, htmlPage, lines, markup } from './html.ts';
 import { EVIDENCE_STYLE, warning } from './page.ts';
 import { PAGE_FILE } from './publication.ts';
-import { DEVELOPMENT } from './texts.ts';
+import { labelled, type TokenNotice } from './texts.ts';
 
 export const INDEX_FILE = 'index.json';
 
@@ -40,6 +40,7 @@ export type Index = Omit<v.Output<typeof index>, 'type'>;
 /** A publication with the changes since the previous one (changes.ts). */
 export interface ListedWithChanges extends Listed {
   readonly changes: readonly string[];
+  readonly notice?: TokenNotice | undefined;
 }
 
 /**
@@ -50,8 +51,8 @@ export function indexFiles(
   listedWithChanges: readonly ListedWithChanges[],
   look = '',
 ): ReadonlyMap<string, string> {
-  const publications = listedWithChanges.map(({ changes: _, ...listed }) => listed);
-  const page = indexPage(publications, look);
+  const publications = listedWithChanges.map(({ changes: _, notice: __, ...listed }) => listed);
+  const page = indexPage(listedWithChanges, look);
   const atom = feed(listedWithChanges);
   const files: Index['files'] = { 'index.html': hash(utf8(page)), 'feed.xml': hash(utf8(atom)) };
   const json = jsonText({ type: 'holdfast/evidence-index/v1', publications, files });
@@ -70,17 +71,17 @@ export function parseIndex(text: string): Index {
 }
 
 /** @throws `alarm` if there is none */
-const newest = (publications: readonly Listed[]): Listed =>
+const newest = (publications: readonly ListedWithChanges[]): ListedWithChanges =>
   publications.at(-1) ?? fail('alarm', 'nothing was published');
 
-function indexPage(publications: readonly Listed[], look: string): string {
-  const { namespace, development } = newest(publications);
-  const title = `Evidence of the fleets of ${namespace}${development ? ' (DEVELOPMENT)' : ''}`;
+function indexPage(publications: readonly ListedWithChanges[], look: string): string {
+  const { namespace, notice } = newest(publications);
+  const title = labelled(`Evidence of the fleets of ${namespace}`, notice);
   const rows = [...publications].reverse();
   const body = markup`<main class="page">
 ${BRAND}
 <h1>${title}</h1>
-${development ? warning(DEVELOPMENT) : ''}
+${notice ? warning(notice.text) : ''}
 <section class="card">
 <p>Here is who vouches for the keys of a backup vault. The newest publication is
 <a href="${newest(publications).folder}/index.html">entry ${newest(publications).sequence}</a>, of ${newest(publications).published}.</p>
@@ -106,8 +107,8 @@ ${lines(rows, ({ folder, published, sequence, list }) => markup`<tr><th scope="r
 }
 
 function feed(publications: readonly ListedWithChanges[]): string {
-  const { namespace, development, published } = newest(publications);
-  const title = `Evidence of the fleets of ${namespace}${development ? ' (DEVELOPMENT: protects nothing)' : ''}`;
+  const { namespace, notice, published } = newest(publications);
+  const title = labelled(`Evidence of the fleets of ${namespace}`, notice);
   return markup`<?xml version="1.0" encoding="utf-8"?>
 <feed xmlns="http://www.w3.org/2005/Atom">
 <id>${urnOf(hash(utf8(`holdfast/evidence-feed ${namespace}`)))}</id>
@@ -127,12 +128,12 @@ function entryOf({
   sequence,
   entry,
   list,
-  development,
+  notice,
   changes,
 }: ListedWithChanges) {
   return markup`<entry>
 <id>${urnOf(list)}</id>
-<title>${development ? 'DEVELOPMENT: ' : ''}Entry ${sequence} of ${namespace}</title>
+<title>${labelled(`Entry ${sequence} of ${namespace}`, notice)}</title>
 <updated>${published}</updated>
 <link rel="alternate" type="text/html" href="${folder}/index.html"/>
 <content type="text">${[`SHA-256 of the list of files: ${list}`, `Digest of the entry: ${entry}`, ...changes].join('\n')}</content>

@@ -1,8 +1,26 @@
 /** Texts that the page, VERIFY.txt and the feed share. */
 import { escapeInvisible } from '#protocol/base';
+import type { FleetEntry } from '#protocol/fleet';
+import { describeSoftwareTokens, hasDevelopmentFleet } from '../audit/software-tokens.ts';
 
-export const DEVELOPMENT =
+const DEVELOPMENT =
   'THIS IS A DEVELOPMENT FLEET. Its tokens are simulated and protect nothing: anyone with access to the machine has every key. It is published so that publishing can be tried. Do not trust it with a backup.';
+
+/** What a reader must know of a fleet's tokens before anything else. */
+export interface TokenNotice {
+  /** For titles. */
+  readonly label: string;
+  readonly text: string;
+}
+
+export function tokenNoticeOf(entry: FleetEntry): TokenNotice | undefined {
+  if (hasDevelopmentFleet(entry)) return { label: 'DEVELOPMENT', text: DEVELOPMENT };
+  const text = describeSoftwareTokens(entry);
+  return text === undefined ? undefined : { label: 'software tokens', text };
+}
+
+export const labelled = (title: string, notice: TokenNotice | undefined): string =>
+  notice ? `${title} (${notice.label})` : title;
 
 export const ABOUT_PAGE =
   'A page that the audited party serves proves less than the command run from elsewhere: anyone who can replace the evidence can also replace the page that checks it. Take the page from a publication whose digest you know, or better run "holdfast verify" from a copy of the program that you did not get here.';

@@ -5,11 +5,12 @@ import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
 import type { Section } from './claims/claim.ts';
 import type { Publication } from './publication.ts';
-import { DEVELOPMENT, oneLine, wrapped } from './texts.ts';
+import { oneLine, tokenNoticeOf, wrapped } from './texts.ts';
 
 /** @param sections from claims.ts */
 export function verifyText({ about, entry }: Publication, sections: readonly Section[]): string {
-  const banner = about.development ? [...wrapped(DEVELOPMENT), ''] : [];
+  const notice = tokenNoticeOf(entry);
+  const banner = notice ? [...wrapped(notice.text), ''] : [];
   const head = [
     `Entry ${entry.sequence} of ${about.namespace}, published ${about.published}`,
     '',

@@ -11,4 +11,4 @@ export { BRAND, htmlPage, Markup, markup } from '../evidence/html.ts';
 export { filesNamedBy, nameOf } from '../evidence/named-files.ts';
 export { type About, BUNDLE_FILE, folderName, LIST_FILE, LIST_NOTE_FILE } from '../evidence/publication.ts';
 export { INDEX_FILE, indexFiles, type Listed, parseIndex } from '../evidence/site-index.ts';
-export { DEVELOPMENT, UNSIGNED } from '../evidence/texts.ts';
+export { type TokenNotice, tokenNoticeOf, UNSIGNED } from '../evidence/texts.ts';

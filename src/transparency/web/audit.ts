@@ -8,8 +8,9 @@ import { parseSignedEntry } from '#protocol/trust';
 import { auditCurrent, auditGiven, logAddressIn } from '../audit/current.ts';
 import { type LogSource, readLeaves } from '../audit/log-source.ts';
 import { type Finding, finding, type Result } from '../audit/report.ts';
+import { hasDevelopmentFleet } from '../audit/software-tokens.ts';
 import { auditPublication } from '../evidence/audit.ts';
-import { isDevelopment, LIST_FILE } from '../evidence/publication.ts';
+import { LIST_FILE } from '../evidence/publication.ts';
 import { isUnreachable, NEED_MEMORY } from './sentences.ts';
 import { type Found, fetchFrom, readText, sourceAt } from './source.ts';
 
@@ -101,7 +102,7 @@ function judgeSilence(findings: readonly Finding[], entry: FleetEntry): readonly
     return judged('noted', 'It does not answer now. The others are enough for the vault to work.');
   if (answers > 0) return judged('unknown', 'It does not answer now, and too few others do.');
   // Such a fleet never passes for one that protects anything.
-  if (isDevelopment(entry))
+  if (hasDevelopmentFleet(entry))
     return judged('noted', "Not checked. Browsers do not know a development vault's certificates.");
   return judged('unknown', "This browser reached none of the vault's computers.");
 }

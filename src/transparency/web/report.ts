@@ -11,7 +11,7 @@ import type { AuditResult } from './audit.ts';
 import { changesCard, mainFleet, nodesCard, numberCard } from './fleet.ts';
 import { formatLink } from './link.ts';
 import { drawQrCode } from './qr-code.ts';
-import { sentenceFor, TONES } from './sentences.ts';
+import { SIGNERS, sentenceFor, TONES } from './sentences.ts';
 import { type Compared, verdictOf } from './verdict.ts';
 
 /** The worst results come first. */
@@ -23,7 +23,7 @@ export interface ReportOptions {
   readonly address: string | undefined;
   readonly compared: Compared;
   readonly onCompared: (result: Compared) => void;
-  /** The person wants to check a development fleet as what it is. */
+  /** The person accepts simulated tokens. */
   readonly onAllowSimulated: () => void;
 }
 
@@ -60,6 +60,7 @@ export function reportElements({
     ...(fleet && outcome === 'compare' ? [numberCard(fleet, buttons)] : []),
     limitsCard(outcome === 'good' || outcome === 'compare'),
     ...(fleet && outcome !== 'compare' ? [numberCard(fleet)] : []),
+    ...signersCard(findings),
     checksCard(findings),
     ...(fleet ? [nodesCard(fleet, findings)] : []),
     ...(entry === undefined ? [] : [changesCard(entry, previous)]),
@@ -67,6 +68,24 @@ export function reportElements({
       ? [linkCard(formatLink({ address, ...(!borrowed && root && { root }) }))]
       : []),
   ];
+}
+
+function signersCard(findings: readonly Finding[]): HTMLElement[] {
+  const signed = findings.filter(
+    ({ name, result }) => SIGNERS.includes(name) && (result === 'good' || result === 'noted'),
+  );
+  if (signed.length === 0) return [];
+  const made = card(
+    'Who signed',
+    ...signed.map(({ message = '' }) => element('p', {}, escapeInvisible(message))),
+    element(
+      'p',
+      { class: 'muted small' },
+      'The operator chose these signers. A name does not show who runs one.',
+    ),
+  );
+  made.id = 'signers';
+  return [made];
 }
 
 /** Passed checks are collapsed, so that a person sees the others first. */

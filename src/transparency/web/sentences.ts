@@ -9,6 +9,14 @@ import type { Finding, Result } from '../audit/report.ts';
 /** This page remembers nothing, so it cannot tell whether the log went back. */
 export const NEED_MEMORY: readonly string[] = ['sequence', 'log-forward'] satisfies readonly CheckName[];
 
+/** The checks whose messages name who signed. */
+export const SIGNERS: readonly string[] = [
+  'release',
+  'operator',
+  'witness',
+  'third-parties',
+] satisfies readonly CheckName[];
+
 const OTHERS: Readonly<Record<string, string>> = {
   files: 'Nothing that was published beside the keys has changed.',
   list: 'The operator signed everything that it published.',
@@ -29,7 +37,7 @@ export const isUnreachable = ({ name, evidence }: Finding): boolean =>
 
 /** Whether the finding says that a fleet protects nothing, and that this was allowed. */
 export const isOfDevelopment = ({ name, result, evidence }: Finding): boolean =>
-  name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence);
+  name === 'simulated' && result === 'noted' && !('tpmOnly' in evidence || 'softwareTokens' in evidence);
 
 export function sentenceFor(found: Finding): string {
   const { name, result, evidence } = found;

@@ -42,7 +42,7 @@ ${BRAND}
 <label for="min-cosigners">How many cosigners must watch the vault's public log</label>
 <input id="min-cosigners" type="number" value="1" min="0" max="32">
 </div>
-<label class="choice"><input id="simulated" type="checkbox"> <span>This vault is for development, and I know that it protects nothing</span></label>
+<label class="choice"><input id="simulated" type="checkbox"> <span>Accept keys that are kept in software, without security hardware</span></label>
 </div>
 </details>
 </form>

@@ -1,7 +1,7 @@
 /** Derives the page's verdict from all findings, with what to do next. */
 
 import type { Tone } from '#platform/web-ui';
-import { failureOf } from '../audit/failures.ts';
+import { failureOf, hasSoftwareTokens, worstOf } from '../audit/failures.ts';
 import { type Finding, type Outcome, reportOf } from '../audit/report.ts';
 import { isOfDevelopment, sentenceFor } from './sentences.ts';
 
@@ -15,7 +15,7 @@ export interface Verdict {
   readonly message: string;
   /** What to do about a failure. */
   readonly next?: string;
-  /** Nothing is wrong, but that the vault is for development. */
+  /** Nothing is wrong, but that the vault's tokens are simulated. */
   readonly isOnlySimulated?: boolean;
 }
 
@@ -24,6 +24,8 @@ const FAILED: Readonly<Record<Exclude<Outcome, 'good'>, Pick<Verdict, 'tone' | '
   unknown: { tone: 'warn', title: 'The check could not finish' },
   bad: { tone: 'bad', title: 'Do not trust these keys' },
 };
+
+const SOFTWARE = { tone: 'warn', title: 'These keys are kept in software' } as const;
 
 const GOOD: Verdict = {
   outcome: 'good',
@@ -54,18 +56,18 @@ export function verdictOf(findings: readonly Finding[], borrowed: boolean, compa
   const { outcome } = reportOf(findings, []);
   if (outcome !== 'good') return failed(outcome, findings);
   if (borrowed && compared === 'not yet') return COMPARE;
+  const software = findings.find(hasSoftwareTokens);
+  if (software) return { ...GOOD, tone: 'info', message: sentenceFor(software) };
   const development = findings.some(isOfDevelopment);
   return development ? { ...GOOD, tone: 'info', message: DEVELOPMENT } : GOOD;
 }
 
 function failed(outcome: keyof typeof FAILED, findings: readonly Finding[]): Verdict {
-  const worst = findings.filter(({ result }) => result === outcome);
-  // Any other failure matters more, also in a vault for development.
-  const first = worst.find(({ name }) => name !== 'simulated') ?? worst[0];
+  const first = worstOf(findings, outcome);
   const next = first && failureOf(first)?.next;
   return {
     outcome,
-    ...FAILED[outcome],
+    ...(first && hasSoftwareTokens(first) ? SOFTWARE : FAILED[outcome]),
     message: first === undefined ? 'Nothing was checked.' : sentenceFor(first),
     ...(next !== undefined && { next }),
     isOnlySimulated: outcome === 'bad' && first?.name === 'simulated',

@@ -125,6 +125,9 @@ describe('the verify page, served beside published evidence,', () => {
       const page = await open(besideEvidence());
       expect(await outcomeOf(page)).toBe('bad');
       expect(await checksOf(page)).toContain('simulated: bad');
+      expect(await page.textContent('#signers')).toMatch(
+        /The witness \S+ cosigned.*1 of 1 cosigners signed the log: \S+/,
+      );
       expect(await page.textContent('#outcome')).toContain(
         'its keys are in software, which protects nothing',
       );

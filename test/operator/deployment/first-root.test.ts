@@ -144,10 +144,13 @@ test(
   LONG,
   async () => {
     const hold = async () => perform(await loadWith(), 'deployment', await parametersWith(), { prompter });
-    prompter.refuse = /is the one that was delivered/;
+    prompter.refuse = /which is no HSM/;
     await expect(hold()).rejects.toThrow('checklist/tokens: Bea (observer) did not confirm');
     expect(hosts.filter(({ agent }) => agent.status.custody)).toEqual([]);
-    prompter.excused = { by: { role: 'observer', name: 'Bea' }, text: 'the delivery note was found' };
+    prompter.excused = {
+      by: { role: 'observer', name: 'Bea' },
+      text: 'the observer has read what that means',
+    };
     await hold();
 
     const context = await loadWith();

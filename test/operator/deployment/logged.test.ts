@@ -20,6 +20,8 @@ import { collect, packRelease } from '../../../src/node/release/archive.ts';
 import { warningsOf } from '../../../src/operator/ceremony/plans/kind.ts';
 import { kindOf } from '../../../src/operator/ceremony/plans/kinds.ts';
 import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
+import { renderHtml } from '../../../src/operator/ceremony/script/html.ts';
+import { buildScript } from '../../../src/operator/ceremony/script/script.ts';
 import { readOperatorConfig } from '../../../src/operator/config.ts';
 import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
@@ -111,6 +113,13 @@ test('a shape that no log admits is named before the first ceremony', async () =
   expect(warningsOf(kindOf('first-fleet'), { ...plan, nodes })).toEqual([
     expect.stringContaining('"spread": "regions"'),
   ]);
+});
+
+test('on SoftHSM the observer confirms nothing about deliveries, seals or a real HSM', async () => {
+  const { deployment, release } = await load();
+  const script = renderHtml(buildScript(kindOf('deployment').plan(firstParameters(deployment, release, 0))));
+  expect(script).toContain('SoftHSM for node-1-spare-1, which is no HSM');
+  expect(script).not.toMatch(/deliver|seals are|real HSM/);
 });
 
 test.each([

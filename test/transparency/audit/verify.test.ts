@@ -66,7 +66,7 @@ describe(
       expect(out).toMatch(
         /^Looked at entry 1 of example.org\/vault, from .*: [0-9a-f]{64}\nSafety number, .*:( [0-9]{5}){12}\n/,
       );
-      expect(out).toMatch(/^good +witness +The witness audited the log/m);
+      expect(out).toMatch(/^good +witness +The witness witness.example cosigned the log/m);
       expect(out).toMatch(/GOOD: all checks passed\.\n\nThis does not prove:\n {2}- /);
     });
 
@@ -75,7 +75,7 @@ describe(
       writeFileSync(evil, await good());
       const { code, out } = await holdfast('verify', evil, '--root', join(folder, 'root.json'), '--explain');
       expect(code).toBe(0);
-      expect(out).toContain('Means: Another organisation checked the entry');
+      expect(out).toContain('Means: The witness that the root names checked the entry');
       expect(out.match(/Does not prove: /g)).toHaveLength(checkNames.length);
       expect(out).toContain('one\\x1b[2K\\x0dgood');
       for (const never of ['\u001b', '\r']) expect(out).not.toContain(never);

@@ -8,7 +8,7 @@ import { assert, propertiesOf } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
 import { allParticipants, type Participants, signersOf, withRole } from '../participants.ts';
 import type { Plan } from '../plan.ts';
-import { UNLOCKED } from '../steps/common.ts';
+import { DELIVERY_NOTE, UNLOCKED } from '../steps/common.ts';
 import type { Block, Page } from './markdown.ts';
 import { stepPages } from './step-pages.ts';
 
@@ -84,6 +84,9 @@ const HAND_OUT =
 const BRING =
   'Custodians: your cards from the ceremony that the parameters name, and your age identity if they are encrypted.';
 
+const asksForDeliveryNotes = ({ steps }: Plan<never>): boolean =>
+  steps.some(({ confirm = [] }) => confirm.some(({ statement }) => statement.includes(DELIVERY_NOTE)));
+
 const agreementPage = (plan: Plan<never>, warnings: readonly string[]): Page => ({
   title: 'Before the day: agree on the parameters',
   blocks: [
@@ -96,9 +99,8 @@ const agreementPage = (plan: Plan<never>, warnings: readonly string[]): Page => 
     {
       list: [
         'Operator and observers: the file of your key that the parameters name, on a medium of your own.',
-        ...(plan.steps.some(({ id }) => id === HANDOVER)
-          ? ['Operator: the delivery notes of the HSMs.', HAND_OUT]
-          : []),
+        ...(asksForDeliveryNotes(plan) ? ['Operator: the delivery notes of the HSMs.'] : []),
+        ...(plan.steps.some(({ id }) => id === HANDOVER) ? [HAND_OUT] : []),
         ...(plan.steps.some(({ id }) => id === UNLOCKED) ? [BRING] : []),
         'Observers: the 24 words of the program, on paper. Get them from the same release on a machine of your own:',
       ],

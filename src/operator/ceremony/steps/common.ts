@@ -15,6 +15,7 @@ const CLOSING = 'room/closing';
 export const CUSTODY_PROOF = 'custody/proof';
 export const UNLOCKED = 'custody/unlocked';
 export const HSM_TOPIC = 'look at each HSM';
+export const DELIVERY_NOTE = 'delivery note';
 export const inspectStepId = (token: string): string => `${token}/fresh`;
 
 type AttendedStep = Step<CeremonyWorkspace>;
@@ -162,8 +163,9 @@ function receivedCards(taken: Facts | undefined, recipient: string | undefined):
  * Makes a token. It checks first that the token was never initialised, and then initialises it with PINs that
  * nobody has alone.
  * @param forNode whether the token must open shares; otherwise it only signs
+ * @param isSoftHsm nobody can then look at a device
  */
-export function initialiseTokenSteps(token: string, forNode: boolean): AttendedStep[] {
+export function initialiseTokenSteps(token: string, forNode: boolean, isSoftHsm: boolean): AttendedStep[] {
   return [
     {
       id: inspectStepId(token),
@@ -174,7 +176,9 @@ export function initialiseTokenSteps(token: string, forNode: boolean): AttendedS
         {
           topic: HSM_TOPIC,
           by: 'observer',
-          statement: `the HSM for ${token} is the one that was delivered: the delivery note and the HSM have the serial number that the program shows, and the seals are whole`,
+          statement: isSoftHsm
+            ? `the program shows SoftHSM for ${token}, which is no HSM. I know that its keys will be files, which can be copied`
+            : `the HSM for ${token} is the one that was delivered: the ${DELIVERY_NOTE} and the HSM have the serial number that the program shows, and the seals are whole`,
           shows: describeHsm,
         },
       ],

@@ -31,7 +31,7 @@ export function prepareToken({ name, token }: NamedToken, forNode: boolean): Ste
   const { label = name, hardware } = 'module' in token ? token : {};
   const steps =
     adoptedPinFile(token) === undefined
-      ? initialiseTokenSteps(name, forNode)
+      ? initialiseTokenSteps(name, forNode, 'softhsm' in token)
       : adoptTokenSteps(name, label, forNode);
   if (hardware === undefined) return steps;
   const rollback = hardware.class === 'device' ? ', whose objects nobody can roll back' : '';

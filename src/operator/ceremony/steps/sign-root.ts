@@ -43,7 +43,7 @@ export function compareRootStep({
       {
         by: 'observer',
         statement:
-          'the keys of release, log, witness, operator and third parties in the parameters are those that their owners told me',
+          'the keys of release, log, witness, operator and third parties in the parameters are those that their owners told me or have published',
       },
     ],
     readBack: async (_workspace, recorded) => ({

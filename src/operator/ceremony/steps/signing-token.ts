@@ -44,7 +44,10 @@ export function machinePinStep(token: string, recipient: string): Step<CeremonyW
     dependsOn: [CUSTODY_PROOF],
     creates: [machinePinFile(token)],
     confirm: [
-      { by: 'observer', statement: `I have seen on that machine that its age recipient is ${recipient}` },
+      {
+        by: 'observer',
+        statement: `I have seen that the age identity for that machine has the recipient ${recipient}`,
+      },
     ],
     execute: async (workspace) =>
       workspace.write(path, await sealCards(await workspace.custody.pin(token, 'user'), recipient)),

@@ -173,7 +173,7 @@ export const keysOf = ({
 
 export const confirmSpare = (spare: string, node: string): Confirmation => ({
   by: 'observer',
-  statement: `${spare} will be able to open every share of ${node}. It stays with the custodians of this site, offline and in another place than the node`,
+  statement: `${spare} will be able to open every share of ${node}. It will be kept offline, and in another place than the node`,
 });
 
 /** The token remembers before it signs. So an interrupted ceremony cannot lead to two certified spares. */

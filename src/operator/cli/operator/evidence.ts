@@ -8,7 +8,7 @@ import { Command } from 'commander';
 import { useFilesBeside, useSoftHsmBeside } from '#hsm/config';
 import { print, printJson, say, stderrLogger } from '#platform/output';
 import { systemClock } from '#protocol/base';
-import { DEVELOPMENT, type Listed, UNSIGNED } from '#transparency/evidence';
+import { type Listed, UNSIGNED } from '#transparency/evidence';
 import { readOperatorConfig } from '../../config.ts';
 import { publishEvidence } from '../../evidence/publish.ts';
 import { PROJECT, TRANSPARENCY_FILES } from '../../local/layout.ts';
@@ -66,7 +66,7 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
   const folder = resolve(publish);
   if (file !== undefined) useFilesBeside(file);
   useSoftHsmBeside(config.token.pinFile);
-  const { listed, added } = await publishEvidence(folder, {
+  const { listed, added, notice } = await publishEvidence(folder, {
     config,
     pageFile: page,
     moreFiles: files,
@@ -76,11 +76,11 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
   });
   if (json) return printJson({ ...listed, place: join(folder, listed.folder), added });
   if (unsigned) say(`warning: ${UNSIGNED}`);
+  if (notice) say(`warning: readers are told: ${notice.text}`);
   show(folder, listed, added);
 }
 
-function show(folder: string, { folder: name, sequence, list, development }: Listed, added: boolean): void {
-  if (development) say(`warning: ${DEVELOPMENT}`);
+function show(folder: string, { folder: name, sequence, list }: Listed, added: boolean): void {
   print(`${added ? 'Published' : 'Published already'}: entry ${sequence}, in ${join(folder, name)}`);
   print(`SHA-256 of its list of files: ${list}`);
   say(`Serve ${folder} with any web server. Run the commands of VERIFY.txt in a copy of ${name}.`);

@@ -28,7 +28,7 @@ function parseCount(text: string): number {
 export function allowSimulatedOption(): Option {
   return new Option(
     '--allow-simulated',
-    'accept tokens that protect nothing, and code that nobody measured: a development fleet',
+    'accept keys in software tokens, and the unmeasured code of a development fleet',
   );
 }
 

@@ -7,7 +7,7 @@ import { styleText } from 'node:util';
 import { type Colour, plainLine, print, printJson, printStyled } from '#platform/output';
 import { messageOf } from '#protocol/trust';
 import { meaningOf } from '../../audit/explanations.ts';
-import type { Failure } from '../../audit/failures.ts';
+import { type Failure, hasSoftwareTokens, worstOf } from '../../audit/failures.ts';
 import { type Finding, OUTCOMES, type Outcome, type Report, type Result } from '../../audit/report.ts';
 
 const EXITS: Readonly<Record<Outcome, number>> = { good: 0, bad: 1, unknown: 2, stale: 3 };
@@ -17,6 +17,9 @@ export const AUDIT_EXIT_CODES = `Exit codes of this command:
   1  bad: a check failed
   2  could not tell: something did not answer or was not given (or wrong usage)
   3  stale: it was valid once, but is too old to rely on`;
+
+const ONLY_SOFTWARE =
+  'BAD: this check demands security hardware, and the keys are in software. No other check found a fault.';
 
 const RESULT_STYLES: Readonly<Record<Result, { readonly word: string; readonly colour: Colour }>> = {
   good: { word: 'good', colour: 'green' },
@@ -59,8 +62,8 @@ export function showReport(
     const meaning = explain && meaningOf(finding.name);
     if (meaning) print(`         Means: ${meaning.means}\n         Does not prove: ${meaning.provesNot}\n`);
   }
-  print(`\n${OUTCOMES[report.outcome]}`);
-  const worst = report.findings.find(({ result }) => result === report.outcome);
+  const worst = worstOf(report.findings, report.outcome);
+  print(`\n${worst && hasSoftwareTokens(worst) ? ONLY_SOFTWARE : OUTCOMES[report.outcome]}`);
   const next = worst && failureOf?.(worst)?.next;
   if (next !== undefined) print(`What to do: ${next}${explain ? '' : ' --explain shows details.'}`);
   print('\nThis does not prove:');

@@ -28,7 +28,9 @@ export function nodeClaims(publication: Publication): readonly Claim[] {
       what: 'The tokens that the entry names, node by node: model, where its objects live ("host": files on the host), and whether it is simulated.',
       command: `grep -o '"token":{[^}]*}' entry.json`,
       expect: tokens.map((token) => `"token":${token}`),
-      ...(about.development && { note: 'SIMULATED TOKENS PROTECT NOTHING. This fleet is for development.' }),
+      ...(about.development && {
+        note: "A simulated token is software: its keys can be copied with its host's disk.",
+      }),
     },
     ...signingFleets(entry).flatMap((fleet) =>
       fleet.nodes.flatMap((node) => [

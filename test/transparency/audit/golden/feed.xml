@@ -6,11 +6,11 @@
 <author><name>example.org/vault</name></author>
 <link rel="alternate" type="text/html" href="index.html"/>
 <entry>
-<id>urn:uuid:12e44212-51ba-8b5f-8a97-f430bd12567a</id>
+<id>urn:uuid:0d156008-b86a-8c26-8df3-69228db6ba33</id>
 <title>Entry 1 of example.org/vault</title>
 <updated>2026-06-15T12:00:00Z</updated>
 <link rel="alternate" type="text/html" href="2026-06-15-entry-1/index.html"/>
-<content type="text">SHA-256 of the list of files: 12e4421251ba0b5f6a97f430bd12567a8f7420fd6df566e8996b05c96f67f658
+<content type="text">SHA-256 of the list of files: 0d156008b86a9c26fdf369228db6ba335d0a720919016d86a2df232ccaeebc2b
 Digest of the entry: 57451a782ab8f86fe54395c8a5b39e4cbe8c4d5cd09a29e866e05b6773c7e828
 + fleet</content>
 </entry>
