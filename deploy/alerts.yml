@@ -76,14 +76,21 @@ groups:
         annotations:
           summary: 'The certificates of your own authority are refused within 180 days. See "A certificate authority ends".'
           description: 'Add the next authority to the "caFile", and to every copy of it.'
-      # Only nodes of a fleet with a transparency log report the next three.
+      # Only nodes of a fleet with a transparency log report the next four.
       - alert: HoldfastCosignaturesEnd
-        expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 3 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
+        expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 12 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:
           severity: ticket
         annotations:
-          summary: 'Registrations stop within 3 days. See "`bundle-old`".'
-          description: 'Run "holdfast operator refresh". A timer should do that every week.'
+          summary: 'The cosignatures were not renewed for two days, and registrations stop within 12. See "`bundle-old`".'
+          description: 'Run "holdfast operator refresh". A timer should do that every day.'
+      - alert: HoldfastRegistrationsEnd
+        expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 7 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
+        labels:
+          severity: page
+        annotations:
+          summary: 'Registrations stop within 7 days, or have stopped. See "`bundle-old`".'
+          description: 'Run "holdfast operator refresh". A timer should do that every day.'
       - alert: HoldfastEntryEnds
         expr: count(count by (instance) (holdfast_entry_ends_timestamp_seconds - time() < 60 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:

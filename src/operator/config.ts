@@ -123,6 +123,16 @@ const config = v.strictObject({
     'How many cosigners must sign before a bundle goes to the nodes. Take the number that clients want.',
     'hand out a bundle that clients refuse',
   ),
+  sharedLog: documented(
+    v.optional(v.boolean(), false),
+    "Whether another machine publishes with the same keys. The commands then take an entry as their own if the operator's key has countersigned it, and warn of it.",
+    'keep a thief of all publishing keys from stopping this operator with an alarm',
+  ),
+  keepRunningReleases: documented(
+    v.optional(v.boolean(), false),
+    'Whether a new entry keeps each measurement of the last one until all nodes have signed that they run other code.',
+    'keep an old release permitted while a node runs it or is silent. Everybody can see that in the log',
+  ),
   validDays: documented(v.optional(v.int(1, VALID_DAYS_MAX), 180), 'How long an entry is valid.', ENTRY),
   fleets: documented(
     v.list(fleet, 1, 32),

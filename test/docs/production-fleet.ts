@@ -23,6 +23,12 @@ export const PATIENT = { timeout: 300_000, interval: 500 };
 export const commandsOf = (heading: string): string[] => commandsUnder(GUIDE, heading);
 export const inline = (start: string): string => inlineCommand(GUIDE, start);
 
+/** Beside the deployment file. */
+export const [PUBLISH = '', GIVE_TO_PUBLISH = ''] = commandsUnder(
+  'docs/operate/publishing.md',
+  'Publish fleets',
+);
+
 /** For tests that each continue the one before. @param obstacle why this machine cannot run them */
 export function runInOrder(obstacle: string | undefined): void {
   let hasFailed = false;
@@ -177,8 +183,7 @@ export class ProductionFleet {
   }
 
   /** Types a command that waits for the custodians for publishing, who then come. @returns the screen */
-  async publish(command = commandsOf('10.')[0]!): Promise<string> {
-    const [, give = ''] = commandsOf('10.');
+  async publish(command = PUBLISH): Promise<string> {
     let hasEnded = false;
     const publishing = this.operator.try(command).finally(() => {
       hasEnded = true;
@@ -187,7 +192,8 @@ export class ProductionFleet {
       .poll(() => hasEnded || existsSync(this.vault('operator/desk/custodians')), PATIENT)
       .toBe(true);
     expect(hasEnded, this.operator.screen).toBe(false);
-    for (const name of ['Carl', 'Dora']) await this.#desk.type(give, this.room.custodian(name, 'publishing'));
+    for (const name of ['Carl', 'Dora'])
+      await this.#desk.type(GIVE_TO_PUBLISH, this.room.custodian(name, 'publishing'));
     const { code, screen } = await publishing;
     expect(code, screen).toBe(0);
     return screen;

@@ -34,8 +34,8 @@ test('the first backup on three hosts takes 15 commands', () => {
   expect(once.length + NODES.length * commandsOf('5.').length).toBeLessThanOrEqual(15);
 });
 
-test('the logged level takes eight more, with the second custodian', () => {
-  expect(['8.', '9.', '10.'].flatMap(commandsOf).length + 1).toBeLessThanOrEqual(8);
+test('the logged level takes five more', () => {
+  expect(['8.', '9.', '10.'].flatMap(commandsOf).length).toBeLessThanOrEqual(5);
 });
 
 const obstacle = await whyNoSandbox();
@@ -257,19 +257,23 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   });
 
   test('step 10 publishes one company with its replaced token, for a new device', async () => {
-    const [, , timer = '', verify = ''] = commandsOf('10.');
-    expect(await fleet.publish()).toContain('Served by node-1, node-2, node-3');
-    await fleet.host(1).type(`cd ${vault()} && ${timer} && cd`);
-    await fleet.host(1).type('systemctl is-active holdfast-refresh.timer');
-    // At midnight it would take the operator's lock from a later step.
-    await fleet.host(1).type('systemctl stop holdfast-refresh.timer');
-    await fleet.host(1).start('holdfast-refresh');
-    expect(await fleet.host(1).journal('holdfast')).toContain('Handed out again: entry 1');
+    const [, install = '', verify = ''] = commandsOf('10.');
+    const publisher = fleet.host(1);
+    publisher.receive(vault('publisher'));
+    expect(await publisher.type(install, room.inTurn(['Carl', 'Dora'], 'publishing'))).toMatch(
+      /Served by node-1, node-2, node-3.*Handed out again: entry 1/s,
+    );
+    await publisher.type('systemctl is-active holdfast-refresh.timer');
+    // At midnight it would meet an unfinished publication of a later step.
+    await publisher.type('systemctl stop holdfast-refresh.timer');
     const verified = await operator.type(
       verify.replace('node-1.example.org:8443', `localhost:${fleet.ports[0]}`),
     );
     expect(verified.replace(/\s+/g, ' ')).toMatch(/GOOD.*/);
     expect(verified.replace(/\s+/g, ' ')).toContain('One organisation, Acme, runs 3 of them');
+    const { url } = JSON.parse(readFileSync(vault('witness-offer.json'), 'utf8'));
+    const audit = `holdfast log audit --root clients/root.json --log ${url} --ca ca.pem`;
+    expect(await operator.type(audit)).toMatch(/cosigner \S+ +Shows the same history, up to entry 1/);
     expect(readFileSync(vault('clients/profile.json'), 'utf8')).toContain('"rootFile"');
     await fleet.useNewDevice();
     await fleet.expectBackupOpens();
@@ -307,7 +311,7 @@ describe('the production guide', { timeout: 1_500_000 }, () => {
   });
 
   test('the operator recovers its state from the log', async () => {
-    rmSync(vault('operator/state'), { recursive: true });
+    rmSync(vault('operator/state'), { recursive: true, force: true });
     const [recover = ''] = commandsAfterLosing("The operator's state");
     expect(await operator.type(recover)).toContain('Handed out again: entry 1');
   });

@@ -1,6 +1,6 @@
 /**
  * Types docs/operate/start-small.md: three people set up five hosts, and later move to three hosts with the double of a
- * Luna. Only addresses and people's keys differ from the page, and the ACME server with its authority.
+ * Luna. Only addresses and people's keys differ from the page, and the ACME server with its authority. own-log.test.ts has step 6.
  * @needs build
  */
 import { createPrivateKey } from 'node:crypto';
@@ -25,7 +25,7 @@ const PAGE = 'docs/operate/start-small.md';
 const SMALL = ['node-1', 'node-2', 'node-3', 'node-4', 'node-5'];
 const LATER = ['hsm-1', 'hsm-2', 'hsm-3'];
 const NEW_PASSCODE = '60417395';
-const [SETTINGS, SUCCEEDS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text));
+const [SETTINGS, , , SUCCEEDS] = codeBlocks(PAGE, 'yaml').map((text) => parse(text));
 const commandsOf = (heading: string): string[] => commandsUnder(PAGE, heading);
 const obstacle = await whyNoSandbox();
 
@@ -156,7 +156,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     expect(screen).toContain('The drill is recorded.');
   });
 
-  test('step 6 moves the user to HSMs, where a rotation gives her a new key', async () => {
+  test('step 7 moves the user to HSMs, where a rotation gives her a new key', async () => {
     await Promise.all(hostsOf(LATER).map((host) => host.boot()));
     await installClients([operator, ...hostsOf(LATER)], folder);
     for (const name of ['ada.key', 'bea.key', 'ca.pem']) cpSync(at('vault', name), at('vault-2', name));
@@ -173,7 +173,7 @@ describe('a company of three', { timeout: 1_500_000 }, () => {
     await install('vault-2', LATER);
     await untilAllVote(hostsOf(LATER), ports);
 
-    const [succeed = '', setup = '', move = '', rotate = ''] = commandsOf('6.');
+    const [succeed = '', setup = '', move = '', rotate = ''] = commandsOf('7.');
     expect(await operator.try(succeed)).toMatchObject({ code: 6 });
     for (const site of SMALL) {
       hosts.get(site)!.receive(at('vault/hosts', site));

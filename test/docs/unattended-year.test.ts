@@ -16,7 +16,15 @@ import { Calendar } from './calendar.ts';
 import { Host } from './host.ts';
 import { user } from './machines.ts';
 import { indentedCommand } from './pages.ts';
-import { commandsOf, NODES, PATIENT, ProductionFleet, runInOrder, SITES } from './production-fleet.ts';
+import {
+  commandsOf,
+  NODES,
+  PATIENT,
+  ProductionFleet,
+  PUBLISH,
+  runInOrder,
+  SITES,
+} from './production-fleet.ts';
 import { whyNoSandbox } from './sandbox.ts';
 
 /** Cosignatures last 14 days. */
@@ -107,7 +115,8 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     for (const site of SITES) await fleet.install(site, []);
     await fleet.allVote();
     await fleet.publish();
-    await fleet.host(1).type(`cd ${fleet.vault()} && ${commandsOf('10.')[2]} && cd`);
+    fleet.host(1).receive(fleet.vault('publisher'));
+    await fleet.host(1).type('sh publisher/install.sh');
     await untilAlertsAre(dueAlerts());
   });
 
@@ -138,6 +147,12 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
     await register('bob');
   });
 
+  test('the published evidence is not stale', async () => {
+    const evidence = join(fleet.host(1).root, 'var/lib/holdfast-evidence');
+    const verify = `holdfast verify ${evidence} --root clients/root.json --allow-simulated`;
+    await vi.waitFor(() => fleet.operator.type(verify), PATIENT);
+  });
+
   test("yesterday's snapshot passes a drill with each spare, and old ones are gone", async () => {
     await liveUntil(calendar.day + 1);
     await archive.type('holdfast snapshots get monday.snapshot');
@@ -163,7 +178,7 @@ describe('a year without a person', { timeout: 3_600_000 }, () => {
       await fleet.allVote();
       await fleet.useNewDevice();
       await fleet.expectBackupOpens();
-      await fleet.publish(`${commandsOf('10.')[0]} --renew`);
+      await fleet.publish(`${PUBLISH} --renew`);
       await register('carol');
     });
 });

@@ -75,6 +75,8 @@ export class TestOperator {
   /** How often each node signed. */
   readonly signatures = new Map<string, number>();
   readonly unreachable = new Set<string>();
+  /** Answers /v1/live. */
+  live: (url: string, nonce: Uint8Array) => string = () => '';
   #checkpoint: Note | undefined;
 
   get context(): OperatorContext {
@@ -194,6 +196,10 @@ export class TestOperator {
       bundle: async (url) => {
         this.#reach(url);
         return this.served.get(url);
+      },
+      live: async (url, nonce) => {
+        this.#reach(url);
+        return this.live(url, nonce);
       },
       offer: async (url, bundle) => {
         this.#reach(url);

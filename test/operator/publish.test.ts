@@ -5,8 +5,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { cosignersNeeded } from '../../src/operator/publish/cosigners-needed.ts';
-import { publish, refresh } from '../../src/operator/publish/publish.ts';
+import { isRepair } from '../../src/operator/publish/cosigners-needed.ts';
+import { publish, publishRestore, refresh } from '../../src/operator/publish/publish.ts';
 import type { Id } from '../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../src/protocol/base/durations.ts';
 import { HoldfastError } from '../../src/protocol/base/errors.ts';
@@ -61,15 +61,40 @@ describe('under a root with a threshold of cosigners', () => {
     await expect(publish(at.context, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
   });
 
-  test('a restore and a replacement need one cosigner, but only in the entry that first has them', () => {
-    const { entry, roots } = trusted();
+  test.each([publish, publishRestore])(
+    'a repair passes an entry that waits for its majority: %o',
+    async (command) => {
+      await expect(publish(at.context, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+      const published = await command(at.context, { readmit: at.fleets[0]!.nodes.map(({ id }) => id as Id) });
+      expect([published.sequence, published.serving.length]).toEqual([3, 3]);
+    },
+  );
+
+  test('a readmission that is interrupted and run again is published once', async () => {
+    const readmit = at.fleets[0]!.nodes.map(({ id }) => id as Id);
+    setCosigners(0);
+    await expect(publish(at.context, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+    setCosigners(1);
+    expect(await publish(at.context, { readmit })).toMatchObject({ sequence: 2 });
+  });
+
+  test('a replaced token or a restore is a repair only in the entry that first has it', () => {
+    const { entry } = trusted();
     const fleet = entry.fleets[0]!;
-    const replaced = { successions: [{ node: fleet.nodes[0]!.id, tokens: [{}, {}] }] };
-    for (const repair of [{ restored: { entry: 2 } }, replaced]) {
-      const next = { ...entry, digest: 'next', fleets: [{ ...fleet, ...repair }] } as unknown as typeof entry;
-      expect(cosignersNeeded(next, entry, roots, 1)).toBe(1);
-      expect(cosignersNeeded({ ...next, digest: 'later' as Id }, next, roots, 1)).toBe(2);
-    }
+    const withTokens = (count: number) =>
+      ({
+        ...entry,
+        fleets: [{ ...fleet, successions: [{ node: fleet.nodes[0]!.id, tokens: Array(count).fill({}) }] }],
+      }) as unknown as typeof entry;
+    const restored = {
+      ...entry,
+      fleets: [{ ...fleet, restored: { entry: 2, snapshot: entry.digest, tokens: [] } }],
+    };
+    expect([isRepair(restored, entry), isRepair(restored, restored)]).toEqual([true, false]);
+    const [withSpare, replaced] = [withTokens(1), withTokens(2)];
+    expect([isRepair(withSpare, entry), isRepair(replaced, withSpare), isRepair(replaced, replaced)]).toEqual(
+      [false, true, false],
+    );
   });
 });
 

@@ -276,6 +276,7 @@ export const texts = {
     noQuorum: 'The vault cannot be reached. Nothing is lost. Try again soon.',
     recordLost:
       'The vault has lost the record of your key. Open the vault on a device that has used it lately, and contact support.',
+    outOfDate: 'The vault is out of date, and its operator must renew it. Nothing is lost. Try again later.',
     untrusted: 'The vault could not be confirmed. Nothing is lost. If this lasts, contact support.',
     clock: 'Your device’s clock is wrong. Set it, and try again.',
     browser: 'This browser is too old, or blocks site data. Try another.',

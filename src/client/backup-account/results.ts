@@ -1,5 +1,5 @@
 /** The results of a `BackupAccount`'s actions, and which error of the lower layer becomes which. Pure. */
-import { type Code, HoldfastError, sentence } from '#protocol/base';
+import { type Code, HoldfastError, isOutOfDate, sentence } from '#protocol/base';
 import type { AccountItem } from '../vault/account/items.ts';
 import { formatTime } from './state/messages.ts';
 import type { AccountProblem } from './state/types.ts';
@@ -116,7 +116,9 @@ export function problemOf(error: unknown): AccountProblem {
   const code = error instanceof HoldfastError ? error.code : 'system';
   return {
     code,
-    message: PROBLEM_MESSAGES[code] ?? 'The backup service is unavailable. Try again later.',
+    message: isOutOfDate(error)
+      ? 'The backup service is out of date. Try again later.'
+      : (PROBLEM_MESSAGES[code] ?? 'The backup service is unavailable. Try again later.'),
     detail: error instanceof Error ? error.message : String(error),
   };
 }

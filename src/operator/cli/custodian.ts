@@ -30,6 +30,10 @@ interface Options {
   readonly hosts: string;
 }
 
+interface Sockets {
+  readonly socket?: readonly string[];
+}
+
 /** On a node's host, and beside a deployment file. */
 const SHARE_FOLDERS = ['/etc/holdfast', 'ceremonies'];
 
@@ -103,7 +107,11 @@ async function give(options: Options, reader: LineReader): Promise<boolean> {
 }
 
 /** Checks the appliance before the card is read. */
-async function giveRemotely(node: string, options: Options, reader: LineReader): Promise<void> {
+async function giveRemotely(
+  node: string,
+  options: Omit<Options, 'socket'>,
+  reader: LineReader,
+): Promise<void> {
   const { checkForCustodian, describeStatus, findHost } = await import('../appliance/host-folder.ts');
   const host = findHost(options.hosts, node);
   const { serial, measurement, waits, send } = await checkForCustodian(host);
@@ -171,8 +179,8 @@ export function custodianCommands(): Command {
       .description(description)
       .option(
         '--socket <path>',
-        'the socket where the program waits (for a node: token.pin.custodians.socket of its configuration)',
-        NODE_SOCKET,
+        `the socket where the program waits; repeat it for several, in turn (default: ${NODE_SOCKET}, a node's)`,
+        (path: string, before: readonly string[] = []) => [...before, path],
       )
       .option('--json', 'print JSON');
   command(
@@ -198,16 +206,22 @@ export function custodianCommands(): Command {
       ).conflicts(['socket', 'all']),
     )
     .option('--hosts <folder>', 'with --node: your own copy of what "holdfast deploy" wrote', HOSTS)
-    .action(async (options: Options & { all?: true }) => {
-      const { node } = options;
-      if (node !== undefined) return withReader((reader) => giveRemotely(node, options, reader));
-      if (await isUnlockedAfterStart(options.socket))
-        return options.all ? say(UNLOCKED) : fail('missing', UNLOCKED);
-      await withReader<unknown>((reader) => (options.all ? giveAll : give)(options, reader));
-    });
+    .action(
+      async ({
+        socket: sockets = [NODE_SOCKET],
+        ...rest
+      }: Omit<Options, 'socket'> & Sockets & { all?: true }) => {
+        const { node, all } = rest;
+        if (node !== undefined) return withReader((reader) => giveRemotely(node, rest, reader));
+        for (const socket of sockets) {
+          if (await isUnlockedAfterStart(socket)) return all ? say(UNLOCKED) : fail('missing', UNLOCKED);
+          await withReader<unknown>((reader) => (all ? giveAll : give)({ ...rest, socket }, reader));
+        }
+      },
+    );
   command('status', 'show how many custodians have given their shares, and how many are needed').action(
-    async ({ socket, json }: Options) => {
-      show(await readUnlockState(socket), json);
+    async ({ socket: sockets = [NODE_SOCKET], json }: Pick<Options, 'json'> & Sockets) => {
+      for (const socket of sockets) show(await readUnlockState(socket), json);
     },
   );
   group

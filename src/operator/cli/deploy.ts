@@ -6,41 +6,41 @@ import { fail, systemClock } from '#protocol/base';
 import { DEPLOYMENT } from '../ceremony/plans/deployment.ts';
 import { ENROL_HOST } from '../ceremony/plans/enrol-host.ts';
 import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
+import { namesIn } from '../ceremony/plans/kind.ts';
 import { NEXT_SPARE } from '../ceremony/plans/next-spare.ts';
-import { REMOTE_SIGNING } from '../ceremony/plans/remote-signing.ts';
 import { REPLACE_SPARE } from '../ceremony/plans/replace-spare.ts';
 import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
 import { firstParameters } from '../deployment/first-ceremony.ts';
-import { requireSameFleet } from '../deployment/generate.ts';
 import {
   custodyParameters,
   enrolParameters,
   handOverParameters,
-  newKeyParameters,
   requireNoSpare,
-  signParameters,
   siteNamed,
   spareParameters,
 } from '../deployment/later-ceremonies.ts';
 import { machineRecipient } from '../deployment/logged/operator-secrets.ts';
 import { firstRootOf, publishingKeysParameters, rootCeremony } from '../deployment/logged/root-ceremony.ts';
+import { copiesElsewhere } from '../deployment/old-copies.ts';
 import { DEPLOYMENT_FILE } from '../deployment/read.ts';
-import { noteOf } from '../deployment/release.ts';
-import { remoteSignParameters } from '../deployment/remote-signing.ts';
 import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
+import { deleteCopyCommand } from './deploy/delete-copy.ts';
 import { drillCommand } from './deploy/drill.ts';
 import { generateFiles } from './deploy/generate.ts';
+import { logCommand } from './deploy/log.ts';
 import { readmitCommand } from './deploy/readmit.ts';
 import { type ReplaceOptions, replaceToken } from './deploy/replace.ts';
 import { defineRestore } from './deploy/restore.ts';
 import { defineRetire } from './deploy/retire.ts';
+import { signRelease } from './deploy/sign.ts';
 import { snapshotCommand } from './deploy/snapshot.ts';
 import { generateAll, type HoldOptions, hold, type LoadOptions, load } from './deploy/steps.ts';
 import { successionCommands } from './deploy/succeed.ts';
 import { upCommand } from './deploy/up.ts';
 import { upgradeCommand } from './deploy/upgrade.ts';
+import { without } from './operator/publish.ts';
 
 interface Options extends LoadOptions, HoldOptions {
   readonly rehearse?: true;
@@ -126,17 +126,14 @@ export function deployCommands(): Command {
         'without a meeting: each observer has sent what "holdfast ceremony attest" wrote, and custodians log in',
       ).conflicts(['newKey', 'script']),
     )
-    .action(async (options: Options & { newKey?: true; remote?: string[] }) => {
-      const loaded = await load(options);
-      // Otherwise it would take the place of the first ceremony.
-      requireSameFleet(loaded.deployment, loaded.ceremonies);
-      if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
-      const parameters = signParameters(loaded, loaded.release);
-      if (noteOf(loaded.release, loaded.ceremonies) !== undefined) return generateAll(loaded);
-      if (options.remote)
-        return hold(loaded, REMOTE_SIGNING, remoteSignParameters(loaded, options.remote), options);
-      return hold(loaded, 'release-signing', parameters, options);
-    });
+    .addOption(
+      new Option(
+        '--publish',
+        'for the level logged: also permit the release in the log, with the cards for "publishing"; needs the network',
+      ).conflicts('newKey'),
+    )
+    .addOption(without())
+    .action(signRelease);
   ceremony('root', "for the level logged: make the operator's keys and sign the first root, or sign the next")
     .option('--renew', 'sign a next root although only its date changes')
     .option(
@@ -197,19 +194,19 @@ export function deployCommands(): Command {
     .action(async (role: string, options: Options & { site?: string }) => {
       const loaded = await load(options);
       const machine = role === 'publishing' ? await machineRecipient(loaded.deployment) : undefined;
-      return hold(
-        loaded,
-        'change-custody',
-        custodyParameters(loaded, role, { machine, site: options.site }),
-        options,
-      );
+      const parameters = custodyParameters(loaded, role, { machine, site: options.site });
+      await hold(loaded, 'change-custody', parameters, options);
+      const elsewhere = copiesElsewhere(loaded.ceremonies, namesIn(parameters.tokens));
+      if (elsewhere && !options.script && !options.check) print(`  * ${elsewhere}`);
     });
   for (const subcommand of [
     ...buildCommands(),
+    logCommand(),
     upCommand(),
     upgradeCommand(),
     snapshotCommand(),
     drillCommand(),
+    deleteCopyCommand(),
     readmitCommand(),
   ])
     group.addCommand(subcommand);

@@ -18,10 +18,13 @@ export const receiptOption = (): Option =>
     'write what the spare signs of a snapshot, for "holdfast operator report-drill"',
   );
 
+export const hasPassed = ({ opened, failed, lacking }: Drilled): boolean =>
+  opened > 0 && failed + lacking === 0;
+
 export function endDrill(result: Drilled, file: string, { receipt, json }: DrillOptions): void {
   if (json) printJson(result);
   else showDrill(result, file);
-  if (result.opened === 0 || result.failed + result.lacking > 0) process.exitCode = EXIT.failure;
+  if (!hasPassed(result)) process.exitCode = EXIT.failure;
   if (receipt === undefined) return;
   const text = 'snapshot' in result ? result.receipt : undefined;
   writeAtomically(

@@ -9,7 +9,7 @@ import {
   encodeJson,
   nodeStatement,
 } from '#protocol/api';
-import { fail, fromUtf8 } from '#protocol/base';
+import { fail, fromUtf8, toHex } from '#protocol/base';
 import type { Signed } from '#protocol/statements';
 import type { OperatorConfig } from '../config.ts';
 import { Web } from './https.ts';
@@ -26,6 +26,8 @@ export interface NodesPort {
   offer(url: string, bundle: string): Promise<boolean>;
   /** @returns the bundle that it serves, if any. It is not verified yet. @throws `unreachable` */
   bundle(url: string): Promise<string | undefined>;
+  /** @returns its statement of what it runs. It is not verified yet. @throws `unreachable` */
+  live(url: string, nonce: Uint8Array): Promise<string>;
 }
 
 const JSON_TYPE = 'application/json';
@@ -61,6 +63,11 @@ export function connectNodes({ nodesAuthorityFile }: OperatorConfig): NodesPort 
       const bytes = await web.get(`${url}/v1/bundle`);
       return bytes && fromUtf8(bytes);
     },
+    live: async (url, nonce) =>
+      fromUtf8(
+        (await web.get(`${url}/v1/live?nonce=${toHex(nonce)}`)) ??
+          fail('unreachable', `${url} does not answer as a node does`),
+      ),
     close: () => web.close(),
   };
 }

@@ -5,7 +5,10 @@ import { type Folder, readFleetLineage } from './fleet-lineage/lineage.ts';
 import {
   CEREMONIES,
   HOSTS,
+  LOG_HOST,
+  LOG_KEYS,
   OPERATOR,
+  PUBLISHER,
   SETTINGS,
   SNAPSHOT_JOB,
   SNAPSHOT_SECRET,
@@ -35,7 +38,17 @@ function secretsOf(folder: Folder): string[] {
   const { at } = folder.deployment;
   const named = namedFiles(folder.deployment).filter(({ isPublic }) => !isPublic);
   const keys = globSync('*', { cwd: at('.') }).filter((name) => isPrivateKey(at(name)));
-  const own = [...keys, SNAPSHOT_SECRET, SNAPSHOT_SECRETS, SNAPSHOT_JOB, OPERATOR, SETTINGS];
+  const own = [
+    ...keys,
+    SNAPSHOT_SECRET,
+    SNAPSHOT_SECRETS,
+    SNAPSHOT_JOB,
+    OPERATOR,
+    PUBLISHER,
+    LOG_KEYS,
+    LOG_HOST,
+    SETTINGS,
+  ];
   return [...new Set([...named.map(({ path }) => path), ...own.map(at)])].filter(existsSync).sort();
 }
 

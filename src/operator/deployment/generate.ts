@@ -9,7 +9,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, relative } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
@@ -27,20 +27,25 @@ import {
   readFleetLineage,
   takesUsers,
 } from './fleet-lineage/lineage.ts';
+import { publisherOf } from './fleet-lineage/links.ts';
 import { requireNoRollback, type Summary, saveSummary, withSummary } from './fleet-lineage/summary.ts';
 import { hostFiles, type SignedRelease } from './hosts.ts';
 import {
   CLIENTS,
   type Files,
   HOSTS,
+  LOG_HOST,
   LOGIN_CA,
+  PUBLISHER,
   RELEASE_KEYS,
   readAuthority,
   SHEETS,
   SNAPSHOT_JOB,
   within,
 } from './layout.ts';
+import { logHostFiles } from './logged/log-host.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
+import { publisherFiles } from './logged/publisher.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
 import { requireReleaseForPinStore } from './pin-store.ts';
 import { requireSameAccounts } from './plan/accounts.ts';
@@ -116,7 +121,16 @@ export class Generation {
     if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
     for (const site of runningSites(own)) clearHost(own, site);
     const spares = globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') });
-    for (const path of [SHEETS, ...spares, ...stalePaths(this.#before, this.#after)])
+    // An earlier run may have left a token there that opens with old cards.
+    const cwd = publisherOf(own.deployment).at(PUBLISHER);
+    const publisher = own.state === 'planned' ? [] : globSync(['etc', 'tokens-*'], { cwd });
+    for (const path of [
+      SHEETS,
+      `${LOG_HOST}/first-state`,
+      ...publisher.map((name) => join(cwd, name)),
+      ...spares,
+      ...stalePaths(this.#before, this.#after),
+    ])
       rmSync(at(path), { recursive: true, force: true });
     for (const [path, content] of Object.entries(this.files)) write(at(path), content);
   }
@@ -153,8 +167,9 @@ function fleetFiles(lineage: FleetLineage, release: SignedRelease): Files {
   const custody = [ceremonies.signingToken, ...tokens, ...logged].map((token) => ceremonies.custodyOf(token));
   return Object.assign(
     { [RELEASE_KEYS]: `${releaseKeyOf(ceremonies)}\n`, [`${release.file}.note`]: release.note },
-    own.state === 'planned' ? {} : sharedFiles(lineage),
+    own.state === 'planned' ? {} : { ...sharedFiles(lineage), ...publisherFiles(lineage, release) },
     own.state === 'retired' ? {} : within(SNAPSHOT_JOB, snapshotJobFiles(deployment, ceremonies, release)),
+    logHostFiles(own, release),
     within(SHEETS, sheets(deployment, custody)),
     ...sites.map((site) => within(`${HOSTS}/${site.name}`, hostFiles(deployment, ceremonies, site, release))),
     ...sites.map((site) => {

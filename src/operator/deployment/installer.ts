@@ -1,9 +1,10 @@
 /** The install.sh of a host with systemd or Compose, and what it must know of the deployment. */
+import { shellVariables } from '#platform/deployment';
 import { shareFileName } from '../ceremony/cards/share-files.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
 import { deployFile, type Files } from './layout.ts';
 
-/** @param token the one in force @param settings more for install.env. Schemas allow no quote in them. */
+/** @param token the one in force @param settings more for install.env. */
 export function installerFiles(
   script: 'install.sh' | 'install-compose.sh',
   ceremonies: CeremonyHistory,
@@ -21,8 +22,6 @@ export function installerFiles(
     'install.sh': deployFile(script),
     'install-common.sh': deployFile('install-common.sh'),
     'ready.mjs': deployFile('ready.mjs'),
-    'install.env': Object.entries(all)
-      .map(([name, value]) => `${name}='${value}'\n`)
-      .join(''),
+    'install.env': shellVariables(all),
   };
 }

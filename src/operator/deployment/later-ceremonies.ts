@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { adoptedPinFile, type TokenLocation } from '#hsm/config';
 import { fail, toBase64url } from '#protocol/base';
 import type { AttendedParameters } from '../ceremony/participants.ts';
+import type { NamedToken } from '../ceremony/plans/kind.ts';
 import { addressedEntry } from './addresses.ts';
 import { applianceFor, hostOf, signedImages, withCustody } from './appliance.ts';
 import type { CeremonyHistory } from './ceremony-history.ts';
@@ -267,7 +268,7 @@ export function custodyParameters(
   context: Context,
   role: string,
   { machine, site: only }: { readonly machine?: string | undefined; readonly site?: string | undefined } = {},
-): object {
+): Readonly<Record<string, unknown>> & { readonly tokens: readonly NamedToken[] } {
   const { deployment, ceremonies } = context;
   if (only !== undefined && siteNamed(context, only).role !== role)
     fail('configuration', `the cards of ${only} are for the role ${siteNamed(context, only).role}`);

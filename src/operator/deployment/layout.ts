@@ -15,6 +15,11 @@ export const SHEETS = 'sheets';
 /** Of a logged deployment. */
 export const ROOTS = 'roots';
 export const OPERATOR = 'operator';
+/** For the machine that stays online. */
+export const PUBLISHER = 'publisher';
+/** If the operator runs the log: its keys, and the folder for its host. */
+export const LOG_KEYS = 'log-keys';
+export const LOG_HOST = 'log-host';
 export const ATTESTATIONS = 'attestations';
 export const REQUEST_FILE = 'request.json';
 export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;

@@ -17,7 +17,10 @@ export function namedFiles({ at, parsed }: Deployment): NamedFile[] {
     ...named('tls.caKeyFile', tls.caKeyFile, false),
     ...named('login.caFile', login.caFile),
     ...named('logged.witness', logged?.witness),
-    ...named('logged.cosigners', logged?.cosigners),
+    ...named(
+      'logged.cosigners',
+      logged?.cosigners?.filter((cosigner) => typeof cosigner === 'string'),
+    ),
     ...named('logged.standby.offer', logged?.standby?.offer),
     ...named('appliance.vendors', appliance?.vendors),
     ...named('appliance.makers', appliance?.makers),

@@ -6,7 +6,8 @@ import { fail } from '#protocol/base';
 import * as v from '#protocol/schema';
 import { FILL_IN } from '../ceremony/plans/parameters.ts';
 import { type Deployment, deploymentOf } from './deployment.ts';
-import { type Problem, problemsOf } from './rules.ts';
+import type { Problem } from './problems.ts';
+import { problemsOf } from './rules.ts';
 import { deploymentSchema } from './schema.ts';
 
 export const DEPLOYMENT_FILE = 'holdfast.yaml';

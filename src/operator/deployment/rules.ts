@@ -15,14 +15,11 @@ import {
   SIGNING_TOKEN,
   SOFTHSM,
 } from './deployment.ts';
+import { partnerProblems } from './logged/partner-rules.ts';
+import { type Path, type Problem, when } from './problems.ts';
 import type { DeploymentFile } from './schema.ts';
 import { filesOf } from './token-files.ts';
 
-type Path = readonly unknown[];
-export interface Problem {
-  readonly path: Path;
-  readonly message: string;
-}
 type Keyed = readonly [path: Path, value: string];
 
 export function problemsOf(file: DeploymentFile, deployment: Deployment): Problem[] {
@@ -34,6 +31,7 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
     ...pinStoreProblems(file),
     ...peopleProblems(file, deployment),
     ...loggedProblems(file, deployment),
+    ...partnerProblems(deployment),
     ...generatedProblems(deployment),
   ];
 }
@@ -58,9 +56,6 @@ function generatedProblems(deployment: Deployment): Problem[] {
     ...check('profile.json', publishedSchema, clientProfile(deployment, false), 'profile'),
   ];
 }
-
-const when = (isWrong: boolean, path: Path, message: string): Problem[] =>
-  isWrong ? [{ path, message }] : [];
 
 /** Reports each value that occurred before. */
 function repeated(all: readonly Keyed[], message: (value: string, first: string) => string): Problem[] {
@@ -168,10 +163,16 @@ function loggedProblems(
       `a logged fleet has no majority in one region, and this one has it in ${crowded?.evidence['region']}`,
     ),
     ...(['witness', 'cosigners'] as const).flatMap((key) =>
-      when(logged !== undefined && !logged[key] && succeeds === undefined, ['logged', key], 'missing'),
+      when(
+        logged !== undefined && !logged[key] && !logged.log && succeeds === undefined,
+        ['logged', key],
+        'missing',
+      ),
     ),
     ...when(
-      logged?.witness !== undefined && logged.tokens === undefined && signing.module !== SOFTHSM,
+      (logged?.witness ?? logged?.log) !== undefined &&
+        logged?.tokens === undefined &&
+        signing.module !== SOFTHSM,
       ['logged'],
       'name three blank tokens in "tokens": root, entries and operator',
     ),

@@ -142,14 +142,43 @@ const site = v.strictObject({
   node: extraKeys("this site's node.json"),
 });
 
+const ownLog = v.strictObject({
+  url: described(
+    matching(
+      /^https:\/\/[a-z0-9.-]{1,200}(:[0-9]{1,5})?$/,
+      'expected an address such as https://log.example.org, without a path',
+    ),
+    'In place of `witness`, for good: the address of a log that you run. The first value is its permanent name.',
+  ),
+  contact: described(
+    matching(/^[^\p{C}]{1,255}$/u, 'expected one line'),
+    'How witnesses reach you, such as an email address.',
+  ),
+  operatorPort: described(v.optional(v.int(1, 65_535), 8444), 'Where the publisher submits entries.'),
+  metrics: described(v.optional(address, '127.0.0.1:9464'), 'Where it serves /metrics.'),
+});
+
+const standardWitness = v.strictObject({
+  name: v.nonEmptyText(255),
+  key: v.nonEmptyText(4096),
+  url: v.httpUrl(255),
+  monitoringUrl: v.optional(v.httpUrl(255)),
+});
+
+const cosigner = v.union(
+  [path, standardWitness],
+  'expected the path of an offer, or "name", "key" and "url"',
+);
+
 const logged = v.strictObject({
+  log: v.optional(ownLog),
   witness: described(
     v.optional(path),
-    'The offer.json of the witness, which keeps the log. Required, unless the fleet succeeds a logged one.',
+    'The offer.json of the witness, which keeps the log. Required, unless you give `log`, or the fleet succeeds a logged one.',
   ),
   cosigners: described(
-    v.optional(v.list(path, 1, 16)),
-    'The offer.json of each cosigner. Required with `witness`.',
+    v.optional(v.list(cosigner, 1, 16)),
+    'For each cosigner its offer.json, or for any C2SP witness its `name`, `key` (vkey) and `url`, and `monitoringUrl` if that differs. A root needs them.',
   ),
   // Only for editors and the manual: read.ts has renamed this key before it applies the schema.
   thirdParties: described(
@@ -178,7 +207,11 @@ const logged = v.strictObject({
   ),
   measurements: described(
     v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected a measurement'), 0, 15), []),
-    'Releases that nodes may run besides `release`: during an upgrade, the one before.',
+    'Releases that nodes may run besides `release`. Only appliances need the one before during an upgrade.',
+  ),
+  evidenceDir: described(
+    v.optional(matching(/^(\/[\w.+-]+)+$/, 'expected an absolute path of letters, digits and ._+-')),
+    "Where the timer publishes the evidence, for a web server. Default on the publisher's machine: /var/lib/holdfast-evidence.",
   ),
   attestationsUrl: described(v.optional(v.httpsUrl(160)), 'Where you serve the folder `attestations`.'),
   imagesUrl: described(

@@ -21,7 +21,7 @@ const USES = new Map([
   ['root', '  Bring it to the ceremony that signs a new root. Never type it on a machine that is online.'],
   [
     'publishing',
-    `  Each new fleet entry needs it, at least once a year. In the operator's folder, run\n      ${GIVE_TO_PUBLISH}`,
+    `  Each new fleet entry needs it, at least once a year. Type it when the operator's command asks, or run in their folder\n      ${GIVE_TO_PUBLISH}`,
   ],
 ]);
 

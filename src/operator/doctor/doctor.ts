@@ -13,6 +13,7 @@ import type { Deployment } from '../deployment/deployment.ts';
 import { publisherOf } from '../deployment/fleet-lineage/links.ts';
 import { formerCustodians } from '../deployment/former-custodians.ts';
 import { CLIENTS, HOSTS, OPERATOR_CONFIG } from '../deployment/layout.ts';
+import { oldCopySteps } from '../deployment/old-copies.ts';
 import { readDeployment } from '../deployment/read.ts';
 import { readRelease } from '../deployment/release.ts';
 import { Report } from '../report.ts';
@@ -117,7 +118,12 @@ async function checkDeployment(report: Report, file: string, options: DoctorOpti
   checkVendors(report, deployment);
   if (release) checkSnapshotSecrets(report, deployment, release);
   const ceremonies = await report.check('cards', () => new CeremonyHistory(deployment));
-  const cards = ceremonies && (await report.check('cards', () => formerCustodians(deployment, ceremonies)));
+  const cards =
+    ceremonies &&
+    (await report.check('cards', () => [
+      ...formerCustodians(deployment, ceremonies),
+      ...oldCopySteps({ deployment, ceremonies }),
+    ]));
   for (const message of cards ?? []) report.add('warning', 'cards', message);
   if (ceremonies)
     await report.check('changes', () => checkChanges(report, { deployment, ceremonies }, release));

@@ -41,7 +41,7 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
   // The witness knows this certificate by its key, and ignores its dates.
   await report.check('operator', () => readCertificates(config.tls.certificateFile, 'tls.certificateFile'));
   await checkWitness(report, config, 'error');
-  if (new OperatorState(config.stateDir).bundle === undefined)
+  if (new OperatorState(config.stateDir).bundle === undefined && !config.sharedLog)
     return report.add('warning', 'fleet keys', 'its state has no publication yet: holdfast operator publish');
   const rootFile = join(rootsDir, `${roots[0].version}.root.json`);
   if (urls.length > 0)
@@ -51,7 +51,7 @@ export async function checkOperator(report: Report, file: string, metrics: Reado
 /** @param level of its silence. A fleet goes on without it for a while, but nothing can be published. */
 export async function checkWitness(
   report: Report,
-  { witness, stateDir }: OperatorConfig,
+  { witness, stateDir, sharedLog }: OperatorConfig,
   level: Level,
 ): Promise<void> {
   if (isExample(hostOf(witness.url))) return;
@@ -64,7 +64,7 @@ export async function checkWitness(
     const size = await fetchLogSize(web, witness.url).finally(() => web.close());
     if (size < published) fail('missing', `the log at ${witness.url} lacks entries`, { size, published });
     report.add('ok', 'witness', `${witness.url} answers`);
-    if (size > published)
+    if (size > published && !sharedLog)
       report.add(
         'warning',
         'operator',

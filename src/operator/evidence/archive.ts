@@ -5,6 +5,7 @@
  */
 
 import {
+  chmodSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -81,6 +82,9 @@ export class EvidenceArchive {
       mkdirSync(dirname(join(staging, path)), { recursive: true, mode: MODES.folder });
       writeFileSync(join(staging, path), bytes, { mode: MODES.file, flush: true });
     }
+    // A temporary folder is private, and a timer's umask makes the rest so.
+    for (const path of ['.', ...readdirSync(staging, { recursive: true, encoding: 'utf8' })])
+      chmodSync(join(staging, path), files.has(path) ? MODES.file : MODES.folder);
     // After an interruption between the renaming and the index, a whole folder is left that the index does
     // not list.
     if (existsSync(target)) rmSync(target, { recursive: true });
@@ -101,6 +105,7 @@ export class EvidenceArchive {
   #write(name: string, text: string): void {
     const file = join(this.folder, name);
     writeFileSync(`${file}.new`, text, { mode: MODES.file, flush: true });
+    chmodSync(`${file}.new`, MODES.file);
     renameSync(`${file}.new`, file);
   }
 

@@ -29,7 +29,7 @@ export interface CollectOptions {
   readonly config: OperatorConfig;
   /** The page that verifies a bundle in a browser. */
   readonly pageFile: string;
-  /** Files that the entry names and the configuration does not, such as attestations. */
+  /** Files that the entry names and the configuration does not. */
   readonly moreFiles: readonly string[];
   readonly nowMs: number;
   readonly say: (line: string) => void;
@@ -110,7 +110,7 @@ function evidenceOf(entry: FleetEntry, { fleets }: OperatorConfig, extraFiles: r
   };
   const known = [
     ...fleets.flatMap((fleet) => [
-      ...fleet.evidence.map(({ file }) => file),
+      ...[...fleet.evidence, ...fleet.attestations].map(({ file }) => file),
       fleet.transcript,
       ...fleet.successions,
     ]),

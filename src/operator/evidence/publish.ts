@@ -6,7 +6,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { withFolderLock } from '#platform/deployment';
-import { fail, HoldfastError, systemClock } from '#protocol/base';
+import { DAY_MS, fail, HoldfastError, systemClock } from '#protocol/base';
 import { parseBundle, parseSignedEntry } from '#protocol/trust';
 import {
   type Composed,
@@ -30,7 +30,12 @@ type SigningOptions = Parameters<typeof openCosigningKey>[2];
 export interface PublishEvidenceOptions extends CollectOptions {
   /** How to wait for the PIN of the operator's key. Without it, the publication is unsigned. */
   readonly signing: SigningOptions | undefined;
+  /** Adds nothing while the newest publication has this entry, and is recent. */
+  readonly keepsRecent?: boolean;
 }
+
+/** Each publication stays for good, so a daily timer does not add one each day. It is stale after 14. */
+const RECENT_MS = 3 * DAY_MS;
 
 export interface PublishedEvidence {
   readonly listed: Listed;
@@ -42,7 +47,7 @@ export interface PublishedEvidence {
 /** @throws `path` if this entry was published today with another bundle; errors of the token */
 export function publishEvidence(
   folder: string,
-  { signing, ...options }: PublishEvidenceOptions,
+  { signing, keepsRecent, ...options }: PublishEvidenceOptions,
 ): Promise<PublishedEvidence> {
   mkdirSync(folder, { recursive: true });
   return withFolderLock(folder, async () => {
@@ -50,12 +55,18 @@ export function publishEvidence(
     const material = { ...(await collectEvidence(options)), look: readStylesheet() };
     const { entry } = parseSignedEntry(parseBundle(material.bundle).entry);
     const notice = tokenNoticeOf(entry);
+    const { newest } = archive;
+    if (
+      keepsRecent &&
+      newest?.entry === entry.digest &&
+      options.nowMs - Date.parse(newest.published) < RECENT_MS
+    )
+      return { listed: newest, added: false, notice };
     const existing = archive.listed(folderName(material.published, entry.sequence));
     if (existing !== undefined) {
       requireSameBundle(existing, material.bundle, archive);
       return { listed: existing, added: false, notice };
     }
-    const { newest } = archive;
     const previous = newest && { listed: newest, entry: archive.read(newest, 'entry.json') };
     const composed =
       signing === undefined

@@ -30,6 +30,12 @@ export interface OperatorContext {
   /** The fleets in the configuration, read from the ceremonies' transcripts. */
   readonly fleets: readonly PlannedFleet[];
   readonly validDays: number;
+  /** Whether another machine publishes with the same keys. */
+  readonly sharedLog?: boolean;
+  /** Whether the last entry must reach the nodes only so that a restore can follow it. */
+  readonly isRepairing?: boolean;
+  /** See running-releases.ts. */
+  readonly keepRunningReleases?: boolean;
   readonly minCosigners: number;
   /** How long to wait for cosignatures. */
   readonly cosignaturesLimitMs: number;

@@ -1,18 +1,19 @@
 /**
- * Decides how many cosigners a bundle needs before the nodes get it. Pure.
+ * Decides how many cosigners a bundle needs before the nodes get it.
  *
  * Nobody can register with a bundle that lacks the root's threshold, so an ordinary new entry waits for it. A repair
  * does not wait, because recoveries depend on it.
  */
 import type { EntryFleet, FleetEntry } from '#protocol/fleet';
 import { replacementsOf } from '#protocol/spares';
-import { cosignersToRegister, type Root } from '#protocol/trust';
+import { cosignersToRegister, parseBundle, parseSignedEntry } from '#protocol/trust';
+import type { OperatorContext } from './context.ts';
 
 const replacementsIn = (fleet: EntryFleet | undefined): number =>
   fleet?.nodes.reduce((count, node) => count + replacementsOf(fleet, node), 0) ?? 0;
 
 /** Whether `entry` has a restore, a readmission or a replaced token that `delivered` lacks. */
-function isRepair(entry: FleetEntry, delivered: FleetEntry | undefined): boolean {
+export function isRepair(entry: FleetEntry, delivered: FleetEntry | undefined): boolean {
   return entry.fleets.some((fleet) => {
     const before = delivered?.fleets.find((other) => other.fleet.id === fleet.fleet.id);
     const begins = (what: 'restored' | 'readmitted'): boolean =>
@@ -21,14 +22,19 @@ function isRepair(entry: FleetEntry, delivered: FleetEntry | undefined): boolean
   });
 }
 
-/** @param delivered the entry of the last bundle. Newer cosignatures for the same entry take nothing from users. */
+/** Newer cosignatures for the entry of the last bundle take nothing from users. */
 export function cosignersNeeded(
   entry: FleetEntry,
-  delivered: FleetEntry | undefined,
-  root: Root,
-  minCosigners: number,
+  {
+    state,
+    roots,
+    minCosigners,
+    isRepairing,
+  }: Pick<OperatorContext, 'state' | 'roots' | 'minCosigners' | 'isRepairing'>,
 ): number {
-  return entry.digest === delivered?.digest || isRepair(entry, delivered)
+  const { bundle } = state;
+  const delivered = bundle === undefined ? undefined : parseSignedEntry(parseBundle(bundle).entry).entry;
+  return isRepairing || entry.digest === delivered?.digest || isRepair(entry, delivered)
     ? minCosigners
-    : cosignersToRegister(root, minCosigners);
+    : cosignersToRegister(roots.latest, minCosigners);
 }

@@ -11,7 +11,6 @@ import {
   cosignersOf,
   FRESHNESS_MS,
   makeBundle,
-  parseBundle,
   parseSignedEntry,
   requireTrusted,
   verifyBundle,
@@ -42,9 +41,7 @@ export async function countersignAndBundle(
   await witness.countersign({ text, signatures: [line] });
   report({ step: 'countersign', message: 'countersigned the log' });
   const { note, index, proof } = checked.last;
-  const delivered =
-    state.bundle === undefined ? undefined : parseSignedEntry(parseBundle(state.bundle).entry).entry;
-  const needed = cosignersNeeded(parseSignedEntry(note).entry, delivered, roots.latest, context.minCosigners);
+  const needed = cosignersNeeded(parseSignedEntry(note).entry, context);
   const { checkpoint, missing } = await awaitCosignatures(context, text, needed);
   const isShort = cosignersOf(roots.latest).length - missing.length < (roots.latest.cosignerThreshold ?? 0);
   const bundle = makeBundle({
@@ -94,7 +91,7 @@ async function awaitCosignatures(
     if (clock() >= untilMs) {
       const who =
         isRecent(root.witness) && others < minCosigners
-          ? `the cosigner ${missing.join(' or ')}: it must run and list the log in "witnessed", and the witness must list it in "log.witnesses"`
+          ? `the cosigner ${missing.join(' or ')}: it must run and list the log in "witnessed", and the witness must list it in "log.witnesses". The nodes keep their last bundle`
           : `the witness ${root.witness.name}`;
       fail('unreachable', `the log has no recent cosignature from ${who}`, {
         witness: isRecent(root.witness),

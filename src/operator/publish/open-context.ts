@@ -61,6 +61,8 @@ export async function withContext<T>(
       nodes,
       fleets,
       validDays: config.validDays,
+      sharedLog: config.sharedLog,
+      keepRunningReleases: config.keepRunningReleases,
       minCosigners: config.minCosigners,
       cosignaturesLimitMs: config.cosignaturesLimitMs,
       release: (entry) =>

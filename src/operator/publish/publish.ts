@@ -28,9 +28,12 @@ import { checkAttested } from './attestations.ts';
 import { addSignatures, type Candidate, readCandidate } from './candidate.ts';
 import { type CheckedLog, checkLog } from './check-log.ts';
 import type { OperatorContext } from './context.ts';
+import { cosignersNeeded, isRepair } from './cosigners-needed.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
+import { adoptCountersigned } from './recover-state.ts';
+import { withRunningReleases } from './running-releases.ts';
 import { signEntry } from './sign-entry.ts';
 
 export interface PublishResult extends DeliveryResult {
@@ -59,6 +62,8 @@ export interface PublishOptions {
   readonly readmit?: readonly Id[] | undefined;
   readonly endReadmission?: DraftOptions['endReadmission'];
   readonly restore?: DraftOptions['restore'];
+  /** Permits only the releases of the configuration, whatever a silent node runs. */
+  readonly dropReleases?: boolean | undefined;
 }
 
 /** @throws errors of keys, nodes and witness; run it again to continue */
@@ -71,7 +76,9 @@ export async function publish(
   requireNotEnded('root', roots.latest.expires, clock());
   const previous = await checkAndReport(context);
   const last = previous && entryOf(previous);
-  const candidate = draft(context, previous, options);
+  const keepsRunning = context.keepRunningReleases && !options.dropReleases;
+  const fleets = keepsRunning ? await withRunningReleases(context, last) : context.fleets;
+  const candidate = draft({ ...context, fleets }, previous, options);
   if (candidate === undefined)
     return distribute(context, previous ?? fail('missing', 'nothing was published yet'), false);
   if (candidate.entry.digest !== last?.digest) {
@@ -112,6 +119,17 @@ export async function refresh(context: OperatorContext): Promise<PublishResult> 
   return distribute(context, checked, false);
 }
 
+/** Publishes a restore, whatever entry before it lacks its majority of cosigners or was left unfinished. */
+export async function publishRestore(
+  context: OperatorContext,
+  options: PublishOptions,
+): Promise<PublishResult> {
+  // A new node signs an entry only if it has the one before.
+  const { entry } = await refresh({ ...context, isRepairing: true });
+  if (readCandidate(context.state)?.entry.digest === entry) context.state.dropCandidate();
+  return publish(context, options);
+}
+
 /** A timer only extends what people published. Changes of the configuration wait for `publish`. */
 function isRenewable(context: OperatorContext, last: FleetEntry): boolean {
   const { isReleaseUnattended, fleets, validDays, clock } = context;
@@ -120,13 +138,9 @@ function isRenewable(context: OperatorContext, last: FleetEntry): boolean {
   return hasSameFleets(nextEntry(last, { namespace: last.namespace, fleets, validDays, nowMs }), last);
 }
 
-async function checkAndReport({
-  witness,
-  roots,
-  state,
-  clock,
-  report,
-}: OperatorContext): Promise<CheckedLog | undefined> {
+async function checkAndReport(context: OperatorContext): Promise<CheckedLog | undefined> {
+  const { witness, roots, state, clock, report } = context;
+  if (context.sharedLog) await adoptCountersigned(context);
   const checked = await checkLog(witness, roots.logs, state, clock);
   const size = checked?.checkpoint.size ?? 0;
   report({
@@ -150,11 +164,14 @@ function draft(
   const { state, fleets, validDays, clock, roots, report } = context;
   const last = previous && parseSignedEntry(previous.last.note);
   const unfinished = readCandidate(state);
-  // The entry was admitted, and then the command was interrupted.
-  if (unfinished !== undefined && unfinished.entry.digest === last?.entry.digest) return unfinished;
   const { namespace } = roots.latest;
   const entryAt = (nowMs: number) =>
     nextEntry(last?.entry, { namespace, fleets, validDays, nowMs, ...options });
+  // The entry was admitted, and then the command was interrupted. If it waits for a majority, a repair passes it.
+  if (unfinished !== undefined && unfinished.entry.digest === last?.entry.digest) {
+    const waits = cosignersNeeded(last.entry, context) > context.minCosigners;
+    if (!(waits && isRepair(entryAt(clock()), last.entry))) return unfinished;
+  }
   if (
     unfinished !== undefined &&
     entryAt(unfinished.draftedMs).digest === unfinished.entry.digest &&

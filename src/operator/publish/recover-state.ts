@@ -69,6 +69,25 @@ export async function recoverState(context: OperatorContext, accepted: readonly 
   }
 }
 
+/**
+ * Takes over the entries that the operator's other machine has published. An entry that the operator's key has not
+ * countersigned stays foreign, so `checkLog` refuses it.
+ * @throws as `recoverState`
+ */
+export async function adoptCountersigned(context: OperatorContext): Promise<void> {
+  const { witness, roots, state, report } = context;
+  const shown = await witness.checkpoint();
+  const { size = 0 } = (shown !== undefined && countersigned(roots.latest, shown)) || {};
+  if (size === 0) return;
+  const last = await leafAt(size - 1, size, (tile) => witness.tile(tile));
+  if (state.submitted(leafHash(last)) !== undefined) return;
+  await recoverState(context, []);
+  report({
+    step: 'look',
+    message: `warning: entry ${size} was published with this operator's keys from another machine. If that was not yours, the keys are stolen`,
+  });
+}
+
 function countersigned({ log, operator }: Root, text: string): Checkpoint | undefined {
   return tryVerify(() => {
     const note = parseNote(text);

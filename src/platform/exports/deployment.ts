@@ -1,4 +1,4 @@
-/** The profile that an operator gives to users, and the lock on an operator's folder. */
+/** The profile that an operator gives to users, the lock on an operator's folder, and settings for installers. */
 
 export { withFolderLock, withLockFile } from '../files/folder-lock.ts';
 export {
@@ -8,3 +8,4 @@ export {
   publishedSchema,
   readPublishedProfile,
 } from '../files/profile.ts';
+export { shellVariables } from '../files/shell-variables.ts';

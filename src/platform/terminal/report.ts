@@ -1,7 +1,14 @@
 /** Prints results on stdout and everything else on stderr, with colours only on a terminal. */
 import { fstatSync } from 'node:fs';
 import { styleText } from 'node:util';
-import { type Code, codes, type Evidence, escapeInvisibleJson, type HoldfastError } from '#protocol/base';
+import {
+  type Code,
+  codes,
+  type Evidence,
+  escapeInvisibleJson,
+  type HoldfastError,
+  isOutOfDate,
+} from '#protocol/base';
 import { coded, plain, plainLine } from './error-codes.ts';
 
 export const EXIT = {
@@ -53,7 +60,7 @@ export function exitCodeOf(error: unknown): number {
 function describeError(error: HoldfastError): string {
   const { code, message, cause } = error;
   const details = describeEvidence(detailsOf(error));
-  const next = message.includes('. Run: ') ? '' : nextStep(code);
+  const next = message.includes('. Run: ') ? '' : nextStep(error);
   const where =
     code === 'alarm' && cause instanceof Error
       ? `\n${(cause.stack ?? '').split('\n').slice(1).join('\n')}`
@@ -73,10 +80,8 @@ function describeEvidence(evidence: Evidence): string {
 export function printError(error: unknown, json: boolean): void {
   const holdfastError = coded(error);
   const { code, message, evidence } = holdfastError;
-  if (json)
-    return say(
-      escapeInvisibleJson(JSON.stringify({ error: { code, message, evidence, next: codes[code].next } })),
-    );
+  const next = isOutOfDate(holdfastError) ? OUT_OF_DATE : codes[code].next;
+  if (json) return say(escapeInvisibleJson(JSON.stringify({ error: { code, message, evidence, next } })));
   clearLine();
   const text = styleText('red', describeError(holdfastError), { stream: process.stderr });
   process.stderr.write(`${withPriority(text, 50)}\n`);
@@ -201,13 +206,17 @@ function clearLine(): void {
 // Chooses what an error shows to a person. With `--json` a program gets all evidence, and the registry's next
 // step.
 
+const OUT_OF_DATE =
+  "Whoever runs the service must renew it, so tell them, and try again later. Your backups are not affected. Also check this device's date.";
+
 /** @returns an empty text if there is nothing to add */
-function nextStep(code: Code): string {
-  return codes[code].forPerson ?? codes[code].next;
+function nextStep(error: HoldfastError): string {
+  const { forPerson, next } = codes[error.code];
+  return isOutOfDate(error) ? OUT_OF_DATE : (forPerson ?? next);
 }
 
 /** Evidence that only a program can use, or that the message has in words. */
-const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call', 'isRecoveryCode']);
+const JSON_ONLY = new Set(['generation', 'guessesLeft', 'allowedAt', 'call', 'isRecoveryCode', 'outOfDate']);
 
 /** Returns the evidence that tells a person more than the message does. */
 function detailsOf({ code, message, evidence }: HoldfastError): Evidence {

@@ -32,7 +32,7 @@ const OF_TROUBLES = {
   healing: 'Wait: the node votes again by itself. If it makes no progress, check the other nodes.',
   'resync-waits': 'Wait: the node votes again by itself. If that takes long, check the nodes that it names.',
   'clock-differs': 'Set the clock of this node, and find out why its time service failed.',
-  'bundle-old': 'Run "holdfast operator refresh". A timer should do that every week.',
+  'bundle-old': 'Run "holdfast operator refresh". A timer should do that every day.',
   'account-service-away': 'Repair the account service, or the network path to it.',
   'notices-wait': "Repair the tenant's service. The node keeps the notices until then.",
   'notice-lost': 'Ask the tenant why its service did not accept the notice.',
@@ -97,8 +97,8 @@ export const EXPIRIES = {
   database: { problem: 'database-certificate-ends', warnDays: 30 },
   // Every client needs the next one.
   authority: { problem: 'authority-ends', warnDays: 180 },
-  // They last 14 days, so a weekly renewal has failed by then.
-  cosignatures: { problem: 'bundle-old', warnDays: 3 },
+  // They last 14 days, so the daily renewal has failed twice by then.
+  cosignatures: { problem: 'bundle-old', warnDays: 12 },
   // Time to call the custodians, and for a root also the witness.
   entry: { problem: 'entry-ends', warnDays: 60 },
   root: { problem: 'root-ends', warnDays: 90 },

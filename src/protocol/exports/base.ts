@@ -22,9 +22,18 @@ export {
   utf8,
 } from '../base/bytes.ts';
 export { DAY_MS, HOUR_MS } from '../base/durations.ts';
-export { alarm, assert, type Code, codes, type Evidence, fail, HoldfastError } from '../base/errors.ts';
+export {
+  alarm,
+  assert,
+  type Code,
+  codes,
+  type Evidence,
+  fail,
+  HoldfastError,
+} from '../base/errors.ts';
 export { loadScript, readAtMost, whyFetchFailed } from '../base/fetch.ts';
 export { requireGlobal } from '../base/globals.ts';
+export { isLapse, isOutOfDate } from '../base/lapse.ts';
 export { LruCache } from '../base/lru-cache.ts';
 export { type AboutMethod, withOldMethodName } from '../base/old-names.ts';
 export {

@@ -2,14 +2,20 @@
 
 export { BUNDLE_BYTES_MAX, type Bundle, makeBundle, parseBundle } from '../trust/bundle.ts';
 export { isNewer, type Rank, rankOf } from '../trust/bundle-rank.ts';
-export { type Check, Checklist, type CheckName, type CheckResult, checkNames } from '../trust/check.ts';
+export {
+  type Check,
+  Checklist,
+  type CheckName,
+  type CheckResult,
+  checkNames,
+} from '../trust/check.ts';
 export { CHECK_SUMMARIES } from '../trust/check-summaries.ts';
 export { ALLOWANCES, checkCustody, checkTpmCustody, custodiesOf, WAIT_SECONDS } from '../trust/custody.ts';
 export { checkFleetSpread, checkSimulated, type Purpose } from '../trust/entry-checks.ts';
 export { checkPresent, isoTime, type RuleResult, violation } from '../trust/entry-rules.ts';
 export { cosignersToRegister, FRESHNESS_MS } from '../trust/log-checks.ts';
 export { cosignersOf, messageOf, minCosignersOf } from '../trust/old-names.ts';
-export { parseRoot, ROOT_BYTES_MAX, type Root, tufKey, tufKeyId } from '../trust/root.ts';
+export { cosignerUrls, parseRoot, ROOT_BYTES_MAX, type Root, tufKey, tufKeyId } from '../trust/root.ts';
 export { openRoot, openRoots, verifyNextRoot } from '../trust/root-chain.ts';
 export {
   compareViews,

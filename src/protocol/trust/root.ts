@@ -60,6 +60,8 @@ const holdfast = v.strictObject({
   thirdParties: v.pipe(v.array(v.text(VKEY_LENGTH_MAX)), v.maxLength(32)),
 });
 
+export const cosignerUrls = v.list(v.object({ name: v.text(VKEY_LENGTH_MAX), url: v.text(255) }), 0, 32);
+
 const metadata = v.strictObject({
   signatures: v.pipe(
     v.array(v.looseObject({ keyid: id, sig: v.pipe(v.string(), v.regex(/^[0-9a-f]{128}$/)) })),
@@ -78,6 +80,8 @@ const metadata = v.strictObject({
     holdfast_spread: v.optional(v.string()),
     holdfast_custody: v.optional(ids),
     holdfast_cosigner_threshold: v.optional(v.int(1, 32)),
+    holdfast_cosigner_urls: v.optional(cosignerUrls),
+    holdfast_log_keeper: v.optional(v.string()),
   }),
 });
 
@@ -105,6 +109,10 @@ export interface Root {
   readonly thirdParties: readonly Vkey[];
   /** How many cosigners a registration needs: a majority. Without it, the client's policy alone decides. */
   readonly cosignerThreshold?: number;
+  /** Where cosigners show auditors the checkpoint that they cosigned last: their monitoring prefixes. */
+  readonly cosignerUrls?: readonly { readonly name: string; readonly url: string }[];
+  /** Whether the operator runs the log, and so has the witness's keys too. */
+  readonly operatorRunsLog?: true;
   /** What must not have t or more nodes of a fleet. With `regions`, one organisation may run all of them. */
   readonly spread: Spread;
   /** If present, only these fleets may take registrations, and they must be in TPM custody. */
@@ -155,6 +163,8 @@ export function parseRoot(text: string): Root {
     cosigners,
     thirdParties: cosigners,
     ...(signed.holdfast_cosigner_threshold && { cosignerThreshold: signed.holdfast_cosigner_threshold }),
+    ...(signed.holdfast_cosigner_urls && { cosignerUrls: signed.holdfast_cosigner_urls }),
+    ...(signed.holdfast_log_keeper === 'operator' && { operatorRunsLog: true as const }),
     spread: signed.holdfast_spread === 'regions' ? 'regions' : 'regions-and-operators',
     ...(signed.holdfast_custody && { custody: signed.holdfast_custody }),
     text: line,

@@ -3,6 +3,7 @@
  * none failed. A recovery needs fewer checks than a deposit (`NEEDED_TO_RECOVER` in check.ts).
  */
 import { fail } from '../base/errors.ts';
+import { isLapse } from '../base/lapse.ts';
 import type { EntryFleet, FleetEntry } from '../fleet/entry.ts';
 import type { Verify } from '../statements/signed.ts';
 import type { Algorithms } from '../tlog/cosignature-format.ts';
@@ -162,21 +163,22 @@ export function verifyBundleWith(
  * Takes the keys from a verdict, if no check failed.
  * @param verdict the result of `verifyBundle`
  * @returns the verified keys, and `seenAfter`: save it before you use them
- * @throws `untrusted-bundle` naming the first check that failed
+ * @throws `untrusted-bundle` naming the first check that failed. Its evidence has `outOfDate` if the keys only await renewal.
  * @example
  * const { fleet, seenAfter } = requireTrusted(verdict);
  */
 export function requireTrusted({ checks, bundle, entry, fleet, roots, seenAfter }: Verdict): Trusted {
-  const failed = checks.find(({ result }) => result === 'failed');
-  if (failed !== undefined)
-    return fail(
-      'untrusted-bundle',
-      `the fleet keys are not to be trusted (${failed.name}): ${messageOf(failed)}`,
-      {
-        ...failed.evidence,
-        check: failed.name,
-      },
-    );
+  const failures = checks.filter(({ result }) => result === 'failed');
+  // A lapse must not hide a failure that could be an attack.
+  const failed = failures.find((check) => !isLapse(check)) ?? failures[0];
+  if (failed !== undefined) {
+    const verdict = isLapse(failed) ? 'the service is out of date' : 'the fleet keys are not to be trusted';
+    return fail('untrusted-bundle', `${verdict} (${failed.name}): ${messageOf(failed)}`, {
+      ...failed.evidence,
+      check: failed.name,
+      ...(isLapse(failed) && { outOfDate: true }),
+    });
+  }
   if (!(bundle && entry && fleet && roots && seenAfter))
     return fail('alarm', 'a bundle without a failed check was not verified as a whole');
   return { bundle, entry, fleet, roots, seenAfter };

@@ -23,7 +23,7 @@ import {
 import { auditNames } from './confusable-names.ts';
 import { auditCustody, auditWaiting } from './custody.ts';
 import { type Finding, finding } from './report.ts';
-import { describeThreshold } from './root-terms.ts';
+import { describeThreshold, OPERATOR_RUNS_LOG } from './root-terms.ts';
 import { describeSoftwareTokens } from './software-tokens.ts';
 import { auditStandbyWitness } from './standby-witness.ts';
 
@@ -121,6 +121,11 @@ function explained(
   const { name, result, evidence } = check;
   if (name === 'third-parties' && roots && result !== 'skipped')
     return { message: `${messageOf(check)} ${describeThreshold(roots)}`, evidence };
+  if (name === 'witness' && roots?.operatorRunsLog && result === 'passed')
+    return {
+      message: `${messageOf(check)} ${OPERATOR_RUNS_LOG}`,
+      evidence: { ...evidence, operatorRunsLog: true },
+    };
   const software = name === 'simulated' && 'nodes' in evidence && entry && describeSoftwareTokens(entry);
   return software
     ? { message: software, evidence: { ...evidence, softwareTokens: true } }
@@ -133,7 +138,7 @@ function findingOf(check: Check, recovering: Check | undefined, shown: Verdict['
   const found = (as: Finding['result']) => finding(name, as, message, evidence);
   switch (result) {
     case 'passed':
-      return found('good');
+      return found('operatorRunsLog' in evidence ? 'noted' : 'good');
     case 'warning':
       return found('noted');
     case 'skipped':

@@ -118,6 +118,14 @@ const OTHERS = {
     means: 'The operator has announced a new image, spare or policy. Each widens who can reach the keys.',
     provesNot: 'That it is harmless. Rebuild an image, and read its source, before the time is over.',
   },
+  cosigner: {
+    means: 'The checkpoint that this cosigner shows is part of the history that you were shown.',
+    provesNot: 'That the cosigner shows everybody the same, or that the entries are true.',
+  },
+  keeper: {
+    means: 'The root says that the operator runs the log.',
+    provesNot: 'That a log without this note is run by somebody else.',
+  },
   standby: {
     means: 'The root names a standby, which may continue the log if the witness is lost.',
     provesNot: 'That it waits until then. Trust it only as far as you would trust it as the witness.',

@@ -98,7 +98,7 @@ async function auditNode(
 }
 
 /** @throws `malformed`, `wrong-fleet`, `not-signed` */
-function verifyLive(
+export function verifyLive(
   text: string,
   listed: EntryFleet,
   node: EntryNode,

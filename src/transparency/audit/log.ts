@@ -22,6 +22,7 @@ import {
   viewOf,
 } from '#protocol/trust';
 import { newTiles, tileBytes, tilePath } from '../tiles/tile.ts';
+import { compareWithCosigner, type OpenUrl, readCosignerViews } from './cosigners.ts';
 import {
   errorFinding,
   type LogSource,
@@ -32,7 +33,7 @@ import {
 } from './log-source.ts';
 import { Replay } from './replay.ts';
 import { type Finding, finding, type Report, reportOf } from './report.ts';
-import { describeThreshold } from './root-terms.ts';
+import { describeThreshold, OPERATOR_RUNS_LOG } from './root-terms.ts';
 
 /** Options of `auditLog`. */
 export interface AuditLogOptions {
@@ -40,6 +41,8 @@ export interface AuditLogOptions {
   readonly root: string;
   readonly log: LogSource;
   readonly mirrors: readonly LogSource[];
+  /** Opens an address. With it, the audit also compares with each cosigner whose address the root has. */
+  readonly openUrl?: OpenUrl | undefined;
   /** From an earlier audit, or from a client. */
   readonly seen?: Seen | undefined;
   /** How many different cosigners must have cosigned. The default is one. */
@@ -94,10 +97,12 @@ async function audit(
   const { log: source, verify } = options;
   const roots = await readRoots(options, findings);
   const root = roots.at(-1) as Root;
+  const views = options.openUrl ? await readCosignerViews(root, options.openUrl) : [];
   const checkpoint = await readCheckpoint(source, root.log);
   const { size, origin } = checkpoint;
   findings.push(finding('checkpoint', 'good', 'The log signed its checkpoint.', { origin, size }));
   findings.push(...cosignatures(checkpoint, root, options));
+  if (root.operatorRunsLog) findings.push(finding('keeper', 'noted', OPERATOR_RUNS_LOG));
   const replay = new Replay(roots, verify);
   const tree = new MemoryTree();
   for await (const leaf of readLeaves(source, size)) {
@@ -109,6 +114,7 @@ async function audit(
   findings.push(await treeFinding(checkpoint, tree), await tilesFinding(source, tree));
   if (options.seen !== undefined) findings.push(await seenFinding(options.seen, checkpoint, tree));
   for (const mirror of options.mirrors) findings.push(await mirrorFinding(mirror, root.log, tree));
+  for (const view of views) findings.push(await compareWithCosigner(view, tree));
   return replay.latest && viewOf(replay.latest, checkpoint, root);
 }
 
@@ -149,7 +155,13 @@ function cosignatures({ note }: SignedCheckpoint, root: Root, options: AuditLogO
         ...evidence,
         at,
       });
-    return finding(name, 'good', `Cosigned the checkpoint at ${at}.`, { ...evidence, at });
+    const signers = vkeys
+      .filter((vkey) => cosignatureTime(note, vkey) !== undefined)
+      .map((vkey) => vkey.name);
+    return finding(name, 'good', `Cosigned the checkpoint at ${at}: ${signers.join(', ')}.`, {
+      ...evidence,
+      at,
+    });
   };
   const minCosigners = minCosignersOf(options);
   return [

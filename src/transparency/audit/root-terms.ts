@@ -5,6 +5,11 @@ import { cosignersOf, type Root } from '#protocol/trust';
 export const lacksThreshold = (root: Root): boolean =>
   root.cosignerThreshold === undefined && cosignersOf(root).length > 1;
 
+export const OPERATOR_RUNS_LOG =
+  'The operator runs this log itself, so nobody else checks an entry, a readmission or a restore before it is admitted. ' +
+  'The cosigners make a false key public and permanent, but do not prevent it. ' +
+  'The operator also has all root keys, with which it could name other cosigners for one device.';
+
 export function describeThreshold(root: Root): string {
   const { length } = cosignersOf(root);
   if (root.cosignerThreshold !== undefined)

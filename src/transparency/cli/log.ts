@@ -11,7 +11,7 @@ import { cosignersToRegister, minCosignersOf, openRoot } from '#protocol/trust';
 import { auditLog, type LogAudit } from '../audit/log.ts';
 import { policyOf } from '../audit/tlog-policy.ts';
 import { readSeen, writeSeen } from '../auditor/seen-file.ts';
-import { logSource, openWeb } from '../auditor/sources.ts';
+import { isUrl, logSource, openWeb } from '../auditor/sources.ts';
 import {
   caOption,
   explainOption,
@@ -59,7 +59,7 @@ function policy(): Command {
 function audit(): Command {
   return new Command('audit')
     .description(
-      'replay the whole log: every entry, its chain and signatures, the tree, what you saw before, and mirrors',
+      'replay the whole log: every entry, its chain and signatures, the tree, what you saw before, cosigners and mirrors',
     )
     .addOption(rootOption())
     .requiredOption('--log <place>', 'the address of the log, or a folder with a copy of it')
@@ -93,6 +93,8 @@ async function run(options: Options): Promise<void> {
       root: readJsonLine(root, '--root'),
       log: logSource(log, web),
       mirrors: mirror.map((place) => logSource(place, web)),
+      // A copy in a folder may be old, and is audited without the network.
+      openUrl: isUrl(log) ? (url) => logSource(url, web) : undefined,
       seen: await readSeen(seen),
       minCosigners: minCosignersOf(options),
       nowMs: systemClock(),

@@ -8,12 +8,14 @@ import { startWitness } from '../witness/main.ts';
 import { setUpWitness } from '../witness/setup.ts';
 import { approvalCommands } from './witness/approve.ts';
 import { partnerCommands } from './witness/partner.ts';
+import { serviceCommand } from './witness/service.ts';
 
 export function witnessCommands(): Command {
   const group = new Command('witness').description(
     'Keep a transparency log of fleet entries, and cosign logs',
   );
-  for (const command of [...partnerCommands(), ...approvalCommands()]) group.addCommand(command);
+  for (const command of [...partnerCommands(), serviceCommand(), ...approvalCommands()])
+    group.addCommand(command);
   group
     .command('setup')
     .description(
@@ -64,6 +66,7 @@ Setup never replaces a key. If you run it again, it prints the same keys.
 Examples:
   holdfast witness init --url https://witness.example.org:8443 --log --softhsm
   holdfast witness join request.json
+  holdfast witness service --acme ops@example.org
   holdfast witness approve proposals.json
   holdfast witness setup --config /etc/holdfast/witness.json
   holdfast witness start --config /etc/holdfast/witness.json

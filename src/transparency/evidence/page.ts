@@ -9,7 +9,7 @@ import { isAbsent, replacementsOf } from '#protocol/spares';
 import { describeSpread, isoTime, lastSignedBy } from '#protocol/trust';
 import { BUNDLE_PROVES_NOT } from '../audit/bundle.ts';
 import { LIVE_PROVES_NOT } from '../audit/live.ts';
-import { describeThreshold } from '../audit/root-terms.ts';
+import { describeThreshold, OPERATOR_RUNS_LOG } from '../audit/root-terms.ts';
 import type { Claim, Section } from './claims/claim.ts';
 import { nodeFolder } from './derived.ts';
 import { BRAND, htmlPage, lines, type Markup, markup } from './html.ts';
@@ -39,7 +39,7 @@ function summaryOf({ entry, root, derived, changes }: Publication): Markup {
 <dl class="facts">
 ${lines(inUse, ({ fleet, nodes, state }) => markup`<dt>Fleet ${fleet.id.slice(0, 8)}, ${state}</dt><dd>${describeSpread(nodes, fleet.threshold)}</dd>`)}
 <dt>Witnessed by</dt><dd>${outside.map(({ vkey }) => vkey.name).join(', ')}</dd>
-<dt>The root allows</dt><dd>${describeThreshold(root)}</dd>
+<dt>The root allows</dt><dd>${describeThreshold(root)}${root.operatorRunsLog ? ` ${OPERATOR_RUNS_LOG}` : ''}</dd>
 <dt>Valid until</dt><dd>${isoTime(entry.validUntil)}</dd>
 <dt>What changed</dt><dd>${changed}</dd>
 </dl>

@@ -2,8 +2,9 @@
 
 export { auditBundle } from '../audit/bundle.ts';
 export { changesBetween } from '../audit/changes.ts';
+export { verifyLive } from '../audit/live.ts';
 export { reportOf } from '../audit/report.ts';
-export { describeThreshold, lacksThreshold } from '../audit/root-terms.ts';
+export { describeThreshold, lacksThreshold, OPERATOR_RUNS_LOG } from '../audit/root-terms.ts';
 export { parseList } from '../evidence/checksums.ts';
 export { signList } from '../evidence/checksums-signature.ts';
 export { type Composed, compose, type PublicationInput } from '../evidence/compose.ts';

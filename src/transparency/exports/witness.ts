@@ -1,7 +1,9 @@
 /** A witness's configuration, the files that it exchanges with an operator, and what cosigners report of it. */
 
+export { isSafeUrl } from '../witness/admission/url-guard.ts';
 export type { ConfigFile } from '../witness/config.ts';
 export { makeKeyFile } from '../witness/keys/tls.ts';
+export { ownLogPaths, restoreOwnLog, setUpOwnLog, signAsOwnLog } from '../witness/own-log.ts';
 export {
   makeRequest,
   type Offer,
@@ -13,5 +15,6 @@ export {
   type Takeover,
 } from '../witness/partner-files.ts';
 export { newestOf, readRoots } from '../witness/root-files.ts';
+export { serviceFiles } from '../witness/service.ts';
 export { checkpointsOf } from '../witness/standby/import-log.ts';
 export { askCosigners, statementsIn, summariseReports } from '../witness/standby/reports.ts';

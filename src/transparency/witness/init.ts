@@ -24,9 +24,9 @@ export interface InitOptions {
   readonly ceremony?: string;
 }
 
-const TOKEN = 'witness';
-const ROOT_TOKEN = 'witness-root';
-const pinFileOf = (label: string): string => `${label}.pin`;
+export const TOKEN = 'witness';
+export const ROOT_TOKEN = 'witness-root';
+export const pinFileOf = (label: string): string => `${label}.pin`;
 
 /** @throws `configuration` unless it is an https address without a path */
 export function parseAddress(url: string): URL {
@@ -72,19 +72,21 @@ export function firstConfig({ url, log, standby, operatorPort, module, ceremony 
   };
 }
 
-/** Makes the tokens that are missing, in a SoftHSM in this folder. Nobody keeps the security officer's PIN. */
-export async function makeTrialTokens(folder: string, { log }: InitOptions): Promise<void> {
+/** Makes a token in a SoftHSM in this folder, unless it is there. Nobody keeps the security officer's PIN. */
+export async function makeSoftHsmToken(folder: string, label: string): Promise<void> {
   const newPin = (): string => randomBytes(12).toString('hex');
-  for (const label of log ? [TOKEN, ROOT_TOKEN] : [TOKEN]) {
-    const file = join(folder, pinFileOf(label));
-    if (!existsSync(file)) writeAtomically(file, `${newPin()}\n`);
-    const pin = { pin: readPin(file).reveal() };
-    const { location, environment } = resolveLocation(folder, label, { softhsm: '.' });
-    const token = new RemoteToken(location, { environment, pin: async () => pin });
-    try {
-      if ((await token.readSlot())['initialised'] !== true) await token.initialise({ pin: newPin() }, pin);
-    } finally {
-      token.close();
-    }
+  const file = join(folder, pinFileOf(label));
+  if (!existsSync(file)) writeAtomically(file, `${newPin()}\n`);
+  const pin = { pin: readPin(file).reveal() };
+  const { location, environment } = resolveLocation(folder, label, { softhsm: '.' });
+  const token = new RemoteToken(location, { environment, pin: async () => pin });
+  try {
+    if ((await token.readSlot())['initialised'] !== true) await token.initialise({ pin: newPin() }, pin);
+  } finally {
+    token.close();
   }
+}
+
+export async function makeTrialTokens(folder: string, { log }: InitOptions): Promise<void> {
+  for (const label of log ? [TOKEN, ROOT_TOKEN] : [TOKEN]) await makeSoftHsmToken(folder, label);
 }

@@ -150,7 +150,11 @@ async function assemble(
       closeListener,
     );
   const metrics =
-    config.metrics && closers.add(await startWitnessMetrics(witness, log, config.metrics), closeListener);
+    config.metrics &&
+    closers.add(
+      await startWitnessMetrics(witness, log, config.metrics, config.public.tlsCertificateFile),
+      closeListener,
+    );
   logger.info(
     {
       public: publicListener.address,

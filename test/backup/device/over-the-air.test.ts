@@ -105,7 +105,7 @@ it('a device reports a bundle that does not verify, and continues with the one t
 it("a device says why the fleet's keys may be out of date, and encrypts nothing new to a key recovered with them until they are renewed", async () => {
   served = await stale();
   expect(whyStale(await learn())?.name).toBe('freshness');
-  expect(logged).toEqual([expect.stringMatching(/^warning: the fleet keys \(freshness\): /)]);
+  expect(logged).toEqual([expect.stringMatching(/^warning: the service is out of date \(freshness\): /)]);
   const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
   const backup = { fleet: fleet(), entry: world.leaves[0]!.entry.digest, slot: fleet(), recipient };
   // Without an owner key this would be a home of release 0.1, which makes no backup unless its fleet

@@ -119,7 +119,7 @@ test('on SoftHSM the observer confirms nothing about deliveries, seals or a real
   const { deployment, release } = await load();
   const script = renderHtml(buildScript(kindOf('deployment').plan(firstParameters(deployment, release, 0))));
   expect(script).toContain('SoftHSM for node-1-spare-1, which is no HSM');
-  expect(script).not.toMatch(/deliver|seals are|real HSM/);
+  expect(script).not.toMatch(/deliver|seals are|real HSM|nobody was alone/);
 });
 
 test.each([

@@ -2,17 +2,20 @@
  * `holdfast log audit` replays the whole log and compares it: an honest log, and logs that were forked,
  * rolled back, cut, or written by one side alone.
  */
+import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { utf8 } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
+import { hash } from '../../../src/protocol/statements/signed.ts';
 import type { LogAudit } from '../../../src/transparency/audit/log.ts';
 import type { Finding } from '../../../src/transparency/audit/report.ts';
 import { holdfast } from '../../cli/holdfast.ts';
-import { cosignatureKey } from '../../protocol/tlog/keys.ts';
+import { cosignatureKey, noteKey } from '../../protocol/tlog/keys.ts';
 import { goodFleet, honestNode } from '../../protocol/trust/world.ts';
 import { PublishedWorld } from './published.ts';
 
@@ -61,6 +64,48 @@ const copy = (): string => {
   cpSync(folder, `${folder}-copy`, { recursive: true });
   return `${folder}-copy`;
 };
+
+describe('the comparison with cosigners', () => {
+  /** Serves the log, and a checkpoint for the first cosigner. The second serves none. @returns the exit code and their results */
+  async function compared(checkpoint: string): Promise<unknown[]> {
+    const server = createServer(({ url = '' }, response) => {
+      if (url === `/0/${hash(utf8(world.log.vkey.name))}/checkpoint`) response.end(checkpoint);
+      else if (existsSync(join(folder, url))) response.end(readFileSync(join(folder, url)));
+      else response.writeHead(404).end();
+    });
+    onTestFinished(() => void server.close());
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    world.rotate({
+      cosignerUrls: world.cosigners.map(({ vkey }, i) => ({ name: vkey.name, url: `${url}/${i}` })),
+    });
+    await world.writeLog(folder, { size: 2 });
+    const { code, findings } = await audit(url);
+    return [code, ...findings.filter(({ name }) => name.startsWith('cosigner ')).map(({ result }) => result)];
+  }
+
+  it.each([
+    [1, 0, 'good'],
+    [2, 0, 'good'],
+    [3, 2, 'unknown'],
+  ])(
+    'with one that has seen %i entries of a log that shows two exits with %i',
+    async (size, code, result) => {
+      expect(await compared(await world.checkpoint({ size }))).toEqual([code, result, 'noted']);
+    },
+  );
+
+  it('finds a second history that the log has signed', async () => {
+    const other = new PublishedWorld();
+    await other.publish({ fleets: [goodFleet(3, 21)] });
+    expect(await compared(await other.checkpoint())).toEqual([1, 'bad', 'noted']);
+  });
+
+  it('does not blame the log for what a cosigner makes up', async () => {
+    const forged = await world.checkpoint({ log: noteKey(world.log.vkey.name, 'forged') });
+    for (const junk of ['junk', forged]) expect(await compared(junk)).toEqual([0, 'noted', 'noted']);
+  });
+});
 
 describe(
   'the audit of a valid log',

@@ -1,73 +1,31 @@
-/**
- * litewitness (filippo.io/torchwood), which others wrote and run, cosigns our running log as a cosigner.
- * `scripts/setup.sh --go` installs it. It keeps its key in an ssh-agent.
- * @needs go
- */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+/** litewitness cosigns our running log as a cosigner. */
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
 import { inclusionProof } from '../../../src/protocol/tlog/merkle.ts';
 import { formatProof } from '../../../src/protocol/tlog/proof.ts';
 import { makeBundle } from '../../../src/protocol/trust/bundle.ts';
 import { verifyBundle } from '../../../src/protocol/trust/verify.ts';
-import { end } from '../../end.ts';
+import { hasLitewitness, Litewitness, STARTS_MS } from './litewitness.ts';
 import { TestLog } from './running-log.ts';
 
-const TOOLS = join(import.meta.dirname, '../../../node_modules/.bin');
-/** Each start is a process, perhaps on a busy machine. */
-const STARTS_MS = 300_000;
-
-describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
-  const children: ChildProcess[] = [];
+describe.runIf(hasLitewitness)('litewitness', () => {
   let at: TestLog;
+  let lite: Litewitness;
   let root = '';
-
-  const run = (program: string, ...args: string[]) => {
-    const env = { ...process.env, SSH_AUTH_SOCK: at.site.path('litewitness.sock') };
-    return execFileSync(program, args, { cwd: at.site.folder, env, encoding: 'utf8', stdio: 'pipe' });
-  };
-
-  /** Starts a program, and waits until its output matches. */
-  async function begin(ready: RegExp, program: string, ...args: string[]): Promise<string> {
-    const child = spawn(program, args, { cwd: at.site.folder, stdio: ['ignore', 'pipe', 'pipe'] });
-    children.push(child);
-    let words = '';
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (words += chunk));
-    await vi.waitFor(() => expect(words).toMatch(ready), STARTS_MS);
-    return words;
-  }
 
   beforeAll(async () => {
     at = await TestLog.make();
-    const { log } = at.vkeys;
-    await begin(/Agent pid/, 'ssh-agent', '-D', '-a', at.site.path('litewitness.sock'));
-    run('ssh-keygen', '-t', 'ed25519', '-N', '', '-f', 'key');
-    run('ssh-add', 'key');
-    const [, fingerprint = ''] = run('ssh-add', '-l').split(' ');
-    run(join(TOOLS, 'witnessctl'), 'add-log', '-origin', log.name);
-    run(join(TOOLS, 'witnessctl'), 'add-key', '-origin', log.name, '-key', log.text);
     // It takes the place of our own cosigner.
     await at.third.stop();
-    const { host } = new URL(at.third.url);
-    const words = await begin(
-      /listening/,
-      join(TOOLS, 'litewitness'),
-      '-name',
-      'lite.example/w',
-      '-key',
-      fingerprint,
-      '-listen',
-      host,
-    );
-    const [, vkey = ''] = /vkey="?([^"\s]+)/.exec(words) ?? [];
-    at.askOnly({ vkey, url: `http://${host}` });
-    root = at.rotate({ cosigners: [vkey] });
+    lite = new Litewitness(at.site.path('lite'), 'lite.example/w', new URL(at.third.url).host);
+    await lite.setUp(at.vkeys.log.text);
+    await lite.start();
+    at.askOnly({ vkey: lite.vkey, url: lite.url });
+    root = at.rotate({ cosigners: [lite.vkey] });
     await at.startKeeper();
   }, STARTS_MS);
   afterAll(async () => {
-    await Promise.all(children.map((child) => end(child)));
+    await lite?.close();
     await at?.close();
   });
 
@@ -100,7 +58,7 @@ describe.runIf(existsSync(join(TOOLS, 'litewitness')))('litewitness', () => {
       await at.keeper.stop();
       await at.startKeeper();
       expect(await failedAfterEntry(), at.keeper.output()).toEqual([]);
-      await end(children.at(-1));
+      await lite.stop();
       expect(await failedAfterEntry()).toEqual(['third-parties']);
     },
     STARTS_MS,

@@ -6,7 +6,7 @@
 
 import type { Policy } from '#client';
 import type { NewSecretPrompt } from '#platform/prompts';
-import { fail } from '#protocol/base';
+import { fail, isLapse } from '#protocol/base';
 import { checkBackupPaths } from '../../create/archive.ts';
 import { type Deposit, headerFor } from '../../format/header.ts';
 import { localKey, recordKeyIn } from '../account/local-keys.ts';
@@ -102,6 +102,7 @@ function requireFreshFleetKeys(home: DeviceHome, log: Log): Promise<void> {
         `the fleet keys that this device used to recover its backup key may be out of date: ${why.message}`,
         {
           check: why.name,
+          ...(isLapse(why) && { outOfDate: true }),
         },
       );
     const { overStale: _, ...rest } = profile;

@@ -18,7 +18,7 @@ import {
 import { fileStorage } from '#client/node';
 import { fastVerify } from '#platform/openssl';
 import { readJsonLine } from '#platform/system';
-import { type Id, utf8 } from '#protocol/base';
+import { type Id, isLapse, utf8 } from '#protocol/base';
 import { hash } from '../../format/hashes.ts';
 import type { DeviceHome } from '../home.ts';
 import type { Profile } from '../state.ts';
@@ -90,7 +90,10 @@ export function warnOf<Keys extends FleetKeys>(keys: Keys, log: Log): Keys {
 /** Leaves out the warning about simulated tokens, because the person saw it when allowing them. */
 function warningsOf({ verdict, split }: LearnedFleet): readonly string[] {
   const warnings = verdict.checks.filter(({ name, result }) => result === 'warning' && name !== 'simulated');
-  const lines = warnings.map(({ name, message }) => `warning: the fleet keys (${name}): ${message}`);
+  const lines = warnings.map(
+    (check) =>
+      `warning: ${isLapse(check) ? 'the service is out of date' : 'the fleet keys'} (${check.name}): ${check.message}`,
+  );
   if (split === undefined) return lines;
   return [
     ...lines,

@@ -1,7 +1,7 @@
 /** Something that takes a while and may fail: one at a time, and what went wrong in plain words. */
 
 import { useEffect, useState } from 'preact/hooks';
-import { HoldfastError } from '#protocol/base';
+import { HoldfastError, isOutOfDate } from '#protocol/base';
 import { isSignedOut } from '../session.ts';
 import { texts } from '../texts.ts';
 import { Notice } from './page.tsx';
@@ -63,7 +63,7 @@ function messageOf(error: unknown): string {
     case 'untrusted-bundle':
     case 'untrusted-answer':
     case 'alarm':
-      return texts.failed.untrusted;
+      return isOutOfDate(error) ? texts.failed.outOfDate : texts.failed.untrusted;
     case 'stale-generation':
       return texts.failed.changed;
     case 'cooling-off':

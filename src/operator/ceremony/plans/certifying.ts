@@ -38,7 +38,7 @@ export function certifyingKind<Params extends Parameters>(
         participants: { ...params.people, custodians: params.custody.custodians },
         parameters: asFacts(params),
         steps: [
-          openingStep(params),
+          openingStep(params, [params.certifier, params.spare]),
           unlockStep(params, namesIn(existing)),
           ...namesIn(existing).map(identifyTokenStep),
           ...steps,

@@ -125,7 +125,7 @@ function changeCustody(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: custodiansIn(params) },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, params.tokens),
       oldPinsStep(formerOf(params), tokens),
       ...newCardsSteps(params, tokens),
       ...changes,

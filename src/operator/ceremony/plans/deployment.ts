@@ -131,7 +131,7 @@ function deployment(value: unknown): Plan<CeremonyWorkspace> {
   const enrolling = enrolSteps(nodes, [OPENING]);
   const making = [...signing, ...fleet, ...rooting];
   const steps: readonly Step<CeremonyWorkspace>[] = [
-    openingStep(params),
+    openingStep(params, tokensIn(params)),
     ...enrolling,
     handoverStep(params, names),
     // A wrong slot is then found while no token is touched.

@@ -99,7 +99,7 @@ function firstFleet(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, params.nodes),
       ...enrolSteps(params.nodes, [OPENING]),
       handoverStep(params, names),
       ...prepareTokenSteps(params.nodes, true),

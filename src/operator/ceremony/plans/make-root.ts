@@ -29,6 +29,8 @@ export interface RootPlan {
   readonly cosigners: readonly string[];
   /** Whether a registration needs a majority of them. Roots of earlier releases have no such threshold. */
   readonly cosignerMajority?: boolean | undefined;
+  readonly cosignerUrls?: Root['cosignerUrls'] | undefined;
+  readonly operatorRunsLog?: boolean | undefined;
   /** By default `regions-and-operators`. */
   readonly spread?: Spread | undefined;
   /** See `Root.custody`. */
@@ -74,6 +76,8 @@ export function makeRoot(plan: RootPlan): Uint8Array {
       thirdParties: plan.cosigners,
     },
     ...(hasThreshold && { holdfast_cosigner_threshold: Math.floor(plan.cosigners.length / 2) + 1 }),
+    ...(plan.cosignerUrls && { holdfast_cosigner_urls: plan.cosignerUrls }),
+    ...(plan.operatorRunsLog && { holdfast_log_keeper: 'operator' }),
     ...(plan.spread === 'regions' && { holdfast_spread: plan.spread }),
     ...(plan.custody && { holdfast_custody: plan.custody }),
     ...(plan.standby && { holdfast_standby: plan.standby }),

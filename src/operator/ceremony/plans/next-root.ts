@@ -113,6 +113,8 @@ function draftNextRoot({ before: text, changes: changed, signed }: NextRoot): Ro
     operator: changed?.operator ?? before.operator.text,
     cosigners: changed?.thirdParties ?? cosignersOf(before).map(textOf),
     cosignerMajority: changed?.cosignerMajority ?? before.cosignerThreshold !== undefined,
+    cosignerUrls: before.cosignerUrls,
+    operatorRunsLog: before.operatorRunsLog,
     spread: changed?.spread ?? before.spread,
   });
   return parseRoot(serialiseRoot(bytes, []));
@@ -171,7 +173,7 @@ function nextRoot(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, params.tokens),
       unlockStep(params, names),
       ...names.flatMap((name) => [identifyTokenStep(name), existingKeyStep(name, params, next)]),
       compareRootStep({

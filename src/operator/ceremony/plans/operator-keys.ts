@@ -7,7 +7,7 @@
 import { fromBase64url } from '#protocol/base';
 import { standbyWitnessSchema } from '#protocol/publishing';
 import * as v from '#protocol/schema';
-import { SPREADS, tufKeyId } from '#protocol/trust';
+import { cosignerUrls, SPREADS, tufKeyId } from '#protocol/trust';
 import { rootKey } from '#transparency/witness';
 import {
   ageRecipient,
@@ -49,6 +49,8 @@ const rootKeys = {
   witness: shortText,
   thirdParties: v.list(longVkey, 0, 32),
   cosignerMajority: v.optional(v.boolean()),
+  cosignerUrls: v.optional(cosignerUrls),
+  operatorRunsLog: v.optional(v.boolean()),
   standby: v.optional(standbyWitnessSchema),
 };
 
@@ -157,7 +159,7 @@ function operatorKeys(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, rootTokensIn(params)),
       handoverStep(params, names),
       ...prepareTokenSteps(rootTokensIn(params), false),
       custodyProofStep(params, names),

@@ -123,7 +123,7 @@ function prepareSpare(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, [params.node, params.spare]),
       unlockStep(params, [name]),
       identifyTokenStep(name),
       ...certifierSteps(plan),

@@ -73,7 +73,7 @@ function variantOf(params: SigningParameters): Variant {
 function makeKeys(params: SigningParameters): Variant {
   return {
     steps: [
-      openingStep(params),
+      openingStep(params, params.tokens),
       ...createKeysSteps(params),
       closingStep([CUSTODY_PROOF, ...namesIn(keyedTokens(params)).map(misuseStepId)]),
     ],
@@ -90,7 +90,7 @@ function makeKeysAndSign(params: SigningParameters, release: Release): Variant {
   ];
   return {
     steps: [
-      openingStep(params),
+      openingStep(params, params.tokens),
       ...createKeysSteps(params),
       ...signReleaseSteps(release, signers),
       closingStep(last),
@@ -104,10 +104,10 @@ function signWithEarlierKeys(params: SigningParameters, release: Release): Varia
   const signers = releaseSigners(params);
   const last = [...namesIn(keyed).map(signingKeyStepId), ...signers.map(signatureStepId)];
   // In so short a ceremony, the signatures at its end are enough.
-  const { sign: _, ...unsigned } = openingStep(params);
+  const { sign: _, ...unsigned } = openingStep(params, params.tokens);
   return {
     steps: [
-      params.attendance ? unsigned : openingStep(params),
+      params.attendance ? unsigned : openingStep(params, params.tokens),
       unlockStep(params, namesIn(keyed)),
       ...keyed.flatMap(existingKeySteps),
       ...signReleaseSteps(release, signers),

@@ -89,7 +89,7 @@ function replaceNode(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, tokensIn(params)),
       unlockStep(params, existing),
       ...existing.map(identifyTokenStep),
       ...certifierSteps(plan),

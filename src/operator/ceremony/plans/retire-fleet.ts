@@ -130,7 +130,7 @@ function retireFleet(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, tokensOf(params)),
       unlockStep(params, names),
       ...tokens.flatMap(({ name, keys, hasSpare }) => [
         identifyTokenStep(name),

@@ -96,7 +96,7 @@ export const retirementKind: CeremonyKind = {
       participants: { ...params.people, custodians: params.custody.custodians },
       parameters: asFacts(params),
       steps: [
-        openingStep(params),
+        openingStep(params, params.tokens),
         ...(names.length > 0 ? [unlockStep(params, names)] : []),
         ...tokens.flatMap(({ name, keys }) => [identifyTokenStep(name), identifyNodeStep(name, keys)]),
         decisionStep(params),

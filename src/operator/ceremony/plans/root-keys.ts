@@ -131,7 +131,7 @@ function rootKeys(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, tokensOf(params)),
       handoverStep(params, names),
       ...prepareTokenSteps(tokensOf(params), false),
       custodyProofStep(params, names),

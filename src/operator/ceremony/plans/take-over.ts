@@ -57,7 +57,7 @@ export const takeOverKind: CeremonyKind = {
       participants: { ...params.people, custodians: params.custody.custodians },
       parameters: asFacts(params),
       steps: [
-        openingStep(params),
+        openingStep(params, sitesIn(params)),
         unlockStep(params, namesIn(sites)),
         ...sites.flatMap(({ name, node, succession }) => [
           identifyTokenStep(name),

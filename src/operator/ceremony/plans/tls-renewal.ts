@@ -71,7 +71,7 @@ function tlsRenewal(value: unknown): Plan<CeremonyWorkspace> {
     participants: { ...params.people, custodians: params.custody.custodians },
     parameters: asFacts(params),
     steps: [
-      openingStep(params),
+      openingStep(params, params.nodes),
       unlockStep(params, names),
       ...params.nodes.flatMap((node) => renewalSteps(node, params)),
       closingStep(names.map(requestStepId)),

@@ -5,6 +5,7 @@ import { fail, toId } from '#protocol/base';
 import { HANDOVER } from '../cards/custody.ts';
 import { type AttendedParameters, custodiansOf } from '../participants.ts';
 import type { Condition, Confirmation, Fact, Facts, Step } from '../plan.ts';
+import type { NamedToken } from '../plans/kind.ts';
 import { programDigest } from '../run/program-digest.ts';
 import type { CeremonyWorkspace } from '../run/workspace.ts';
 import { requireToken, type TokenWorkspace, tokenStepId } from './create-key.ts';
@@ -20,7 +21,14 @@ export const inspectStepId = (token: string): string => `${token}/fresh`;
 
 type AttendedStep = Step<CeremonyWorkspace>;
 
-export function openingStep({ ceremony, network, attendance, custody }: AttendedParameters): AttendedStep {
+/** @param tokens those of the ceremony. SoftHSM's stay on the operator's machine between ceremonies, so somebody is alone with it. */
+export function openingStep(
+  { ceremony, network, attendance, custody }: AttendedParameters,
+  tokens: readonly NamedToken[] = [],
+): AttendedStep {
+  const isOnSoftHsm =
+    tokens.length > 0 && tokens.every(({ token }) => 'softhsm' in token && !token.appliance);
+  const guarded = isOnSoftHsm ? '' : ', and nobody was alone with it since it was installed';
   const present = attendance
     ? `the operator, the observers and at least ${custody.threshold} of the custodians are`
     : 'everyone who is named is';
@@ -40,7 +48,7 @@ export function openingStep({ ceremony, network, attendance, custody }: Attended
       {
         topic: 'look at the machine',
         by: 'observer',
-        statement: `this machine is ${connected}, nothing is plugged into it but screen, keyboard, HSMs and what holds people's keys and cards, and nobody was alone with it since it was installed`,
+        statement: `this machine is ${connected}, nothing is plugged into it but screen, keyboard, HSMs and what holds people's keys and cards${guarded}`,
       },
     ],
     readBack: async () => ({

@@ -8,13 +8,14 @@ import { decodeText, signedStatement } from '#protocol/api';
 import { equalBytes, fail, HoldfastError } from '#protocol/base';
 import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
 import type { Site } from '../../deployment/deployment.ts';
+import { saveDrill } from '../../deployment/drills.ts';
 import type { Folder } from '../../deployment/fleet-lineage/lineage.ts';
 import { siteNamed, withLabel } from '../../deployment/later-ceremonies.ts';
 import { siteNodes } from '../../deployment/node-access.ts';
 import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
 import { pinFromCards } from '../custodian.ts';
-import { endDrill } from '../drill-result.ts';
+import { endDrill, hasPassed } from '../drill-result.ts';
 import { recordDrill } from '../operator/snapshot.ts';
 
 export function drillCommand(): Command {
@@ -35,6 +36,7 @@ async function drill(node: string, path: string, { file }: { readonly file: stri
   const spare = await spareFor(folder, site, path);
   const result = await drillToken(folder, site, spare, path);
   endDrill(result, path, {});
+  saveDrill(folder.ceremonies, spare, hasPassed(result));
   if (result.receipt !== undefined) await report(folder, spare, result.receipt);
 }
 

@@ -10,20 +10,24 @@ import { copySteps } from '../../deployment/copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
 import { dueCeremonies } from '../../deployment/due-ceremonies.ts';
 import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
-import { isPublished, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
+import { isPublished, publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
 import type { Context } from '../../deployment/later-ceremonies.ts';
 import {
   APPROVE,
   CLIENTS,
+  LOG_HOST,
   OPERATOR,
+  PUBLISHER,
   REQUEST_FILE,
   SHEETS,
   SNAPSHOT_JOB,
   SNAPSHOT_SECRET,
   shownPath,
 } from '../../deployment/layout.ts';
-import { proposalsOf } from '../../deployment/logged/operator-files.ts';
+import { hasPublisher, proposalsOf, publishedMembers } from '../../deployment/logged/operator-files.ts';
+import { readPartners } from '../../deployment/logged/partners.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
+import { oldCopySteps } from '../../deployment/old-copies.ts';
 import type { Plan } from '../../deployment/plan/plan.ts';
 import { type Release, releaseKeyOf } from '../../deployment/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
@@ -39,19 +43,21 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   const isWhole = plan.isFirst || deployment.runtime === 'appliance';
   const has = (part: Plan['parts'][number]): boolean => isWhole || plan.parts.includes(part);
   const isPending = pendingRoot(deployment, ceremonies) !== undefined;
-  const toLog = isPending || !takesUsers(own) ? [] : logSteps(context, has('log'));
+  const toLog = isPending || !takesUsers(own) ? [] : logSteps(context, has('log'), has('publisher'));
   if (own.state === 'retired' && !isPending)
     return toLog.length > 0 ? toLog : ['Nothing: this fleet is retired.'];
 
   const preparation = [
     ...copySteps(context),
     ...dueCeremonies(context),
+    ...oldCopySteps(context),
     ...plan.hosts.flatMap((host) => certificateSteps(deployment, host)),
-    ...(isPending ? signingSteps(context) : []),
+    ...(isPending && !deployment.logged?.log ? signingSteps(context) : []),
+    ...(plan.parts.includes('logHost') ? logHostSteps(deployment) : []),
   ];
   // `deploy up` does the rest.
   if (isPending && deployment.runtime === 'appliance') return preparation;
-  const publishesFirst = plan.hasNewRelease && !isWhole && isPublished(deployment);
+  const publishesFirst = plan.hasNewRelease && !isWhole && signedRoots(deployment).length > 0;
   return [
     ...preparation,
     ...(publishesFirst ? toLog : []),
@@ -66,16 +72,45 @@ export function nextSteps(context: Context, plan: Plan): string[] {
   ];
 }
 
-function logSteps({ deployment, ceremonies, release }: Context, hasChanged: boolean): string[] {
+function logSteps(context: Context, hasChanged: boolean, hasNewPublisher: boolean): string[] {
+  const { deployment, ceremonies, release } = context;
   if (deployment.level !== 'logged') return [];
   if (signedRoots(deployment).length === 0)
     return ['The fleet is pinned until you run "holdfast deploy root".'];
+  if (hasPublisher(publishedMembers(readFleetLineage(context))))
+    return [
+      ...standbyWitnessSteps(deployment, ceremonies),
+      ...publisherSteps(deployment, hasChanged, hasNewPublisher),
+    ];
   const timer = `Install the timer, as root: sh ${shownPath(deployment, `${OPERATOR}/install.sh`)}`;
   return [
     ...standbyWitnessSteps(deployment, ceremonies),
     ...(proposalsOf(deployment, ceremonies, release).length > 0 ? [APPROVE] : []),
     ...(hasChanged || !isPublished(deployment) ? [publishStep(deployment)] : []),
     ...(isPublished(deployment) ? [] : [timer]),
+  ];
+}
+
+function logHostSteps(deployment: Deployment): string[] {
+  const file = shownPath(deployment, REQUEST_FILE);
+  const hasRequest = readPartners(deployment).cosigners.some(({ joins }) => joins);
+  return [
+    ...(hasRequest
+      ? [
+          `Cosigners that run Holdfast, and have yet to join, need ${file} and its digest: ${requestDigest(readRequest(file))}`,
+        ]
+      : []),
+    `Bring ${shownPath(deployment, LOG_HOST)} to a host of its own, and run there: sh ${LOG_HOST}/install.sh`,
+  ];
+}
+
+function publisherSteps(deployment: Deployment, hasChanged: boolean, hasNewPublisher: boolean): string[] {
+  const folder = shownPath(deployment, publisherOf(deployment).at(PUBLISHER));
+  const install = `Bring ${folder}, and nothing else, to the machine that stays online, and run there: sh ${PUBLISHER}/install.sh`;
+  if (!hasChanged && isPublished(deployment)) return hasNewPublisher ? [install] : [];
+  return [
+    `${install} --publish`,
+    `Or publish from here, and install it without --publish. ${publishStep(deployment)}`,
   ];
 }
 

@@ -13,12 +13,10 @@ import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { readPartners } from '../../deployment/logged/partners.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import { publish } from '../../publish/publish.ts';
-import { runPublishing } from '../operator/publish.ts';
+import { runWithCards } from '../operator/publish.ts';
 
 /** Has custodians put a token's PIN together. @param folders where its shares are */
 export type AskCards = (wanted: ShareFile, folders: readonly string[]) => Promise<Secret<string>>;
-
-class CardsNeeded extends Error {}
 
 export async function isApproved(
   { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
@@ -49,22 +47,8 @@ export async function partnersObstacle(context: Context): Promise<string | undef
   return undefined;
 }
 
-/**
- * Tries without cards first, so that they are asked for only if there is a new and valid entry. The operator's state is
- * not locked while custodians are awaited, because the timer needs it.
- */
-export async function publishWithCards(
-  { deployment, ceremonies }: Context,
-  askCards: AskCards,
-): Promise<void> {
-  const options = { config: deployment.at(OPERATOR_CONFIG) };
-  try {
-    await runPublishing(options, publish, () => {
-      throw new CardsNeeded();
-    });
-  } catch (error) {
-    if (!(error instanceof CardsNeeded)) throw error;
-    const pin = await askCards(ceremonies.custodyOf(LOGGED_ROLES.publishing[0]), [ceremonies.folder]);
-    await runPublishing(options, publish, () => pin);
-  }
+export function publishWithCards({ deployment, ceremonies }: Context, askCards: AskCards): Promise<void> {
+  return runWithCards({ config: deployment.at(OPERATOR_CONFIG) }, publish, () =>
+    askCards(ceremonies.custodyOf(LOGGED_ROLES.publishing[0]), [ceremonies.folder]),
+  );
 }

@@ -17,7 +17,7 @@ import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { scanSnapshot } from '../../fleet-snapshots/file.ts';
 import { planRestore, proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { restoreSnapshot } from '../../fleet-snapshots/restore.ts';
-import { publish, refresh } from '../../publish/publish.ts';
+import { publishRestore } from '../../publish/publish.ts';
 import { runPublishing } from '../operator/publish.ts';
 import { endRestore, showPlan } from '../operator/snapshot.ts';
 import { isApproved } from './publishing.ts';
@@ -121,16 +121,14 @@ async function getApproval(
   );
   run.record(plan, 'sent');
   say(`If this waits, custodians run: ${publishingCommands(deployment).give}`);
-  await runPublishing({ config: publisherOf(deployment).at(OPERATOR_CONFIG) }, async (context) => {
-    // A new node signs an entry only if it has the one before.
-    await refresh(context);
-    return publish(context, {
+  await runPublishing({ config: publisherOf(deployment).at(OPERATOR_CONFIG) }, (context) =>
+    publishRestore(context, {
       restore: { fleet: plan.fleet, ...plan.restore },
       without: plan.absent.map(({ id }) => id),
       // An earlier approval may have left one of them out.
       counting: plan.restore.tokens.map(({ node }) => node),
-    });
-  });
+    }),
+  );
 }
 
 async function finish(run: RestoreRun, plan: RestorePlan, nodes: readonly SnapshotNode[]): Promise<void> {

@@ -30,6 +30,7 @@ import type { Context } from '../../deployment/later-ceremonies.ts';
 import { SIGNING_SOCKET } from '../../deployment/layout.ts';
 import { writeOperatorSecrets } from '../../deployment/logged/operator-secrets.ts';
 import { firstRootOf } from '../../deployment/logged/root-ceremony.ts';
+import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
 import { type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
 import { readDeployment } from '../../deployment/read.ts';
 import { noteOf, readRelease } from '../../deployment/release.ts';
@@ -78,6 +79,7 @@ export function writeFiles(
   return withLineageLock(deployment, async () => {
     const ceremonies = new CeremonyHistory(deployment);
     await writeOperatorSecrets(deployment, ceremonies);
+    if (deployment.logged?.log) await fetchSignedRoots(deployment, ceremonies);
     if (hasSecretPerNode(deployment)) makeSnapshotSecrets(deployment, release);
     const generation = new Generation({ deployment, ceremonies, release }, options);
     generation.write();

@@ -38,7 +38,7 @@ export function evidence(): Command {
     )
     .option('--config <file>', "the operator's configuration (docs/reference/operator-configuration.md)")
     .addOption(folderOption())
-    .option('--files <files...>', 'files that the entry names and the configuration does not: attestations')
+    .option('--files <files...>', 'files that the entry names and the configuration does not')
     .option('--page <file>', 'the page that verifies in a browser', VERIFY_PAGE)
     .option(
       '--unsigned',
@@ -80,8 +80,23 @@ async function run({ publish, dir, config: file, files = [], page, unsigned, jso
   show(folder, listed, added);
 }
 
+/** For a refresh, which has just made a new bundle. */
+export async function renewEvidence(folder: string, file: string): Promise<void> {
+  const { listed, added } = await publishEvidence(resolve(folder), {
+    config: readOperatorConfig(file),
+    pageFile: VERIFY_PAGE,
+    moreFiles: [],
+    nowMs: systemClock(),
+    say,
+    signing: { logger: stderrLogger(), stop: new AbortController().signal },
+    keepsRecent: true,
+  });
+  say(`the evidence ${added ? 'is renewed' : 'is recent'}: ${join(folder, listed.folder)}`);
+}
+
 function show(folder: string, { folder: name, sequence, list }: Listed, added: boolean): void {
   print(`${added ? 'Published' : 'Published already'}: entry ${sequence}, in ${join(folder, name)}`);
   print(`SHA-256 of its list of files: ${list}`);
   say(`Serve ${folder} with any web server. Run the commands of VERIFY.txt in a copy of ${name}.`);
+  say('It is stale after 14 days, unless a timer runs "holdfast operator refresh" with --evidence.');
 }

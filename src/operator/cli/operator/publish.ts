@@ -9,13 +9,15 @@ import { withFolderLock } from '#platform/deployment';
 import { print, printJson, say, stderrLogger } from '#platform/output';
 import { readConfiguration } from '#platform/system';
 import { proposalsSchema } from '#protocol/attestation';
-import { fail, type Id } from '#protocol/base';
+import { fail, type Id, type Secret } from '#protocol/base';
 import { renameMembers } from '#protocol/schema';
 import { readOperatorConfig } from '../../config.ts';
 import type { OperatorContext, Progress } from '../../publish/context.ts';
 import { type ContextDependencies, withContext } from '../../publish/open-context.ts';
 import { type PublishOptions, type PublishResult, publish, refresh } from '../../publish/publish.ts';
 import { recoverState } from '../../publish/recover-state.ts';
+import { pinFromCards } from '../custodian.ts';
+import { renewEvidence } from './evidence.ts';
 
 interface AbsenceOptions {
   readonly without?: readonly string[];
@@ -29,14 +31,14 @@ interface ReadmissionOptions {
   readonly restore?: string;
 }
 
-const without = (): Option =>
+export const without = (): Option =>
   new Option(
     '--without <node...>',
     'nodes that are lost: the entry states that they do not sign it, now and until --counting',
   );
 const counting = (): Option => new Option('--counting <node...>', 'nodes that were lost and sign again');
 
-const absenceIn = (
+export const absenceIn = (
   context: OperatorContext,
   { without: lost = [], counting: back = [] }: AbsenceOptions,
 ): { without: Id[]; counting: Id[] } => ({
@@ -81,6 +83,14 @@ export function publishCommands(): readonly Command[] {
       'publish the fleets of the configuration in the log, countersign it, and hand the bundle to the nodes',
     )
       .option('--renew', 'publish a new entry even if nothing changed, to extend its validity')
+      .option(
+        '--drop-releases',
+        'permit only the releases of the configuration, although a lost node may run another',
+      )
+      .option(
+        '--cards <folder>',
+        'custodians type their cards at this terminal; the folder has the shares that those open',
+      )
       .addOption(without())
       .addOption(counting())
       .option(
@@ -95,14 +105,27 @@ export function publishCommands(): readonly Command[] {
           'publish the restore from a snapshot that the witness has approved',
         ).conflicts(['readmit', 'endReadmission']),
       )
-      .action((options: Options & AbsenceOptions & ReadmissionOptions & { renew?: true }) => {
-        if (options.fleet !== undefined && !options.endReadmission)
-          fail('configuration', '--fleet needs --end-readmission');
-        const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
-        return runPublishing(options, (context) =>
-          publish(context, { renew, ...absenceIn(context, options), ...readmission(context, options) }),
-        );
-      })
+      .action(
+        (
+          options: Options &
+            AbsenceOptions &
+            ReadmissionOptions & { renew?: true; cards?: string; dropReleases?: true },
+        ) => {
+          if (options.fleet !== undefined && !options.endReadmission)
+            fail('configuration', '--fleet needs --end-readmission');
+          const renew = options.renew ?? (options.readmit !== undefined || options.endReadmission);
+          const work = (context: OperatorContext) =>
+            publish(context, {
+              renew,
+              dropReleases: options.dropReleases,
+              ...absenceIn(context, options),
+              ...readmission(context, options),
+            });
+          if (options.cards === undefined) return runPublishing(options, work);
+          const [wanted, folders] = [cardsFor(options.config), [options.cards]];
+          return runWithCards(options, work, () => pinFromCards(wanted, folders));
+        },
+      )
       .addHelpText(
         'after',
         example(
@@ -113,9 +136,13 @@ export function publishCommands(): readonly Command[] {
       ),
     command(
       'refresh',
-      'countersign the log again, and hand a bundle with fresh cosignatures to the nodes; run it weekly from a timer',
+      'countersign the log again, and hand a bundle with fresh cosignatures to the nodes; run it daily from a timer',
     )
-      .action((options: Options) => runPublishing(options, refresh))
+      .option('--evidence <folder>', 'also renew what "holdfast operator evidence" publishes there')
+      .action(async (options: Options & { evidence?: string }) => {
+        await runPublishing(options, refresh);
+        if (options.evidence !== undefined) await renewEvidence(options.evidence, options.config);
+      })
       .addHelpText('after', example('holdfast operator refresh --config /etc/holdfast/operator.json --json')),
     command('recover-state', 'rebuild a lost or old stateDir from the log, and then do as "refresh"')
       .option(
@@ -154,6 +181,37 @@ export function publishCommands(): readonly Command[] {
         ),
       ),
   ];
+}
+
+/** @throws `configuration` unless custodians open the one entry-signing token */
+function cardsFor(file: string): { ceremony: string; token: string } {
+  const [first, ...more] = readOperatorConfig(file).release;
+  const custodians = first?.pin?.custodians;
+  return first && custodians && more.length === 0
+    ? { ceremony: custodians.ceremony, token: custodians.token ?? first.label }
+    : fail('configuration', `--cards: "release" in ${file} must be one token whose PIN custodians give`);
+}
+
+class CardsNeeded extends Error {}
+
+/**
+ * Tries without cards first, so that they are asked for only if there is a new and valid entry. The operator's state is
+ * not locked while custodians are awaited, because the timer needs it.
+ */
+export async function runWithCards(
+  options: Options,
+  work: (context: OperatorContext) => Promise<PublishResult>,
+  askCards: () => Promise<Secret<string>>,
+): Promise<void> {
+  try {
+    await runPublishing(options, work, () => {
+      throw new CardsNeeded();
+    });
+  } catch (error) {
+    if (!(error instanceof CardsNeeded)) throw error;
+    const pin = await askCards();
+    await runPublishing(options, work, () => pin);
+  }
 }
 
 const example = (...lines: readonly string[]): string =>

@@ -23,10 +23,10 @@ function problemsOf(member: Member, earlier: Member): string[] {
     problems.push('succeeds: a fleet of appliances is replaced by hand: see docs/operate/upgrade.md');
   if (deployment.level !== level && (level === 'logged' || earlier.state !== 'retired'))
     problems.push(`level: expected ${level}, as in ${file}`);
-  const { witness, cosigners, standby, tokens } = deployment.logged ?? {};
-  if (level === 'logged' && (witness || cosigners || standby || tokens))
+  const { witness, log, cosigners, standby, tokens } = deployment.logged ?? {};
+  if (level === 'logged' && (witness || log || cosigners || standby || tokens))
     problems.push(
-      'logged: remove witness, cosigners (or thirdParties), standby and tokens: the first logged fleet has them',
+      'logged: remove log or witness, cosigners (or thirdParties), standby and tokens: the first logged fleet has them',
     );
   if (deployment.at(deployment.release) === earlier.deployment.at(earlier.deployment.release))
     problems.push('release: name a copy of the archive, because each fleet keeps its signature beside it');

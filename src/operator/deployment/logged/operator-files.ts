@@ -1,12 +1,9 @@
 /** The generated files of a logged deployment: the request to the partners, and the folder `operator`. */
 
-import { X509Certificate } from 'node:crypto';
 import { existsSync, globSync } from 'node:fs';
-import { userInfo } from 'node:os';
-import { basename, join, relative, resolve } from 'node:path';
+import { basename, join, relative } from 'node:path';
 import { IMAGE } from '#appliance/image';
 import { moduleEnvironment } from '#hsm/config';
-import { readText, spkiDigest } from '#platform/system';
 import { changesOf, IMAGE_SOURCES, imageEvidence, type Proposal } from '#protocol/attestation';
 import { fail, type Id, jsonText, toId } from '#protocol/base';
 import { makeRequest } from '#transparency/witness';
@@ -29,8 +26,9 @@ import {
   within,
 } from '../layout.ts';
 import type { Release } from '../release.ts';
-import { CREDENTIAL } from './operator-secrets.ts';
+import { CREDENTIAL, operatorTlsDigest } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
+import { timerFiles } from './refresh-timer.ts';
 import { proposedRoots } from './roots.ts';
 import { takeoverFor } from './takeover.ts';
 
@@ -42,14 +40,16 @@ export function loggedFiles(deployment: Deployment, ceremonies: CeremonyHistory,
   if (root === undefined) return {};
   const { witness, cosigners } = readPartners(deployment);
   const takeover = takeoverFor(deployment, root);
+  // An outside witness must learn of all cosigners. Without one, only those that join read the request.
+  const told = cosigners.filter(({ joins }) => joins || deployment.logged?.log === undefined);
   const request = makeRequest(root, {
-    client: spkiDigest(new X509Certificate(readText(deployment.at(`${OPERATOR}/tls.pem`)))),
-    cosigners: cosigners.map(({ type: _, log: __, ...cosigner }) => cosigner),
+    client: operatorTlsDigest(deployment),
+    cosigners: told.map(({ monitoringUrl: _, joins: __, ...cosigner }) => cosigner),
     ...(takeover && { takeover }),
   });
   const place = ceremonies.locationOf(LOGGED_ROLES.publishing[1]);
   return {
-    [REQUEST_FILE]: jsonText(request),
+    ...(told.length > 0 && { [REQUEST_FILE]: jsonText(request) }),
     ...(ceremonies.tpmCustody.length > 0 && {
       [PROPOSALS_FILE]: jsonText(proposalsOf(deployment, ceremonies, release)),
     }),
@@ -151,12 +151,23 @@ export function proposalsOf(
   );
 }
 
+/** The fleets that the log lists. The first has the roots and the operator's keys. */
+export const publishedMembers = ({ all }: FleetLineage): Member[] =>
+  all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
+
+/** TPM custody publishes from the deployment's folder alone, because its commands need the operator's state. */
+export const hasPublisher = (members: readonly Member[]): boolean =>
+  members.every(({ deployment }) => deployment.sites.every(({ custody }) => custody !== 'tpm'));
+
 /** operator.json with all fleets, by its absolute path. Empty until the operator has signed a root. */
-export function operatorConfigFile({ all }: FleetLineage): Files {
-  const members = all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
-  const [publisher] = members;
-  if (publisher === undefined || proposedRoots(publisher.ceremonies).length === 0) return {};
-  return { [publisher.deployment.at(OPERATOR_CONFIG)]: jsonText(operatorConfig(publisher, members)) };
+export function operatorConfigFile(lineage: FleetLineage): Files {
+  const members = publishedMembers(lineage);
+  const [first] = members;
+  if (first === undefined || proposedRoots(first.ceremonies).length === 0) return {};
+  const { at } = first.deployment;
+  const path = (file: string): string => relative(at(OPERATOR), file);
+  const config = { stateDir: 'state', rootsDir: path(at(ROOTS)), ...operatorConfig(first, members, path) };
+  return { [at(OPERATOR_CONFIG)]: jsonText(config) };
 }
 
 function memberConfig(member: Member, path: (file: string) => string): FleetConfig {
@@ -169,11 +180,14 @@ function memberConfig(member: Member, path: (file: string) => string): FleetConf
   };
 }
 
-function operatorConfig({ deployment, ceremonies }: Member, members: readonly Member[]): object {
-  const { at } = deployment;
+/** All keys but the folders of state and roots. @param path spells the absolute path of a file that it names */
+export function operatorConfig(
+  { deployment, ceremonies }: Member,
+  members: readonly Member[],
+  path: (file: string) => string,
+): object {
   const newest = members.at(-1)?.deployment ?? deployment;
   const { url, log, authority } = readPartners(deployment).witness;
-  const path = (file: string): string => relative(at(OPERATOR), at(file));
   const tokenOf = (name: string) =>
     tokenConfig(
       { name, token: ceremonies.locationOf(name) },
@@ -182,55 +196,18 @@ function operatorConfig({ deployment, ceremonies }: Member, members: readonly Me
     );
   const [entries, operator] = LOGGED_ROLES.publishing;
   return {
-    stateDir: 'state',
-    rootsDir: path(ROOTS),
     token: { ...tokenOf(operator), pin: { credential: CREDENTIAL } },
     release: [tokenOf(entries)],
     tls: { certificateFile: 'tls.pem', keyFile: 'tls-key.pem' },
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
     nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
+    ...(hasPublisher(members) && { sharedLog: true }),
+    // An appliance's upgrade lists its old image by itself.
+    ...(members.every((member) => member.deployment.runtime !== 'appliance') && {
+      keepRunningReleases: true,
+    }),
     // Custodians come once a year.
     validDays: VALID_DAYS_MAX,
     fleets: members.map((member) => memberConfig(member, path)),
-  };
-}
-
-/** systemd reads the escapes of JSON, and expands %. */
-const quoted = (text: string): string => JSON.stringify(text).replaceAll('%', '%%');
-
-function timerFiles({ at }: Deployment, environment: Readonly<Record<string, string>>): Files {
-  const command = resolve(process.env['HOLDFAST_COMMAND'] ?? '/usr/local/bin/holdfast');
-  const config = at(OPERATOR_CONFIG).replaceAll('$', '$$$$');
-  const variables = Object.entries(environment).map((pair) => `Environment=${quoted(pair.join('='))}\n`);
-  return {
-    'holdfast-refresh.service': `[Unit]
-Description=Holdfast: renew the cosignatures of the fleet's keys
-Wants=network-online.target
-After=network-online.target
-
-[Service]
-Type=oneshot
-User=${userInfo().username}
-${variables.join('')}ExecStart=${quoted(command)} operator refresh --config ${quoted(config)}
-UMask=0077
-LimitCORE=0
-NoNewPrivileges=yes
-`,
-    // Cosignatures last two weeks, so thirteen runs in a row may fail.
-    'holdfast-refresh.timer': `[Timer]
-OnCalendar=daily
-Persistent=true
-
-[Install]
-WantedBy=timers.target
-`,
-    'install.sh': `#!/bin/sh
-# Installs the timer that runs "holdfast operator refresh". Run it as root.
-set -eu
-cd "$(dirname "$0")"
-install -m 0644 holdfast-refresh.service holdfast-refresh.timer /etc/systemd/system
-systemctl daemon-reload
-systemctl enable --now holdfast-refresh.timer
-`,
   };
 }

@@ -2,11 +2,18 @@
  * The secrets in the folder `operator`: the TLS key by which the witness knows this machine, and the PIN of
  * the token that countersigns. Neither signs an entry or a root.
  */
-import { createPrivateKey, sign } from 'node:crypto';
+import { createPrivateKey, sign, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
-import { NO_END_MS, readSecret, writeAtomically, writeCertificate } from '#platform/system';
+import {
+  NO_END_MS,
+  readSecret,
+  readText,
+  spkiDigest,
+  writeAtomically,
+  writeCertificate,
+} from '#platform/system';
 import { Secret } from '#protocol/base';
 import { makeKeyFile } from '#transparency/witness';
 import { openCards } from '../../ceremony/cards/encryption.ts';
@@ -29,6 +36,10 @@ export async function machineRecipient(deployment: Deployment): Promise<string> 
   });
   return identityToRecipient(identityOf(deployment));
 }
+
+/** By this a witness knows the operator. */
+export const operatorTlsDigest = ({ at }: Deployment): string =>
+  spkiDigest(new X509Certificate(readText(at(`${OPERATOR}/tls.pem`))));
 
 /** Writes what is missing or outdated, once a ceremony has made the operator's tokens. */
 export async function writeOperatorSecrets(

@@ -1,37 +1,90 @@
-/** The witness, its standby and the cosigners of a logged deployment, from the offers that they sent. */
+/** The witness, its standby and the cosigners of a logged deployment: from their offers, or from the deployment file. */
 
+import { existsSync } from 'node:fs';
+import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import { parseVkey } from '#protocol/notes';
-import { type Offer, readOffer } from '#transparency/witness';
+import { type Offer, ownLogPaths, readOffer } from '#transparency/witness';
+import { acmeAuthority } from '../acme.ts';
 import type { Deployment } from '../deployment.ts';
+import { LOG_KEYS } from '../layout.ts';
 
 type LogOffer = Offer & { readonly log: NonNullable<Offer['log']> };
+export type OwnLog = NonNullable<NonNullable<Deployment['logged']>['log']>;
+
+interface Cosigner extends Pick<Offer, 'vkey' | 'url' | 'authority'> {
+  /** Where it shows auditors its checkpoints. */
+  readonly monitoringUrl: string;
+  /** Whether it runs Holdfast, and so learns of the log from a request. */
+  readonly joins: boolean;
+}
 
 export interface Partners {
   readonly witness: LogOffer;
   readonly standby: LogOffer | undefined;
-  readonly cosigners: readonly Offer[];
+  readonly cosigners: readonly Cosigner[];
 }
 
 /** @throws `configuration` unless the file describes a logged deployment */
 export function loggedOf({ file, level, logged }: Deployment) {
-  return level === 'logged' && logged?.witness !== undefined && logged.cosigners !== undefined
-    ? { ...logged, witness: logged.witness, cosigners: logged.cosigners }
-    : fail('configuration', `${file}: set "level: logged", and name the witness's offer in "logged"`);
+  if (level !== 'logged' || (logged?.witness ?? logged?.log) === undefined)
+    return fail(
+      'configuration',
+      `${file}: set "level: logged", and name the witness's offer or your own log in "logged"`,
+    );
+  return logged?.cosigners === undefined
+    ? fail(
+        'configuration',
+        `${file}: logged.cosigners: name the witnesses that have agreed to cosign your log`,
+      )
+    : { ...logged, cosigners: logged.cosigners };
+}
+
+/** Its keys are permanent. Its address and its certificate follow the file. @throws `missing` */
+export function readOwnLog(deployment: Deployment, { url, operatorPort }: OwnLog): LogOffer {
+  const paths = ownLogPaths(deployment.at(LOG_KEYS), url);
+  if (![paths.offer, paths.request].every(existsSync))
+    fail(
+      'missing',
+      `${deployment.at(LOG_KEYS)} has no keys or no certificate for ${url}. Run: holdfast deploy log`,
+    );
+  const { log = fail('configuration', `${paths.offer} is not that of a log`), ...offer } = readOffer(
+    paths.offer,
+  );
+  const authority = deployment.tls.acme ? acmeAuthority(deployment) : readText(paths.selfSigned);
+  const operatorUrl = `https://${new URL(url).hostname}:${operatorPort}`;
+  return { ...offer, url, ...(authority && { authority }), log: { ...log, operatorUrl } };
+}
+
+function readWitness(deployment: Deployment): LogOffer {
+  const { log: own, witness: path = '' } = loggedOf(deployment);
+  if (own) return readOwnLog(deployment, own);
+  const { log, ...offer } = readOffer(deployment.at(path));
+  return log === undefined
+    ? fail(
+        'configuration',
+        `${deployment.file}: logged.witness: ${path} is the offer of a cosigner. A witness makes its own with --log`,
+      )
+    : { ...offer, log };
 }
 
 /** @throws `configuration` naming the offer that does not fit */
 export function readPartners(deployment: Deployment): Partners {
   const { at, file } = deployment;
   const logged = loggedOf(deployment);
-  const { log, ...witness } = readOffer(at(logged.witness));
-  if (log === undefined)
-    return fail(
-      'configuration',
-      `${file}: logged.witness: ${logged.witness} is the offer of a cosigner. A witness makes its own with --log`,
-    );
-  const cosigners = logged.cosigners.map((path) => readOffer(at(path)));
-  const standby = logged.standby && readStandbyWitness(deployment, logged.standby.offer, log);
+  const witness = readWitness(deployment);
+  const cosigners = logged.cosigners.map((given): Cosigner => {
+    if (typeof given !== 'string')
+      return {
+        vkey: given.key,
+        url: given.url,
+        monitoringUrl: given.monitoringUrl ?? given.url,
+        joins: false,
+      };
+    const { type: _, log: __, ...offer } = readOffer(at(given));
+    return { ...offer, monitoringUrl: offer.url, joins: true };
+  });
+  const standby = logged.standby && readStandbyWitness(deployment, logged.standby.offer, witness.log);
   const names = [witness, ...cosigners, ...(standby ? [standby] : [])].map(
     ({ vkey }) => parseVkey(vkey).name,
   );
@@ -41,7 +94,7 @@ export function readPartners(deployment: Deployment): Partners {
       'configuration',
       `${file}: logged: two offers are from ${twice}, and each must be of another organisation`,
     );
-  return { witness: { ...witness, log }, standby, cosigners };
+  return { witness, standby, cosigners };
 }
 
 function readStandbyWitness({ at, file }: Deployment, path: string, witness: LogOffer['log']): LogOffer {

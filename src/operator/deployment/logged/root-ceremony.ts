@@ -2,6 +2,7 @@
 
 import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
+import { parseVkey } from '#protocol/notes';
 import { isTakeoverOf, takeoverOf } from '#protocol/publishing';
 import { checkTpmCustody, type Root, type Spread, spreadViolation } from '#protocol/trust';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';
@@ -54,6 +55,11 @@ export async function rootCeremony(
     return { kind, parameters: { ...attended, ...(await firstRootOf(context, nowMs)) } };
   }
   const signed = signedRoots(deployment);
+  // The other side's root key would have to sign that, and the log would lose its history.
+  if (
+    signed.some(({ operatorRunsLog = false }) => operatorRunsLog !== (loggedOf(deployment).log !== undefined))
+  )
+    fail('not-allowed', `${deployment.file}: logged: a deployment cannot change between "log" and "witness"`);
   const replaced = replacedRoot(deployment);
   if (replaced?.version === signed.length) {
     await collectTakeover(deployment, replaced, nowMs);
@@ -114,6 +120,11 @@ function partnerKeys(deployment: Deployment, ceremonies: CeremonyHistory) {
     witnessRootKey: witness.log.rootKey,
     thirdParties: cosigners.map(({ vkey }) => vkey),
     cosignerMajority: true,
+    cosignerUrls: cosigners.map(({ vkey, monitoringUrl }) => ({
+      name: parseVkey(vkey).name,
+      url: monitoringUrl,
+    })),
+    ...(deployment.logged?.log && { operatorRunsLog: true }),
   };
 }
 
@@ -190,10 +201,10 @@ function planFromFile({ deployment, ceremonies }: Folder, last: Root): RootPlan 
   };
 }
 
-/** Whether the root names exactly the partners in the file. A missing threshold alone calls nobody to a ceremony. */
+/** Whether the root names exactly the partners in the file. A missing threshold or a cosigner's new address calls nobody to a ceremony. */
 function isCurrent(folder: Folder, last: Root): boolean {
-  const cosignerMajority = last.cosignerThreshold !== undefined;
-  return equalBytes(makeRoot({ ...planFromFile(folder, last), cosignerMajority }), last.signedBytes);
+  const kept = { cosignerMajority: last.cosignerThreshold !== undefined, cosignerUrls: last.cosignerUrls };
+  return equalBytes(makeRoot({ ...planFromFile(folder, last), ...kept }), last.signedBytes);
 }
 
 export function isRootOutdated(folder: Folder): boolean {

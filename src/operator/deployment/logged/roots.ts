@@ -7,13 +7,13 @@ import { writeAtomically } from '#platform/system';
 import { equalBytes, fail, fromUtf8 } from '#protocol/base';
 import { standbyWitnessOf, takeoverOf } from '#protocol/publishing';
 import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust';
-import { readRoots } from '#transparency/witness';
+import { readRoots, signAsOwnLog } from '#transparency/witness';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { Web } from '../../clients/https.ts';
 import type { CeremonyHistory } from '../ceremony-history.ts';
 import type { Deployment } from '../deployment.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
-import { REQUEST_FILE, ROOTS } from '../layout.ts';
+import { LOG_KEYS, REQUEST_FILE, ROOTS } from '../layout.ts';
 import { readPartners } from './partners.ts';
 
 /** Oldest first. While there is none, the deployment is pinned. */
@@ -32,24 +32,36 @@ export function pendingRoot(deployment: Deployment, ceremonies: CeremonyHistory)
   return newest !== undefined && newest.version > signedRoots(deployment).length ? newest : undefined;
 }
 
+async function downloadRoot(deployment: Deployment, name: string): Promise<string> {
+  const { url, authority } = readPartners(deployment).witness;
+  const web = new Web({ authority, who: `the witness, which must have joined with ${REQUEST_FILE},` });
+  const bytes = await web.get(`${url}/roots/${name}`).finally(() => web.close());
+  return fromUtf8(
+    bytes ??
+      fail('missing', `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`),
+  );
+}
+
 /**
- * Gets the signatures that the witness has added. A root counts only if a ceremony of this deployment signed
- * the same bytes.
+ * Gets the signatures that the witness has added, or adds them if the operator runs the log. A root counts only if a
+ * ceremony of this deployment signed the same bytes.
  * @throws `missing` while the witness has not signed; `unreachable`; `alarm` if it serves another root
  */
 export async function fetchSignedRoots(deployment: Deployment, ceremonies: CeremonyHistory): Promise<void> {
-  while (pendingRoot(deployment, ceremonies) !== undefined) {
-    const { url, authority } = readPartners(deployment).witness;
+  const own = deployment.logged?.log;
+  for (
+    let pending = pendingRoot(deployment, ceremonies);
+    pending;
+    pending = pendingRoot(deployment, ceremonies)
+  ) {
+    // It was made for an outside witness that never joined. "holdfast deploy root" replaces it.
+    if (own && !pending.operatorRunsLog) return;
     const before = signedRoots(deployment).at(-1);
     const name = `${(before?.version ?? 0) + 1}.root.json`;
-    const web = new Web({ authority, who: `the witness, which must have joined with ${REQUEST_FILE},` });
-    const bytes = await web.get(`${url}/roots/${name}`).finally(() => web.close());
-    if (bytes === undefined)
-      return fail(
-        'missing',
-        `the witness has no ${name} yet: it must join with ${REQUEST_FILE}, and restart`,
-      );
-    const root = openRoot(fromUtf8(bytes));
+    const text = own
+      ? await signAsOwnLog(deployment.at(LOG_KEYS), own.url, pending)
+      : await downloadRoot(deployment, name);
+    const root = openRoot(text);
     const isOurs = proposedRoots(ceremonies).some((proposed) =>
       equalBytes(proposed.signedBytes, root.signedBytes),
     );

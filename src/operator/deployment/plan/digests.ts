@@ -1,12 +1,23 @@
 /** Makes the record of generated files, with digests by who reads them. */
 import { readFileSync, statSync } from 'node:fs';
-import { normalize } from 'node:path';
+import { normalize, relative } from 'node:path';
 import { parse } from 'yaml';
 import { hash } from '#protocol/statements';
 import type { Site } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
+import { publisherOf } from '../fleet-lineage/links.ts';
 import type { Patch } from '../kubernetes/kustomize.ts';
-import { CLIENTS, type Files, HOSTS, inside, OPERATOR_CONFIG, SHEETS, SNAPSHOT_JOB } from '../layout.ts';
+import {
+  CLIENTS,
+  type Files,
+  HOSTS,
+  inside,
+  LOG_HOST,
+  OPERATOR_CONFIG,
+  PUBLISHER,
+  SHEETS,
+  SNAPSHOT_JOB,
+} from '../layout.ts';
 import { measurementsOf } from '../logged/operator-files.ts';
 import { signedRoots } from '../logged/roots.ts';
 import type { Release } from '../release.ts';
@@ -76,6 +87,8 @@ export function recordOf(
 ): GenerationRecord {
   const { deployment } = folder;
   const digestIn = (name: string): string => digestOfFiles(inside(name, files));
+  const has = (name: string): boolean => Object.keys(inside(name, files)).length > 0;
+  const publisher = relative(deployment.folder, publisherOf(deployment).at(PUBLISHER));
   return {
     settings: settingsOf(deployment, release),
     accounts: accountsOf(deployment),
@@ -91,8 +104,12 @@ export function recordOf(
       snapshotJob: digestIn(SNAPSHOT_JOB),
       sheets: digestIn(SHEETS),
       log: logDigest(folder, files),
+      ...(has(publisher) && { publisher: digestIn(publisher) }),
+      ...(has(LOG_HOST) && { logHost: digestIn(LOG_HOST) }),
     },
-    paths: Object.keys(files).filter((path) => [HOSTS, CLIENTS, SNAPSHOT_JOB].includes(topFolderOf(path))),
+    paths: Object.keys(files).filter((path) =>
+      [HOSTS, CLIENTS, SNAPSHOT_JOB, LOG_HOST].includes(topFolderOf(path)),
+    ),
   };
 }
 

@@ -94,7 +94,8 @@ function levelWarnings(before: GenerationRecord, after: GenerationRecord, deploy
       'Outage: devices that pin the root refuse a node that has left the log, until they get the new profile.',
     ];
   const [running = ''] = before.measurements;
-  return after.measurements.includes(running)
+  // For ordinary hosts, `publish` keeps it permitted.
+  return after.measurements.includes(running) || deployment.runtime !== 'appliance'
     ? []
     : [
         `Outage: the next entry would not permit the release that the nodes run. Until all have the new one, list ${running} in logged.measurements.`,

@@ -20,7 +20,14 @@ const recordSchema = v.object({
   measurements: v.array(text),
   hosts: v.record(text, hostDigests),
   /** Of what others get. */
-  parts: v.object({ clients: text, snapshotJob: text, sheets: text, log: text }),
+  parts: v.object({
+    clients: text,
+    snapshotJob: text,
+    sheets: text,
+    log: text,
+    publisher: v.optional(text),
+    logHost: v.optional(text),
+  }),
   /** The generated files of hosts, clients and the snapshot job. */
   paths: v.array(text),
 });

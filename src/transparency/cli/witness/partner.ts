@@ -1,11 +1,9 @@
 /** `holdfast witness init` and `join`: all that a witness or a cosigner does to take part in a deployment. */
 
-import { createPrivateKey, sign } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { useFilesBeside } from '#hsm/config';
-import { requestCertificate } from '#hsm/provisioning';
 import { print, say, stderrLogger } from '#platform/output';
 import { confirmed, Stopped } from '#platform/prompts';
 import { readConfiguredFile, writeAtomically } from '#platform/system';
@@ -13,7 +11,7 @@ import { fail, jsonText, toBase64url } from '#protocol/base';
 import { draftTakeover, rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { cosignersOf, isoTime, type Root } from '#protocol/trust';
 import { describeThreshold } from '../../audit/root-terms.ts';
-import { type Config, readConfig } from '../../witness/config.ts';
+import { readConfig } from '../../witness/config.ts';
 import {
   firstConfig,
   type InitOptions,
@@ -23,6 +21,7 @@ import {
 } from '../../witness/init.ts';
 import { joinDeployment, withConfigLock } from '../../witness/join.ts';
 import { withRootKey } from '../../witness/keys/root.ts';
+import { certificateRequest } from '../../witness/keys/tls.ts';
 import { makeOffer, readRequest, requestDigest } from '../../witness/partner-files.ts';
 import { ensureSelfSigned } from '../../witness/self-signed.ts';
 import { setUpWitness } from '../../witness/setup.ts';
@@ -87,7 +86,7 @@ export function partnerCommands(): Command[] {
       if (start && result === 'joined') return startAfresh(config);
       say(
         result === 'joined'
-          ? 'Joined. Now start it, or restart it: holdfast witness start'
+          ? 'Joined. Now start it, or restart it: holdfast witness start. So that it outlives a reboot, use "holdfast witness service" instead.'
           : 'The request names this standby, and its root token works. Keep this folder and the tokens. Nothing runs until a takeover.',
       );
     });
@@ -121,7 +120,7 @@ async function initialise(options: Options): Promise<void> {
     fail('configuration', `${file} is that of a cosigner: take another folder for a log`);
   if (options.standby !== undefined && config.log?.standbyFor !== standbyKeys(options.standby).standbyFor)
     fail('configuration', `${file} is not that of a standby for this witness: take another folder`);
-  const { witness, log, tls } = await setUpWitness(config, pinOptions());
+  const { witness, log } = await setUpWitness(config, pinOptions());
   const authority = selfSigned ? await ensureSelfSigned(config, address) : given;
   const offer = makeOffer({
     vkey: witness.text,
@@ -139,8 +138,10 @@ async function initialise(options: Options): Promise<void> {
   const offerFile = join(folder, 'offer.json');
   const csrFile = join(folder, 'tls.csr');
   writeFileSync(offerFile, jsonText(offer));
-  const csr = selfSigned ? undefined : await certificateRequest(config, tls, address.origin);
-  if (csr !== undefined) writeFileSync(csrFile, csr);
+  const csr = selfSigned
+    ? undefined
+    : config.public.tlsKeyFile && (await certificateRequest(config.public.tlsKeyFile, address.origin));
+  if (csr) writeFileSync(csrFile, csr);
   say(
     `Send the operator this file.${csr ? ` Have ${csrFile} certified, and save the result as tls.pem.` : ''}`,
   );
@@ -149,20 +150,12 @@ async function initialise(options: Options): Promise<void> {
   print(offerFile);
 }
 
-async function certificateRequest({ public: { tlsKeyFile } }: Config, publicKey: Uint8Array, url: string) {
-  if (tlsKeyFile === undefined) return undefined;
-  const key = createPrivateKey(readFileSync(tlsKeyFile));
-  return requestCertificate(publicKey, url, async (bytes) =>
-    sign('sha256', bytes, { key, dsaEncoding: 'ieee-p1363' }),
-  );
-}
-
 function showRoot(root: Root, digest: string): void {
   const { version, namespace, expires, spread, custody, log, release } = root;
   const names = (keys: Root['release']['keys']): string => keys.map(({ name }) => name).join(', ') || 'none';
   const nodes = spread === 'regions' ? 'ONE organisation may run all' : 'no organisation may run a majority';
   say(`Root ${version} of ${namespace}, until ${isoTime(expires)}`);
-  say(`  log:            ${log.name}`);
+  say(`  log:            ${log.name}${root.operatorRunsLog ? ', which the operator runs itself' : ''}`);
   say(`  nodes:          ${nodes}`);
   say(
     `  PINs:           ${custody ? `you vouch that real TPMs keep those of ${custody.join(', ')} (experimental)` : 'people may have them'}`,

@@ -1,6 +1,9 @@
 /**
- * The metrics of a witness: its token, and for its log the number of entries and the times of cosignatures.
+ * The metrics of a witness: its token and certificate, and for its log the number of entries and the times of cosignatures.
  */
+
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { Gauge } from 'prom-client';
 import type { Address, Listener } from '#platform/http';
 import { metricsPage, processRegistry, servePages } from '#platform/server';
@@ -10,18 +13,30 @@ export function startWitnessMetrics(
   witness: WitnessPort,
   log: LogPort | undefined,
   address: Address,
+  certificateFile: string,
 ): Promise<Listener> {
   const registry = processRegistry();
   const gauge = (name: string, help: string, labelNames: string[] = []) =>
     new Gauge({ name: `holdfast_${name}`, help, labelNames, registers: [registry] });
   const token = gauge('token_up', '1 while the token answers');
+  const certificate = gauge(
+    'witness_certificate_ends_timestamp_seconds',
+    'When the TLS certificate ends; 0: its file cannot be read',
+  );
   const refreshLog = log && meterLog(log, gauge);
   const refresh = async (): Promise<void> => {
     token.set(witness.tokenState() === 'up' ? 1 : 0);
+    certificate.set(await endOf(certificateFile));
     refreshLog?.();
   };
   return servePages({ '/metrics': metricsPage(registry, refresh) }, address);
 }
+
+/** @returns seconds since 1970 */
+const endOf = (certificateFile: string): Promise<number> =>
+  readFile(certificateFile)
+    .then((pem) => new X509Certificate(pem).validToDate.getTime() / 1000)
+    .catch(() => 0);
 
 function meterLog(
   log: LogPort,

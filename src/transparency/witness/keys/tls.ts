@@ -3,9 +3,11 @@
  * Trust in a log does not depend on TLS. Somebody with this key can withhold what is served, and see who asks
  * for what.
  */
-import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
+
+import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { type KeySpec, NODE_KEYS, obtainPin, type PinOptions } from '#hsm/config';
+import { requestCertificate } from '#hsm/provisioning';
 import { openSigners, type Signers, type TokenConfig } from '#hsm/token';
 import { readConfiguredFile, writeAtomically } from '#platform/system';
 import { type TlsKey, tokenKey } from '#platform/tls';
@@ -83,4 +85,12 @@ export async function openTlsKey(config: Config, pinOptions: PinOptions): Promis
       await token.close();
     },
   };
+}
+
+/** @returns PEM: a request to certify the key in this file for the host of `url` */
+export function certificateRequest(keyFile: string, url: string): Promise<string> {
+  const key = createPrivateKey(readConfiguredFile(keyFile, 'public.tlsKeyFile'));
+  return requestCertificate(makeKeyFile(keyFile), url, async (bytes) =>
+    sign('sha256', bytes, { key, dsaEncoding: 'ieee-p1363' }),
+  );
 }

@@ -45,7 +45,7 @@ export function checkpointsOf({ log }: Root, texts: readonly (string | undefined
 export async function importLog(
   files: Files,
   before: Root,
-  { checkpoint: text, entries }: Takeover,
+  { checkpoint: text, entries }: Pick<Takeover, 'checkpoint' | 'entries'> & Partial<Takeover>,
   reports: readonly CosignerReport[],
 ): Promise<void> {
   const checkpoint = openCheckpoint(text, before.log);

@@ -167,6 +167,7 @@ it('Prometheus raises an alarm ahead of each date that ends, and none for a flee
     ['HoldfastDatabaseCertificateEnds', 'database_certificate_ends', EXPIRIES.database.warnDays],
     ['HoldfastCertificateEnds', 'certificate_ends', EXPIRIES.tls.warnDays],
     ['HoldfastCosignaturesEnd', 'bundle_fresh_until', EXPIRIES.cosignatures.warnDays],
+    ['HoldfastRegistrationsEnd', 'bundle_fresh_until', 7],
   ] as const;
   const series = (name: string, days: number) => ({
     series: `holdfast_${name}_timestamp_seconds`,

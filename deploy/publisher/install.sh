@@ -1,0 +1,43 @@
+#!/bin/sh
+# Installs or updates the machine that publishes the fleet's keys, and renews their cosignatures and evidence every day.
+# Run it as root, from the folder that "holdfast deploy" wrote. It keeps the state of earlier publications.
+#   --publish    also publishes what has changed: custodians type their cards for "publishing"
+set -eu
+umask 022
+cd "$(dirname "$0")"
+. ./install.env
+user=holdfast-publisher
+. ./install-program.sh
+
+case "$*" in '' | --publish) ;; *) refuse 'the only option is --publish' ;; esac
+[ ! -d /var/lib/holdfast-log ] || refuse 'this machine keeps the log. Whoever took it over would have the keys of both sides: choose another'
+[ -f etc/credentials/holdfast-operator ] || refuse "the countersigning token's PIN is missing: put operator/machine.key back, and run \"holdfast deploy generate\""
+[ ! -d "$tokens" ] || [ -s etc/module.env ] || command -v softhsm2-util >/dev/null || refuse 'the tokens need the package softhsm2'
+[ ! -f /etc/holdfast/node.json ] || echo 'warning: this host runs a node, so one intruder gets both.' >&2
+
+install_program
+install -d -m 0700 -o $user "$home/state"
+install -d -m 0755 -o $user "$evidence"
+install -m 0755 holdfast-publish /usr/local/bin
+
+# These tokens count nothing, so the folder's copy replaces them. No copy with an earlier PIN stays behind.
+rm -rf "$home/etc.new" "$home/etc.old"
+install -d -m 0700 "$home/etc.new"
+cp -r etc/. "$home/etc.new"
+[ ! -d "$tokens" ] || cp -r "$tokens" "$home/etc.new/tokens"
+[ ! -d "$tokens" ] || echo "directories.tokendir = $home/etc/tokens" >"$home/etc.new/softhsm2.conf"
+# Root reads these two, so they stay out of the user's reach.
+mv "$home/etc.new/module.env" "$home/etc.new/groups" "$home"
+chmod -R go= "$home/etc.new"
+chown -R $user: "$home/etc.new"
+sync -f "$home"
+systemctl stop --quiet holdfast-refresh.service 2>/dev/null || true
+[ ! -d "$home/etc" ] || mv "$home/etc" "$home/etc.old"
+mv "$home/etc.new" "$home/etc"
+rm -rf "$home/etc.old"
+
+# If publishing fails, the cosignatures of the last entry must still be renewed.
+published=0
+[ $# = 0 ] || /usr/local/bin/holdfast-publish || published=$?
+sh install-timer.sh
+exit $published

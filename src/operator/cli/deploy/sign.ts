@@ -1,0 +1,114 @@
+/** `holdfast deploy sign`: signs the release that the file names. With `--publish`, the same custodians also permit it in the log. */
+import { relative } from 'node:path';
+import { obtainPin } from '#hsm/config';
+import { say, stderrLogger } from '#platform/output';
+import { fail, type Secret } from '#protocol/base';
+import { REMOTE_SIGNING } from '../../ceremony/plans/remote-signing.ts';
+import { readOperatorConfig } from '../../config.ts';
+import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { type Deployment, LOGGED_ROLES } from '../../deployment/deployment.ts';
+import { publisherOf } from '../../deployment/fleet-lineage/links.ts';
+import { requireSameFleet } from '../../deployment/generate.ts';
+import { type Context, newKeyParameters, signParameters } from '../../deployment/later-ceremonies.ts';
+import { OPERATOR_CONFIG, SIGNING_SOCKET } from '../../deployment/layout.ts';
+import { signedRoots } from '../../deployment/logged/roots.ts';
+import { showDowntime } from '../../deployment/plan/plan.ts';
+import { noteOf } from '../../deployment/release.ts';
+import { remoteSignParameters } from '../../deployment/remote-signing.ts';
+import { publish } from '../../publish/publish.ts';
+import { pinFromCards } from '../custodian.ts';
+import { absenceIn, runWithCards } from '../operator/publish.ts';
+import { nextSteps, showNext } from './next-steps.ts';
+import { generateAll, type HoldOptions, hold, type LoadOptions, load, perform, writeFiles } from './steps.ts';
+
+export interface SignOptions extends LoadOptions, HoldOptions {
+  readonly newKey?: true;
+  readonly remote?: readonly string[];
+  readonly publish?: true;
+  readonly without?: readonly string[];
+}
+
+interface Signing {
+  readonly kind: string;
+  readonly parameters: object;
+}
+
+export async function signRelease(options: SignOptions): Promise<void> {
+  const loaded = await load(options);
+  // Otherwise it would take the place of the first ceremony.
+  requireSameFleet(loaded.deployment, loaded.ceremonies);
+  if (options.without && !options.publish) fail('configuration', '--without needs --publish');
+  if (options.newKey) return hold(loaded, 'release-signing', newKeyParameters(loaded), options);
+  if (options.publish) requirePublishable(loaded.deployment);
+  const signing =
+    noteOf(loaded.release, loaded.ceremonies) === undefined ? signingOf(loaded, options) : undefined;
+  if (options.publish && !options.script && !options.check) return signAndPublish(loaded, signing, options);
+  return signing ? hold(loaded, signing.kind, signing.parameters, options) : generateAll(loaded);
+}
+
+function signingOf(loaded: Context, { remote, publish: isOnline }: SignOptions): Signing {
+  if (remote) return { kind: REMOTE_SIGNING, parameters: remoteSignParameters(loaded, remote) };
+  // The observer must not confirm that a machine is offline which is about to publish.
+  const network = isOnline && { network: 'the network over which it publishes the release' };
+  return { kind: 'release-signing', parameters: { ...signParameters(loaded, loaded.release), ...network } };
+}
+
+function requirePublishable(deployment: Deployment): void {
+  if (deployment.runtime === 'appliance')
+    fail('not-allowed', 'images of appliances are signed offline: leave out --publish');
+  if (signedRoots(deployment).length === 0) fail('configuration', '--publish: this fleet has no log');
+}
+
+async function signAndPublish(
+  loaded: Context,
+  signing: Signing | undefined,
+  options: SignOptions,
+): Promise<void> {
+  const config = publisherOf(loaded.deployment).at(OPERATOR_CONFIG);
+  const done = new AbortController();
+  try {
+    // Both sockets wait at once, so that each custodian logs in only once.
+    const given =
+      options.remote && waitForPublishingCards(loaded.deployment, config, done.signal, signing !== undefined);
+    if (signing) await perform(loaded, signing.kind, signing.parameters, options);
+    say('\nThe release is signed. If publishing fails now, mend the cause and run this command again.');
+    const { ceremonies, plan } = await writeFiles(loaded);
+    await runWithCards(
+      { config },
+      (context) => publish(context, absenceIn(context, options)),
+      () => given ?? askPublishingCards(loaded.deployment),
+    );
+    showDowntime(plan);
+    const published = { ...plan, parts: plan.parts.filter((part) => part !== 'log'), hasNewRelease: false };
+    showNext('The log permits the release.', nextSteps({ ...loaded, ceremonies }, published));
+  } finally {
+    done.abort();
+  }
+}
+
+function askPublishingCards(deployment: Deployment): Promise<Secret<string>> {
+  const ceremonies = new CeremonyHistory(publisherOf(deployment));
+  say('Now the cards for the role "publishing".');
+  return pinFromCards(ceremonies.custodyOf(LOGGED_ROLES.publishing[0]), [ceremonies.folder]);
+}
+
+function waitForPublishingCards(
+  deployment: Deployment,
+  config: string,
+  stop: AbortSignal,
+  isSigning: boolean,
+): Promise<Secret<string>> {
+  const [token = fail('alarm', 'a configuration without an entry-signing token')] =
+    readOperatorConfig(config).release;
+  const sockets = [
+    ...(isSigning ? [deployment.at(SIGNING_SOCKET)] : []),
+    token.pin?.custodians?.socket ?? '',
+  ];
+  say(
+    `Each custodian runs: holdfast custodian give ${sockets.map((path) => `--socket ${relative('.', path)}`).join(' ')}`,
+  );
+  const pin = obtainPin(token, { logger: stderrLogger(), stop });
+  // Nobody awaits it if the ceremony fails, or if the log has the entry already.
+  pin.catch(() => undefined);
+  return pin;
+}

@@ -1,0 +1,81 @@
+/** A change of custody names each copy that keeps the old PIN, and such a copy goes only if the site can do without it. */
+import { cpSync, existsSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { hold, load } from '../../../src/operator/cli/deploy/steps.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
+import { saveDrill } from '../../../src/operator/deployment/drills.ts';
+import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
+import { copiesElsewhere } from '../../../src/operator/deployment/old-copies.ts';
+import { holdfast } from '../../cli/holdfast.ts';
+import { printedBy } from '../../cli/printed.ts';
+import { PaperDeployment } from './paper.ts';
+
+const LONG = { timeout: 600_000 };
+const SPARE = 'node-1-spare-1';
+let paper: PaperDeployment;
+const ceremonies = () => new CeremonyHistory({ at: (path) => paper.at(path) });
+const deleteCopy = (node: string, ...flags: string[]) =>
+  holdfast('deploy', 'delete-copy', node, '--file', paper.file, ...flags);
+const tokens = () => paper.contents('**/token.object');
+
+beforeAll(async () => {
+  paper = await PaperDeployment.create();
+  cpSync(paper.at('ceremonies/1-deployment/node-1'), join(paper.root, 'host'), { recursive: true });
+  // The drill with the first cards must not count afterwards.
+  saveDrill(ceremonies(), SPARE, true);
+}, LONG.timeout);
+afterAll(() => paper?.remove());
+
+test('every copy that keeps the old PIN is named, also by the next command', LONG, async () => {
+  const before = tokens();
+  const context = await load({ file: paper.file, softhsm: new Map([['node-1', join(paper.root, 'host')]]) });
+  const screen = await printedBy(() =>
+    hold(context, 'change-custody', custodyParameters(context, 'node-1'), { prompter: paper.prompter }),
+  );
+  const old = Object.entries(tokens()).filter(
+    ([path, digest]) => path.includes('node-1') && before[path] === digest,
+  );
+  expect(old).toHaveLength(2);
+  for (const text of [screen, await paper.generate()]) {
+    const named =
+      /old cards still open the copies of node-1 in (.*)\. Drill/.exec(text)?.[1]?.split(', ') ?? [];
+    for (const [path] of old)
+      expect(
+        named.some((folder) => paper.at(path).startsWith(`${join(process.cwd(), folder)}/`)),
+        path,
+      ).toBe(true);
+  }
+  expect(copiesElsewhere(ceremonies(), ['node-1', SPARE])).toContain(
+    `node-1, ${SPARE} in every earlier copy`,
+  );
+});
+
+test(
+  "nothing is deleted without a spare, without its drill by today's cards, or without consent",
+  LONG,
+  async () => {
+    const before = tokens();
+    expect((await deleteCopy('node-2', '--yes')).err).toContain('node-2 has no spare');
+    expect((await deleteCopy('node-1', '--yes')).err).toContain('has passed no drill');
+    saveDrill(ceremonies(), SPARE, false);
+    expect((await deleteCopy('node-1', '--yes')).err).toContain('has passed no drill');
+    saveDrill(ceremonies(), SPARE, true);
+    expect((await deleteCopy('node-1')).err).toContain('give --yes');
+    const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
+    renameSync(spare, `${spare}.away`);
+    expect((await deleteCopy('node-1', '--yes')).err).toContain(`${SPARE} is missing`);
+    renameSync(`${spare}.away`, spare);
+    expect((await deleteCopy(SPARE, '--yes')).code).not.toBe(0);
+    expect(tokens()).toEqual(before);
+  },
+);
+
+test("only the node's copies go, and no later command brings them back", LONG, async () => {
+  const kept = Object.entries(tokens()).filter(([path]) => !path.includes('/node-1/'));
+  expect(await deleteCopy('node-1', '--yes')).toMatchObject({ code: 0 });
+  expect(await paper.generate()).not.toContain('old cards still open');
+  expect(tokens()).toEqual(Object.fromEntries(kept));
+  expect(existsSync(paper.at('hosts/node-1/softhsm'))).toBe(false);
+  expect((await deleteCopy('node-1')).out).toContain('has no copy');
+});

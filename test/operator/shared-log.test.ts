@@ -1,0 +1,107 @@
+/** Two machines publish in one log, and an entry permits an old release for as long as a node may run it. */
+import { mkdtempSync } from 'node:fs';
+import { join } from 'node:path';
+import fc from 'fast-check';
+import { expect, onTestFinished, test } from 'vitest';
+import type { OperatorContext } from '../../src/operator/publish/context.ts';
+import { publish, refresh } from '../../src/operator/publish/publish.ts';
+import { OperatorState } from '../../src/operator/publish/state.ts';
+import { type Id, NO_ID, toId } from '../../src/protocol/base/bytes.ts';
+import { nodeStatement } from '../../src/protocol/codec/bundle-api.ts';
+import { encodeText } from '../../src/protocol/codec/json.ts';
+import { encodeMessage } from '../../src/protocol/statements/message.ts';
+import { signAsNode } from '../protocol/trust/world.ts';
+import { planned, TestOperator } from './in-process-context.ts';
+
+function twoMachines() {
+  const at = new TestOperator();
+  onTestFinished(() => at.remove());
+  const machine = (): OperatorContext => ({
+    ...at.context,
+    sharedLog: true,
+    state: new OperatorState(mkdtempSync(join(at.folder, 'machine-'))),
+  });
+  return { at, machines: [machine(), machine()] as const };
+}
+
+test('in any order of publications and refreshes, both machines go on, and each warns of the entries of the other', async () => {
+  const steps = fc.array(fc.record({ machine: fc.constantFrom(0, 1), renews: fc.boolean() }), {
+    minLength: 2,
+    maxLength: 5,
+  });
+  await fc.assert(
+    fc.asyncProperty(steps, async (steps) => {
+      const { at, machines } = twoMachines();
+      await publish(machines[0]);
+      const known = [1, 0];
+      for (const { machine, renews } of steps) {
+        const size = at.world.leaves.length;
+        at.told.length = 0;
+        const { sequence } = await (renews
+          ? publish(machines[machine], { renew: true })
+          : refresh(machines[machine]));
+        expect(sequence).toBe(renews ? size + 1 : size);
+        expect(at.told.some(({ message }) => message.includes('from another machine'))).toBe(
+          known[machine]! < size,
+        );
+        known[machine] = sequence;
+      }
+    }),
+    { numRuns: 6 },
+  );
+});
+
+test("a shared log still has no entry that the operator's key did not countersign, and no rollback", async () => {
+  const { at, machines } = twoMachines();
+  await publish(machines[0]);
+  const first = await at.context.witness.checkpoint();
+  await publish(machines[0], { renew: true });
+  at.shown = { checkpoint: first };
+  for (const machine of machines) await expect(refresh(machine)).rejects.toMatchObject({ code: 'alarm' });
+  at.shown = {};
+  await at.world.publish();
+  await at.signCheckpoint();
+  for (const machine of machines) await expect(refresh(machine)).rejects.toThrow('did not submit');
+});
+
+const [OLD, NEW] = [toId('0a'.repeat(32)), toId('0b'.repeat(32))];
+type Answer = 'old' | 'new' | 'silent' | 'forged' | 'replayed';
+
+test('the old release stays until every node has signed that it runs another', async () => {
+  const answer = fc.constantFrom<Answer>('new', 'new', 'new', 'old', 'silent', 'forged', 'replayed');
+  await fc.assert(
+    fc.asyncProperty(fc.tuple(answer, answer, answer), fc.boolean(), async (answers, dropReleases) => {
+      const at = new TestOperator();
+      onTestFinished(() => at.remove());
+      const publishWith = (digest: Id, options = {}) => {
+        at.fleets = [{ ...planned(), measurements: [{ digest, rebuild: 'npm run release' }] }];
+        return publish({ ...at.context, keepRunningReleases: true }, options);
+      };
+      await publishWith(OLD);
+      const { fleet, nodes } = at.world.leaves[0]!.entry.fleets[0]!;
+      at.live = (url, nonce) => {
+        const i = nodes.findIndex((node) => node.url === url);
+        const bytes = encodeMessage('node/live', {
+          ...{ fleet: fleet.id, signer: nodes[i]!.id, entry: NO_ID, sequence: 0n },
+          nonce: answers[i] === 'replayed' ? new Uint8Array(32) : nonce,
+          measurement: answers[i] === 'old' ? OLD : NEW,
+        });
+        const signature = signAsNode(nodes[answers[i] === 'forged' ? (i + 1) % 3 : i]!, bytes);
+        return answers[i] === 'silent'
+          ? ''
+          : encodeText(nodeStatement, { node: nodes[i]!.id, signed: { bytes, signature } });
+      };
+      await publishWith(NEW, { dropReleases });
+      const permitted = at.world.leaves.at(-1)!.entry.fleets[0]!.measurements.map(({ digest }) => digest);
+      expect(permitted).toEqual(dropReleases || answers.every((one) => one === 'new') ? [NEW] : [NEW, OLD]);
+    }),
+    {
+      numRuns: 12,
+      examples: [
+        [['new', 'new', 'new'], false],
+        [['new', 'new', 'silent'], false],
+        [['new', 'new', 'silent'], true],
+      ],
+    },
+  );
+});
