@@ -70,8 +70,8 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
   const carol = device('carol');
 
   /** Types the two commands that the last one has advised. */
-  async function publish(fleet: ProcessFleet): Promise<void> {
-    const [, command, give] = /Run "(holdfast operator publish.*?)".*run: (.*)/.exec(fleet.screen)!;
+  async function publish(fleet: ProcessFleet, advice = fleet.screen): Promise<void> {
+    const [, command, give] = /Run "(holdfast operator publish.*?)".*run: (.*)/.exec(advice)!;
     const desk = new Machine(join(folder, 'desk'), fleet.home, pathWithCommand(folder));
     const published = fleet.type(command!);
     await Promise.race([
@@ -179,11 +179,11 @@ describe.each(sample(['pinned'], ['logged']))('%s', { timeout: 600_000 }, (level
       await second.install();
     } else {
       await first.loseHosts(['node-1']);
-      await first.type('holdfast deploy replace node-1 --dead', first.room.person);
+      const advice = await first.type('holdfast deploy replace node-1 --dead', first.room.person);
       await first.install(undefined, ['node-1']);
       await first.untilReady();
       await first.type('holdfast operator refresh --config operator/operator.json; holdfast deploy generate');
-      await publish(first);
+      await publish(first, advice);
       const move = "sed 's|https://127.0.0.1|https://localhost|' -i holdfast.yaml; holdfast deploy generate";
       await expectRefusal(first, move, 'because its token was replaced');
       first.save();
