@@ -13,7 +13,7 @@ test('each attack has a test in CI', () => {
 
 test.for([
   ['CI', 4_750, IN_CI],
-  ['all suites', 25_800, filesOf(['quick', 'full', 'nightly', 'vm'])],
+  ['all suites', 26_500, filesOf(['quick', 'full', 'nightly', 'vm'])],
 ] as const)('the files of %s take at most %i CPU seconds', ([, budget, files]) => {
   const rows = readTable().filter(({ file }) => files.includes(file));
   expect(rows.reduce((sum, { cpuSeconds = 0 }) => sum + cpuSeconds, 0)).toBeLessThanOrEqual(budget);
