@@ -122,11 +122,14 @@ export class Backups {
    * const { kind, message } = await backups.restore();
    */
   restore(options: BackupsRestoreOptions = {}): Promise<ActionResult> {
+    const wasUnfinished = this.state.restoring === 'files';
     // After a double tap, a second restore would replace the messages that have arrived since the first.
     const name = JSON.stringify(['restore', this.#setup.layout.own, options.id, options.accept]);
-    return once(name, () => this.#run(options, (call) => restore(call, options)), options.signal).catch(
-      actionResultOf,
-    );
+    return once(
+      name,
+      () => this.#run(options, (call) => restore(call, options, wasUnfinished)),
+      options.signal,
+    ).catch(actionResultOf);
   }
 
   /**

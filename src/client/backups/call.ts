@@ -10,7 +10,7 @@ import type { RecordStore } from './local/record-store.ts';
 import type { BackupsOptions } from './options.ts';
 import { Remote } from './remote/remote.ts';
 import { hasCode } from './state/problems.ts';
-import { type BackupRecord, type Change, matcherOf } from './state/record.ts';
+import { type BackupRecord, type Change, EMPTY_RECORD, matcherOf } from './state/record.ts';
 
 /** What a platform adds to the app's options. */
 export interface BackupsPlatform {
@@ -43,7 +43,7 @@ export class Call implements Setup {
   readonly files: FileSystem;
   readonly database: Database | undefined;
   readonly clock: () => number;
-  #deleted = { names: [] as readonly string[], matches: matcherOf([]) };
+  #deleted = { record: EMPTY_RECORD, matches: matcherOf([]) };
 
   constructor({ options, platform, layout, store }: Setup, control: HistoryCallOptions) {
     const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
@@ -73,8 +73,9 @@ export class Call implements Setup {
 
   /** Tells whether the app has deleted this file on purpose, even during this call. */
   isDeleted(name: string): boolean {
-    const names = this.record.deleted;
-    if (this.#deleted.names !== names) this.#deleted = { names, matches: matcherOf(names) };
+    const { record } = this;
+    if (this.#deleted.record !== record)
+      this.#deleted = { record, matches: matcherOf([...record.deleted, ...record.deletedBefore]) };
     return this.#deleted.matches(name);
   }
 

@@ -1,4 +1,6 @@
 /** `erase` removes deleted data from the storage, and nothing else. */
+import { symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { stride } from '../../sweep.ts';
 import { agreeing, type Phone } from './phone.ts';
@@ -191,4 +193,15 @@ it('erase deletes no backup of another key while files have vanished', async () 
   phone.remove(phone.photos[0]!);
   expect(await erase(phone)).toMatchObject({ reason: 'open-alerts' });
   expect(world.bucket.namesIn('snapshots')).toContain(`snapshots/${id}`);
+});
+
+it('erase is refused for open alerts only while one is shown', async () => {
+  const phone = await new World().usedPhone();
+  const [name, other] = phone.photos;
+  phone.remove(name!);
+  symlinkSync(join(phone.folder, other!), join(phone.folder, name!));
+  await phone.live(1);
+  await phone.answer('unreadable-files', 'dismiss');
+  await phone.live(1);
+  expect([await erase(phone), phone.kinds]).toMatchObject([{ kind: 'refused' }, ['vanished-files']]);
 });

@@ -131,6 +131,14 @@ export class Phone {
     return files;
   }
 
+  /** Makes the disk full for the files of a restore, until `onWrite` is cleared. */
+  leaveNoRoomForFiles(): void {
+    this.onWrite = (path) => {
+      if (path.startsWith(join(this.folder, '.holdfast-partial')))
+        throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+    };
+  }
+
   /** Kills the process after so many steps of the work, and starts another. @returns whether the work was interrupted */
   async killedAfter(steps: number, work: () => Promise<unknown>): Promise<boolean> {
     this.#process.stepsLeft = steps;

@@ -260,3 +260,17 @@ it('deleting the earlier days spares a pinned one with the last copy of vanished
     message: 'Your data is restored.',
   });
 });
+
+it('the old key’s backups are not offered for deletion while they have vanished data', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(50e3);
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  await agreeing((options) => phone.account.turnOff(options));
+  await phone.account.turnOn({ passcode: '271828' });
+  world.bucket.quotaBytes = world.bucket.usedBytes + 1.5e6;
+  await phone.live(1);
+  expect(phone.kinds).toContain('vanished-data');
+  expect(phone.answersTo('storage-full')).not.toContain('delete-other-key-backups');
+  expect(await phone.answer('vanished-data', 'restore')).toMatchObject({ kind: 'done' });
+});

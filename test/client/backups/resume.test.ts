@@ -1,5 +1,5 @@
 /** A restore that is repeated, resumed, or followed by another. */
-import { copyFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { agreeing } from './phone.ts';
 import { World } from './world.ts';
@@ -70,10 +70,7 @@ it('undelivered files stay when an earlier day is restored', async () => {
   old.shoot('late', 5, 200e3);
   await old.live(1);
   const phone = await world.phone();
-  phone.onWrite = (path) => {
-    if (path.includes('.holdfast-partial') && !path.includes('temporary'))
-      throw Object.assign(new Error('full'), { code: 'ENOSPC' });
-  };
+  phone.leaveNoRoomForFiles();
   expect(await phone.restore()).toMatchObject({ kind: 'unavailable' });
   phone.onWrite = undefined;
   await phone.restore(earlier);
@@ -105,4 +102,49 @@ it('files whose snapshot is gone are not called damaged while the phone lacks th
   await phone.account.unlock({ passcode: '271828' });
   expect(await phone.backups.restore()).toEqual({ kind: 'done', message: 'Your data is restored.' });
   expect(phone.photos).toHaveLength(50);
+});
+
+it('a restore with an id brings the database, although files of that snapshot are awaited', async () => {
+  const world = new World();
+  const old = await world.usedPhone();
+  const id = await old.newestId();
+  const phone = await world.phone();
+  phone.leaveNoRoomForFiles();
+  await phone.restore();
+  phone.onWrite = undefined;
+  phone.database.exec('DELETE FROM messages');
+  const result = await phone.restore(id);
+  expect([result.kind, phone.count('old')]).toEqual(['done', 3000]);
+});
+
+it('the sample at the start does not replace the data if a backup finishes the restore first', async () => {
+  const world = new World();
+  await world.usedPhone();
+  const phone = await world.phone();
+  phone.leaveNoRoomForFiles();
+  await phone.restore();
+  phone.onWrite = undefined;
+  phone.restart();
+  let hasSaid = false;
+  phone.onWrite = (path) => {
+    if (hasSaid || !path.includes('.holdfast-partial')) return;
+    hasSaid = true;
+    phone.say('fresh', 5);
+  };
+  const running = phone.backups.backUp();
+  if ((await phone.backups.status()).restoring) await phone.restore();
+  await running;
+  expect([hasSaid, phone.count('fresh')]).toEqual([true, 5]);
+});
+
+it('"Restore the last backup" works although another phone has pruned this one’s last', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const other = await world.phone();
+  await other.restore();
+  await agreeing((options) => other.backups.erase(options));
+  phone.close();
+  phone.write('messages.db', readFileSync(phone.path).fill(7, 40_960, 81_920));
+  await phone.backups.backUp();
+  expect(await phone.answer('corrupt-database', 'restore')).toMatchObject({ kind: 'done' });
 });

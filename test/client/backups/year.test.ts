@@ -72,6 +72,10 @@ class Year {
     if (result?.kind !== 'done' && result?.kind !== 'partial') return;
     const leftOut = result.kind === 'partial' ? namesIn(phone.alert('storage-full')) : [];
     await this.#ledger.expectSaved([...messages, ...photos.filter((name) => !leftOut.includes(name))]);
+    this.#noteCount(phone);
+  }
+
+  #noteCount(phone: Phone): void {
     this.#savedCounts.set(
       phone,
       Number(phone.database.prepare('SELECT count(*) AS n FROM messages').get()?.['n']),
@@ -94,15 +98,18 @@ class Year {
       const { losses, message } = result;
       const loss = losses.at(-1);
       if (loss === 'backed-up-data') await named(message);
-      else this.#ledger.release(dataOf(phone), loss === 'device-data' ? 29 : 0);
       mayReplace ||= loss === 'device-data';
       result = await this.#perhapsKilled(phone, () => action({ accept: losses }));
-      const isReplaced = before.some((tag) => !messagesOf(phone).includes(tag));
-      if (isReplaced && !losses.includes('unsaved-data')) await this.#ledger.expectSaved(before, 'any');
+      const replaced = before.filter((tag) => !messagesOf(phone).includes(tag));
+      const isSaved = !losses.includes('unsaved-data');
+      if (replaced.length > 0 && isSaved) await this.#ledger.expectSaved(before, 'any');
+      this.#ledger.release(replaced, isSaved ? 29 : 0);
     }
     if (!mayReplace && before.length > 0)
       expect(messagesOf(phone), 'messages after an action').toEqual(before);
     if (mayReplace) this.#savedCounts.delete(phone);
+    if (mayReplace && result?.kind === 'done' && String(before) !== String(messagesOf(phone)))
+      this.#noteCount(phone);
     this.log.push(`  ${result?.kind} ${result?.message} [${phone.kinds}]`);
   }
 
@@ -139,6 +146,7 @@ class Year {
   async #goBack(): Promise<void> {
     const id = this.#pick([...(await this.#ledger.snapshots()).keys()]);
     await this.#act(this.#phone, (options) => this.#phone.backups.restore({ ...options, id }));
+    if (this.#dice.oneIn(2)) await this.#mishaps['a migration empties the database']?.();
   }
 
   async #rotate(): Promise<void> {

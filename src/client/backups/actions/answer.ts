@@ -4,6 +4,7 @@ import type { Catalogue } from '../../history/catalogue.ts';
 import { union } from '../../history/device-state.ts';
 import type { Call } from '../call.ts';
 import { removePartialFiles } from '../local/settle.ts';
+import { findSource } from '../remote/sources.ts';
 import { Space } from '../remote/space.ts';
 import { backupOf, filesOf } from '../state/messages.ts';
 import { requireConsent } from '../state/problems.ts';
@@ -68,7 +69,11 @@ const restore: Handler = async (call, alert, accept) => {
       files: files.filter(({ name }) => names.delete(name)),
     }));
     await call.update((record) => withAwaited(record, groups));
-  } else await beginRestore(call, 'snapshotId' in alert ? alert.snapshotId : call.record.last?.id, accept);
+  } else if ('snapshotId' in alert) await beginRestore(call, alert.snapshotId, accept);
+  else {
+    const own = await findSource(call, call.record.last?.id ?? '');
+    await beginRestore(call, own?.entry.id, accept);
+  }
   const result = await finishRestore(call);
   // A new device then gets the restored data, and the alerts are up to date.
   await backUp(call);

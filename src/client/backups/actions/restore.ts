@@ -109,11 +109,16 @@ export async function finishRestore(call: Call): Promise<ActionResult> {
   };
 }
 
-export async function restore(call: Call, { id, accept }: BackupsRestoreOptions): Promise<ActionResult> {
+/** @param wasUnfinished as the app saw it. A backup that ran first may have finished that restore since. */
+export async function restore(
+  call: Call,
+  { id, accept }: BackupsRestoreOptions,
+  wasUnfinished: boolean,
+): Promise<ActionResult> {
   await adoptOldNote(call);
   const { awaited, chosen } = call.record;
-  const isUnfinished = awaited.some(({ snapshot, hasEnded }) => !hasEnded && snapshot === (id ?? snapshot));
-  if (!isUnfinished || chosen !== undefined || !(await hasData(call)))
+  const isUnfinished = wasUnfinished || awaited.some(({ hasEnded }) => !hasEnded);
+  if (id !== undefined || !isUnfinished || chosen !== undefined || !(await hasData(call)))
     await beginRestore(call, id, accept).catch(async (error) => {
       if (error instanceof Outcome && error.result.kind === 'refused') await abandon(call);
       throw error;

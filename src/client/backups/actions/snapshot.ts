@@ -45,12 +45,13 @@ export function sizeOfFile({ files, layout }: Call, name: string): number | unde
 }
 
 function noteLoss(call: Call, loss: ReportedLoss): Promise<void> {
-  return call.update(({ losses, unpinned }) => {
+  return call.update(({ losses, unpinned, replaced }) => {
     const files = loss.files.filter(({ name }) => !call.isDeleted(name));
     if (files.length === 0 && !loss.needsRollback && loss.held.length === 0) return {};
     return {
       losses: [...losses.filter(({ snapshot }) => snapshot !== loss.snapshot), { ...loss, files }],
       unpinned: union(unpinned, [loss.snapshot]),
+      replaced: replaced.filter(({ id }) => !loss.held.includes(id)),
     };
   });
 }
@@ -82,7 +83,7 @@ export async function saveSnapshot(
     database: call.database && { name: mainName, bytes: data.usedBytes },
     isDeleted: (name) => call.isDeleted(name) || (options.repack === true && name === mainName),
     databaseIn: async (id) => call.database && databaseIn(remote, id, mainName).catch(unlessDamaged),
-    onLoss: async (loss) => (replaces.includes(loss.snapshot) ? undefined : noteLoss(call, loss)),
+    onLoss: (loss) => noteLoss(call, loss),
     onMissingPacks() {
       hasMetDamage = true;
     },
@@ -121,11 +122,9 @@ async function noteResult(call: Call, remote: Remote, result: BackedUp, listed: 
   for (const { name } of skipped) saved.delete(name);
   const isBack = ({ name, bytes }: SizedItem): boolean =>
     saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name)));
-  // The next snapshot may be the first to lack such a file.
-  const isStillThere = (name: string): boolean =>
-    name !== call.layout.main.name && (saved.has(name) || skipped.some((item) => item.name === name));
   await call.update((record) => ({
-    deleted: record.deleted.filter((name, at) => at >= listed.deleted.length || isStillThere(name)),
+    deleted: record.deleted.slice(listed.deleted.length),
+    deletedBefore: listed.deleted.filter((name) => name !== call.layout.main.name),
     ...withoutLostFiles({ ...record, losses: [...record.losses, ...inherited] }, isBack),
     conflicts: rivals.filter((rival) => !held.includes(rival.id)),
     unreadable: listed.unreadable,

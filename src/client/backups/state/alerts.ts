@@ -85,11 +85,7 @@ function vanishedData({ record }: Situation): readonly Finding[] {
 }
 
 function vanishedFiles({ record }: Situation): readonly Finding[] {
-  const elsewhere = new Set([
-    ...namesIn(record.awaited),
-    ...record.unreadable,
-    ...(record.full?.leftOut ?? []),
-  ]);
+  const elsewhere = new Set([...namesIn(record.awaited), ...(record.full?.leftOut ?? [])]);
   const names = namesIn(record.losses).filter((name) => !elsewhere.has(name));
   if (names.length === 0) return [];
   const details = { kind: 'vanished-files', names } as const;
@@ -107,10 +103,10 @@ function otherBackups({ record }: Situation): readonly Finding[] {
   }));
 }
 
-function fullStorage({ record: { full, awaited } }: Situation): readonly Finding[] {
+function fullStorage({ record: { full, awaited, losses } }: Situation): readonly Finding[] {
   if (!full?.neededBytes) return [];
   const { leftOut: names, neededBytes, earlier, otherKeyBytes } = full;
-  const mayDeleteOthers = otherKeyBytes > 0 && awaited.length === 0;
+  const mayDeleteOthers = otherKeyBytes > 0 && awaited.length + losses.length === 0;
   return [
     {
       details: { kind: 'storage-full', names, neededBytes },

@@ -59,8 +59,10 @@ export interface BackupRecord {
   readonly chosen?: string | undefined;
   readonly commit?: Commit | undefined;
   readonly awaited: readonly Awaited[];
-  /** The files and folders that the app deletes on purpose, until a snapshot lacks them. */
+  /** The files and folders that the app has named as deleted since the last backup began. */
   readonly deleted: readonly string[];
+  /** Those from before it. They count once more, because the app may have removed them only after that backup. */
+  readonly deletedBefore: readonly string[];
   readonly losses: readonly ReportedLoss[];
   readonly conflicts: readonly SnapshotInfo[];
   readonly replaced: readonly Replaced[];
@@ -76,6 +78,7 @@ export interface BackupRecord {
 export const EMPTY_RECORD: BackupRecord = {
   awaited: [],
   deleted: [],
+  deletedBefore: [],
   losses: [],
   conflicts: [],
   replaced: [],
@@ -155,7 +158,7 @@ export function afterCommit(record: BackupRecord, { awaited, replaced, mark }: C
   }));
   return {
     ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: undefined },
-    ...{ deleted: [], conflicts: [], unreadable: [], replaced, mark },
+    ...{ deleted: [], deletedBefore: [], conflicts: [], unreadable: [], replaced, mark },
     ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
     losses: losses.filter(({ files }) => files.length > 0),
   };

@@ -100,7 +100,7 @@ async function run(
       if (published.gone) await session.setup.activity.update(() => ({ unreported: [] }));
       const { uploadedBytes } = session.progress;
       return {
-        ...describe(published, uploaded),
+        ...describe(published, uploaded, policy !== undefined),
         keyChecked,
         lockedOut,
         checkDue,
@@ -123,7 +123,7 @@ async function run(
 const lacksPacks = ({ inventory }: Catalogue, { chunks }: Manifest): boolean =>
   !chunks.every((chunk) => inventory.holds(chunk) || inventory.damaged.has(chunk.pack));
 
-function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uploaded) {
+function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uploaded, isExact: boolean) {
   const { isDefault, continues, held } = lineage;
   const continued = catalogue.ancestry.withAncestors(continues);
   const rivals = catalogue.ancestry.heads.filter((head) => !continued.has(head));
@@ -136,7 +136,10 @@ function describe({ id, lineage, gone, catalogue }: Published, { skipped }: Uplo
     id,
     isDefault,
     skipped,
-    ...(gone && { gone, held: (held ?? []).filter((heldId) => inRivals.has(heldId)) }),
+    ...(gone && {
+      gone,
+      held: (held ?? []).filter((heldId) => (isExact ? catalogue.records : inRivals).has(heldId)),
+    }),
     rivals: isDefault ? infos.map((info) => ({ ...info, isDefault: false, isRival: true })) : infos,
   };
 }

@@ -124,6 +124,7 @@ export class MarkedRules implements LineageRules {
       ...this.#call,
       // `Backups` merges nothing, and a full quota must not keep the person from replacing a snapshot.
       hasSkipped: skipped.size > 0 && policy === undefined,
+      isExact: policy !== undefined,
       holds,
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,

@@ -14,6 +14,8 @@ interface Candidate {
   readonly replaces: readonly string[];
   /** An unreadable item may be one that the app has merged from a replaced snapshot, under any name. */
   readonly hasSkipped: boolean;
+  /** `replaces` then ends only the earlier holds that it names, and not those of their ancestors or the new ones. */
+  readonly isExact: boolean;
   /** The ancestors of which it has lost too much. */
   readonly holds: readonly string[];
   /** How it relates to the snapshots without marks. */
@@ -87,9 +89,10 @@ export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
   const { ancestry, records, tombstones } = catalogue;
   const ancestors = ancestorsOf(catalogue, next.marks);
   const replaced = next.hasSkipped ? [] : next.replaces;
-  const confirmed = ancestry.withAncestors(replaced);
+  const confirmed = next.isExact ? new Set(replaced) : ancestry.withAncestors(replaced);
+  const stands = (id: string): boolean => !confirmed.has(id) || (next.isExact && next.holds.includes(id));
   const held = [...new Set([...next.holds, ...(lineageOf(ancestors[0])?.held ?? [])])].filter(
-    (id) => !tombstones.has(id) && !confirmed.has(id),
+    (id) => !tombstones.has(id) && stands(id),
   );
   const mayContinue = (id: string): boolean => records.has(id) && !held.includes(id);
   const grownFrom = [...ancestors.map(({ id }) => id), ...next.unmarked.continues, ...replaced];

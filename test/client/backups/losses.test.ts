@@ -1,0 +1,80 @@
+/** No earlier deletion, answer or restore excuses a later loss. */
+import { expect, it } from 'vitest';
+import { HOUR_MS, World } from './world.ts';
+
+it('a file that was named, deleted and made anew is missed when it vanishes days later', async () => {
+  const phone = await new World().usedPhone();
+  phone.write('avatar.jpg', 'first');
+  await phone.live(1);
+  await phone.backups.noteDeleted(['avatar.jpg']);
+  phone.remove('avatar.jpg');
+  phone.write('avatar.jpg', 'the second');
+  await phone.live(5);
+  phone.remove('avatar.jpg');
+  await phone.live(1);
+  expect(phone.kinds).toEqual(['vanished-files']);
+});
+
+it('files that were given up, and came back with the card, are missed the next time', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  phone.remove('media');
+  await phone.live(1);
+  world.bucket.failAfter(0, (verb) => verb === 'put');
+  await phone.answer('vanished-files', 'give-up');
+  world.bucket.hook = undefined;
+  phone.shoot('old', 50);
+  await phone.live(3);
+  phone.remove('media');
+  await phone.live(8, 'new', HOUR_MS);
+  expect(phone.kinds).toEqual(['vanished-files']);
+});
+
+it('a folder that was named just before a backup, and removed after it, raises no alert', async () => {
+  const phone = await new World().usedPhone();
+  await phone.backups.noteDeleted(['media']);
+  await phone.live(1);
+  phone.remove('media');
+  await phone.live(1);
+  expect(phone.kinds).toEqual([]);
+});
+
+it('files that were named after an interrupted backup do not hide a later loss of the database', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const names = phone.photos.slice(0, 40);
+  phone.remove(...names);
+  world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('snapshots/'));
+  await phone.live(1);
+  expect(phone.kinds).toEqual(['vanished-files']);
+  await phone.backups.noteDeleted(names);
+  world.bucket.hook = undefined;
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(33);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+});
+
+it('an earlier day that is restored and then emptied stays until the person answers', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const id = await phone.newestId();
+  await phone.live(2);
+  await phone.restore(id);
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(34);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+});
+
+it('the next phone asks about a restored day that a migration has emptied', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  const id = await phone.newestId();
+  await phone.live(2);
+  await phone.restore(id);
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  const next = await world.phone();
+  await next.restore();
+  await next.live(1);
+  expect([phone.kinds, next.kinds]).toEqual([['vanished-data'], ['vanished-data']]);
+});
