@@ -7,6 +7,7 @@ import { storesIn } from '../../../src/client/device-state/stores.ts';
 import { parseProfile } from '../../../src/client/fleet-keys/profile.ts';
 import { loadFleetKeys, memoryTexts } from '../../../src/client/index.ts';
 import { checkBundle } from '../../../src/node/core/fleet/bundle-check.ts';
+import { Publication, type PublicationDependencies } from '../../../src/node/core/fleet/publication.ts';
 import type { Id } from '../../../src/protocol/base/bytes.ts';
 import { DAY_MS } from '../../../src/protocol/base/durations.ts';
 import { verifyP256 } from '../../../src/protocol/registration/unlock.ts';
@@ -45,8 +46,12 @@ function worldOf(count: number, cosignerMajority = true): World {
 }
 
 /** @param ages in days, for each cosigner; null for one that did not sign */
-async function bundleOf(world: World, ages: readonly (number | null)[]): Promise<string> {
-  const bundle = await world.bundle({ cosigners: [world.witness, world.operator], cosignedAtMs: NOW_MS });
+async function bundleOf(
+  world: World,
+  ages: readonly (number | null)[],
+  cosignedAtMs = NOW_MS,
+): Promise<string> {
+  const bundle = await world.bundle({ cosigners: [world.witness, world.operator], cosignedAtMs });
   const proof = parseProof(bundle.proof);
   const { text, signatures } = parseNote(proof.checkpoint);
   const lines = await Promise.all(
@@ -147,6 +152,42 @@ test('a bundle with old cosignatures of the majority does not keep the fresh one
   await world.publish();
   const [mixed, fresh] = [await bundleOf(world, [0, 20, 20]), await bundleOf(world, [0, 0, 20])];
   expect(isNewer(atNode(world, fresh).rank, atNode(world, mixed).rank)).toBe(true);
+});
+
+/** A node that serves the bundle of a majority from yesterday. */
+async function servingMajority(world: World, clock = () => NOW_MS) {
+  await world.publish();
+  const kept = await bundleOf(world, [1, 1, 1], NOW_MS - DAY_MS);
+  return Publication.open({
+    fleet: FLEET,
+    store: { bundle: async () => kept, keepBundle: async () => undefined },
+    clock,
+    policy: { root: world.roots[0]!, minCosigners: 1, freshnessMs: FRESHNESS_MS, verify: verifyP256 },
+  } as unknown as PublicationDependencies);
+}
+
+test.each([[[0]], [[0, 13, 13]]])(
+  "nobody shortens registrations by offering a node the log's newest cosignatures with cosigners of the ages %j",
+  async (ages) => {
+    const world = worldOf(3);
+    const node = await servingMajority(world);
+    await expect(node.offer(await bundleOf(world, ages))).rejects.toMatchObject({ code: 'superseded' });
+    expect(await node.offer(await bundleOf(world, [0, 1, 1]))).toBe(true);
+  },
+);
+
+test('one cosigner suffices for a node once registrations have ended, and for a next root or entry', async () => {
+  const lapsed = worldOf(3);
+  const laterMs = NOW_MS + FRESHNESS_MS;
+  const late = await servingMajority(lapsed, () => laterMs);
+  expect(await late.offer(await bundleOf(lapsed, [-14], laterMs))).toBe(true);
+  const cosigners = COSIGNERS.slice(0, 3).map(({ vkey }) => vkey.text);
+  for (const next of ['root', 'entry']) {
+    const world = worldOf(3);
+    const node = await servingMajority(world);
+    await (next === 'root' ? world.rotate({ cosigners, cosignerMajority: true }) : world.publish());
+    expect(await node.offer(await bundleOf(world, [0]))).toBe(true);
+  }
 });
 
 test.each([0, 1, 2, 5, '3', 2.5])(

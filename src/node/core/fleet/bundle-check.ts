@@ -38,6 +38,8 @@ export interface CheckedBundle {
   /** The text of the newest root in the bundle. Later offers must follow from it. */
   readonly roots: string;
   readonly rank: Rank;
+  /** Whether that root demands more cosigners of a registration than this node does of a bundle. */
+  readonly hasThreshold: boolean;
 }
 
 /**
@@ -80,7 +82,18 @@ export function checkBundle(
     entry: requireKnown(entry),
     roots: roots.text,
     rank: rankOf(trusted, ALGORITHMS),
+    hasThreshold: roots.cosignerThreshold !== undefined,
   };
+}
+
+/**
+ * Whether a bundle with the served entry and root would end registrations earlier than the served one. (Attack: anybody
+ * takes the log's newest cosignatures, removes all cosigners but one, and offers that bundle to the nodes.)
+ */
+export function shortensRegistrations(offered: CheckedBundle, served: CheckedBundle, nowMs: number): boolean {
+  const isSame = offered.entry.digest === served.entry.digest && offered.roots === served.roots;
+  const { freshUntilMs } = served.bundle;
+  return served.hasThreshold && isSame && nowMs < freshUntilMs && offered.bundle.freshUntilMs < freshUntilMs;
 }
 
 function requirePassed(checks: readonly Check[]): void {

@@ -17,7 +17,12 @@ import { entrySigners, isNewer, nodeStatement, openRoots, parseSignedEntry } fro
 import { messageOf } from '../log.ts';
 import type { Store } from '../store/store.ts';
 import type { ServedBundle } from './bundle-check.ts';
-import { type CheckedBundle, checkBundle, type PublicationPolicy } from './bundle-check.ts';
+import {
+  type CheckedBundle,
+  checkBundle,
+  type PublicationPolicy,
+  shortensRegistrations,
+} from './bundle-check.ts';
 import {
   type OwnDescription,
   ownPartIn,
@@ -100,6 +105,8 @@ export class Publication {
         offered: offered.entry.sequence,
       });
     }
+    if (this.#served !== undefined && shortensRegistrations(offered, this.#served, clock()))
+      fail('superseded', 'this node serves a bundle that permits registrations for longer');
     await store.keepBundle(offered.bundle.text);
     this.#served = offered;
     this.#onTaken();
