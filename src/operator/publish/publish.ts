@@ -32,7 +32,7 @@ import { cosignersNeeded, isRepair } from './cosigners-needed.ts';
 import { countersignAndBundle } from './countersign.ts';
 import { type DeliveryResult, deliver } from './deliver.ts';
 import { type Change, type DraftOptions, hasSameFleets, nextEntry } from './draft.ts';
-import { adoptCountersigned } from './recover-state.ts';
+import { adoptCountersigned, adoptDelivered } from './recover-state.ts';
 import { withRunningReleases } from './running-releases.ts';
 import { signEntry } from './sign-entry.ts';
 
@@ -143,6 +143,7 @@ async function checkAndReport(context: OperatorContext): Promise<CheckedLog | un
   if (context.sharedLog) await adoptCountersigned(context);
   const checked = await checkLog(witness, roots.logs, state, clock);
   const size = checked?.checkpoint.size ?? 0;
+  if (context.sharedLog) await adoptDelivered(context, size);
   report({
     step: 'look',
     message: `the log is in order: ${size} ${size === 1 ? 'entry' : 'entries'}, all of this operator`,

@@ -3,7 +3,7 @@
  * of its own entries, so its own cosignature says which those are. It trusts neither the witness nor the nodes.
  */
 
-import { alarm, fail, fromUtf8 } from '#protocol/base';
+import { alarm, fail, fromUtf8, type Id, utf8 } from '#protocol/base';
 import { parseNote } from '#protocol/notes';
 import { tryVerify } from '#protocol/statements';
 import {
@@ -18,7 +18,14 @@ import {
   verifyConsistency,
   verifyInclusion,
 } from '#protocol/tlog';
-import { parseBundle, parseRoot, parseSignedEntry, type Root } from '#protocol/trust';
+import {
+  parseBundle,
+  parseRoot,
+  parseSignedEntry,
+  type Root,
+  requireTrusted,
+  verifyBundle,
+} from '#protocol/trust';
 import { leafAt, tileReader } from '#transparency/tiles';
 import type { OperatorContext } from './context.ts';
 
@@ -86,6 +93,37 @@ export async function adoptCountersigned(context: OperatorContext): Promise<void
     step: 'look',
     message: `warning: entry ${size} was published with this operator's keys from another machine. If that was not yours, the keys are stolen`,
   });
+}
+
+/**
+ * Takes over the newest bundle that the operator's other machine has delivered. Otherwise this machine would take a
+ * repair that the nodes have already for a new one, and let the next entry pass without a majority of the cosigners.
+ * @param size of the log, which `checkLog` has verified
+ */
+export async function adoptDelivered(context: OperatorContext, size: number): Promise<void> {
+  const { state, roots, nodes, fleets, minCosigners, clock, verify } = context;
+  let sequence = state.bundle ? parseSignedEntry(parseBundle(state.bundle).entry).entry.sequence : 0;
+  if (sequence >= size) return;
+  const served = await Promise.allSettled(
+    fleets.flatMap(({ id, nodes: listed }) =>
+      listed.map(async ({ url }) =>
+        verifyBundle((await nodes.bundle(url)) ?? '', {
+          roots: roots.first,
+          policy: { minCosigners, allowSimulated: true },
+          purpose: { kind: 'recover', fleet: id as Id },
+          nowMs: clock(),
+          verify,
+        }),
+      ),
+    ),
+  );
+  for (const answer of served) {
+    if (answer.status === 'rejected' || !answer.value.trusted) continue;
+    const { bundle, entry } = requireTrusted(answer.value);
+    if (entry.sequence <= sequence || state.submitted(leafHash(utf8(bundle.entry))) === undefined) continue;
+    state.saveBundle(bundle.line);
+    sequence = entry.sequence;
+  }
 }
 
 function countersigned({ log, operator }: Root, text: string): Checkpoint | undefined {
