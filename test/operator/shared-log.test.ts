@@ -10,6 +10,7 @@ import { type Id, NO_ID, toId } from '../../src/protocol/base/bytes.ts';
 import { nodeStatement } from '../../src/protocol/codec/bundle-api.ts';
 import { encodeText } from '../../src/protocol/codec/json.ts';
 import { encodeMessage } from '../../src/protocol/statements/message.ts';
+import { makeBundle, parseBundle } from '../../src/protocol/trust/bundle.ts';
 import { signAsNode } from '../protocol/trust/world.ts';
 import { planned, TestOperator } from './in-process-context.ts';
 
@@ -62,6 +63,78 @@ test("a shared log still has no entry that the operator's key did not countersig
   await at.world.publish();
   await at.signCheckpoint();
   for (const machine of machines) await expect(refresh(machine)).rejects.toThrow('did not submit');
+});
+
+/** Both machines are under a root with a threshold, and the first has published entry 1. */
+async function withMajority() {
+  const { at, machines } = twoMachines();
+  at.world.rotate({ cosignerMajority: true });
+  const [first, second] = machines.map((machine) => ({ ...machine, roots: at.context.roots }));
+  const setCosigners = (count: number) => {
+    at.cosigners = [at.world.witness, ...at.world.cosigners.slice(0, count)];
+  };
+  setCosigners(2);
+  await publish(first!);
+  return {
+    at,
+    first: first!,
+    second: second!,
+    setCosigners,
+    readmit: planned().nodes.map(({ id }) => id as Id),
+  };
+}
+
+test("the other machine's readmission lets no ordinary entry pass without a majority", async () => {
+  const { at, first, second, setCosigners, readmit } = await withMajority();
+  await publish(second, { readmit });
+  setCosigners(1);
+  const before = [...at.served.values()];
+  await expect(publish(first, { renew: true })).rejects.toMatchObject({ evidence: { wanted: 2 } });
+  expect([...at.served.values()]).toEqual(before);
+});
+
+test('an entry that the other machine has delivered is refreshed with one cosigner', async () => {
+  const { at, first, second, setCosigners } = await withMajority();
+  await publish(second, { renew: true });
+  setCosigners(1);
+  at.served.set([...at.served.keys()][0]!, 'junk');
+  expect(await refresh(first)).toMatchObject({ sequence: 2 });
+});
+
+test('an entry that waits at the other machine waits here too, whatever a node makes up', async () => {
+  const { at, first, second, setCosigners } = await withMajority();
+  setCosigners(1);
+  await expect(publish(second, { renew: true })).rejects.toMatchObject({ evidence: { wanted: 2 } });
+  const [url, text] = [...at.served][0]!;
+  at.served.set(url, makeBundle({ ...parseBundle(text), entry: at.world.leaves[1]!.text }).line);
+  await expect(refresh(first)).rejects.toMatchObject({ evidence: { wanted: 2 } });
+});
+
+test.each(['release', 'readmission'])(
+  'a %s is published although the timer has finished the publication before it',
+  async (what) => {
+    const { at, first, setCosigners, readmit } = await withMajority();
+    setCosigners(1);
+    await expect(publish(first, { renew: true })).rejects.toMatchObject({ code: 'unreachable' });
+    setCosigners(2);
+    await refresh(first);
+    const measurements = [{ digest: NEW, rebuild: 'npm run release' }];
+    await (what === 'release'
+      ? publish({ ...first, fleets: [{ ...planned(), measurements }] })
+      : publish(first, { readmit }));
+    expect(at.world.leaves.at(-1)!.entry.fleets[0]).toMatchObject(
+      what === 'release' ? { measurements } : { readmitted: { entry: 3 } },
+    );
+  },
+);
+
+test('a readmission that the timer has finished is not published again by its command', async () => {
+  const { first, setCosigners, readmit } = await withMajority();
+  setCosigners(0);
+  await expect(publish(first, { readmit })).rejects.toMatchObject({ code: 'unreachable' });
+  setCosigners(2);
+  await refresh(first);
+  expect(await publish(first, { readmit, renew: true })).toMatchObject({ sequence: 2 });
 });
 
 const [OLD, NEW] = [toId('0a'.repeat(32)), toId('0b'.repeat(32))];

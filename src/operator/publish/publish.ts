@@ -95,7 +95,25 @@ export async function publish(
     });
   const published = await distribute(context, now, true);
   state.dropCandidate();
-  return published;
+  // That entry was left by an earlier command, perhaps months ago, and this one may ask for something else.
+  const wasLeft = candidate.entry.digest === last?.digest;
+  return wasLeft && asksForMore({ ...context, fleets }, last, options)
+    ? publish(context, options)
+    : published;
+}
+
+/** Whether the command changes a fleet of `last`. Repeating the readmission that `last` begins changes none. */
+function asksForMore(
+  { fleets, validDays, clock }: OperatorContext,
+  last: FleetEntry,
+  { readmit = [], ...options }: PublishOptions,
+): boolean {
+  const begun = last.fleets.flatMap(({ readmitted }) =>
+    readmitted?.entry === last.sequence ? readmitted.nodes : [],
+  );
+  if (readmit.some((id) => !begun.includes(id))) return true;
+  const next = nextEntry(last, { namespace: last.namespace, fleets, validDays, nowMs: clock(), ...options });
+  return !hasSameFleets(next, last);
 }
 
 /**
