@@ -76,7 +76,15 @@ groups:
         annotations:
           summary: 'The certificates of your own authority are refused within 180 days. See "A certificate authority ends".'
           description: 'Add the next authority to the "caFile", and to every copy of it.'
-      # Only nodes of a fleet with a transparency log report the next four.
+      # Only nodes of a fleet with a transparency log report the next five.
+      - alert: HoldfastNewEntry
+        # A thief of both publishing keys needs no timer of yours, and yours takes over the thief's entry. Only a person can tell.
+        expr: count(count by (instance) (changes(holdfast_entry_sequence[1d]) > 0)) >= count(count by (instance) (holdfast_entry_sequence)) / 2
+        labels:
+          severity: page
+        annotations:
+          summary: The nodes serve a new fleet entry. If you did not publish it, your publishing keys are stolen.
+          description: 'If it is yours, silence this for a day. Otherwise read it with "holdfast log audit", and make new publishing keys (docs/operate/disaster-recovery.md).'
       - alert: HoldfastCosignaturesEnd
         expr: count(count by (instance) ((holdfast_bundle_fresh_until_timestamp_seconds and holdfast_entry_ends_timestamp_seconds) - time() < 12 * 86400)) >= count(count by (instance) (holdfast_entry_ends_timestamp_seconds)) / 2
         labels:

@@ -255,29 +255,34 @@ function meterExpiries(registry: Registry, node: NodeHealth): () => void {
     'database_certificate_ends',
     "When the TLS certificate of the store's database expires",
   );
+  const sequence = new Gauge({
+    name: 'holdfast_entry_sequence',
+    help: 'The number of the served fleet entry in the log',
+    registers: [registry],
+  });
+  sequence.remove();
   const parsed = new LruCache<string, Dates>(1);
   return () => {
     const { served } = node.publication;
-    const [entryMs, rootMs] = served
+    const [entryMs, rootMs, number] = served
       ? parsed.get(served.digest, () => datesOf(served.text, node.pinnedRoot))
       : [];
     entry(entryMs);
     root(rootMs);
+    if (number !== undefined) sequence.set(number);
     database(node.database?.certificateEndsMs);
   };
 }
 
-type Dates = readonly [entryMs?: number, rootMs?: number | undefined];
+type Dates = readonly [entryMs?: number, rootMs?: number | undefined, sequence?: number];
 
 /** The core has verified the bundle. If this server cannot read it, all other metrics must still be served. */
 function datesOf(text: string, pinnedRoot: string | undefined): Dates {
   try {
     const { entry, roots } = parseBundle(text);
     const newest = roots.at(-1) ?? pinnedRoot;
-    return [
-      parseSignedEntry(entry).entry.validUntil,
-      newest === undefined ? undefined : parseRoot(newest).expires,
-    ];
+    const { validUntil, sequence } = parseSignedEntry(entry).entry;
+    return [validUntil, newest === undefined ? undefined : parseRoot(newest).expires, sequence];
   } catch (error) {
     if (error instanceof HoldfastError) return [];
     throw error;

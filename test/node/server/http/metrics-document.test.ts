@@ -222,6 +222,16 @@ it('Prometheus raises an alarm for a missed snapshot, and for one that outlives 
   expectPassed([{ interval: '1h', input_series, promql_expr_test }], '1h');
 });
 
+it('Prometheus pages for each new entry, and one node of three neither silences nor raises that', () => {
+  const story = (nodes: string[], fires: number) => ({
+    interval: '1h',
+    input_series: nodes.map((values, i) => ({ series: `holdfast_entry_sequence{instance="${i}"}`, values })),
+    promql_expr_test: [0, fires, 0].map((value, i) => firing('HoldfastNewEntry', i + 1, value)),
+  });
+  const [same, next, restarted] = ['4x72', '4x40 5x31', '4x38 _x3 5x30'];
+  expectPassed([story([next, restarted, same], 1), story([next, same, same], 0)], '1h');
+});
+
 it('every alarm has a severity', () => {
   const { rules } = parse(readFileSync(alerts, 'utf8')).groups[0];
   for (const { alert, labels } of rules) expect(['page', 'ticket'], alert).toContain(labels?.severity);
