@@ -1,12 +1,14 @@
 /** A change of custody names each copy that keeps the old PIN, and such a copy goes only if the site can do without it. */
-import { cpSync, existsSync, renameSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { drillCommand } from '../../../src/operator/cli/deploy/drill.ts';
 import { hold, load } from '../../../src/operator/cli/deploy/steps.ts';
 import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
 import { saveDrill } from '../../../src/operator/deployment/drills.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { copiesElsewhere } from '../../../src/operator/deployment/old-copies.ts';
+import * as snapshotFile from '../../../src/operator/fleet-snapshots/file.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { printedBy } from '../../cli/printed.ts';
 import { PaperDeployment } from './paper.ts';
@@ -70,6 +72,25 @@ test(
     expect(tokens()).toEqual(before);
   },
 );
+
+test('a drill that finds the spare dead cancels the one before', LONG, async () => {
+  saveDrill(ceremonies(), SPARE, true);
+  // No node runs that could take a snapshot.
+  vi.spyOn(snapshotFile, 'scanSnapshot').mockResolvedValueOnce({
+    entryFleet: ceremonies().entry.fleets[0],
+    recipients: [{ to: ceremonies().successionOf('node-1')?.incarnations[1]?.sealingKey }],
+  } as never);
+  const spare = paper.at(`ceremonies/1-deployment/${SPARE}/tokens`);
+  renameSync(spare, `${spare}.away`);
+  mkdirSync(spare);
+  const drill = drillCommand().parseAsync(['node-1', 'snapshot', '--file', paper.file], { from: 'user' });
+  await expect(drill).rejects.toThrow(`${SPARE} is not there`);
+  const { err } = await deleteCopy('node-1', '--yes');
+  rmSync(spare, { recursive: true });
+  renameSync(`${spare}.away`, spare);
+  saveDrill(ceremonies(), SPARE, true);
+  expect(err).toContain('has passed no drill');
+});
 
 test("only the node's copies go, and no later command brings them back", LONG, async () => {
   const kept = Object.entries(tokens()).filter(([path]) => !path.includes('/node-1/'));

@@ -34,6 +34,8 @@ async function drill(node: string, path: string, { file }: { readonly file: stri
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
   const site = siteNamed(folder, node);
   const spare = await spareFor(folder, site, path);
+  // A spare that is dead, or that the cards do not open, ends the drill with an error.
+  saveDrill(folder.ceremonies, spare, false);
   const result = await drillToken(folder, site, spare, path);
   endDrill(result, path, {});
   saveDrill(folder.ceremonies, spare, hasPassed(result));
