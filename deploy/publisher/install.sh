@@ -12,6 +12,8 @@ user=holdfast-publisher
 case "$*" in '' | --publish) ;; *) refuse 'the only option is --publish' ;; esac
 [ ! -d /var/lib/holdfast-log ] || refuse 'this machine keeps the log. Whoever took it over would have the keys of both sides: choose another'
 [ -f etc/credentials/holdfast-operator ] || refuse "the countersigning token's PIN is missing: put operator/machine.key back, and run \"holdfast deploy generate\""
+# The installed tokens are replaced below, and may be the last copy.
+[ -z "$tokens" ] || [ -d "$tokens" ] || refuse "$tokens is missing: put the tokens for publishing back into the deployment's folder, and run \"holdfast deploy generate\""
 [ ! -d "$tokens" ] || [ -s etc/module.env ] || command -v softhsm2-util >/dev/null || refuse 'the tokens need the package softhsm2'
 [ ! -f /etc/holdfast/node.json ] || echo 'warning: this host runs a node, so one intruder gets both.' >&2
 

@@ -3,7 +3,9 @@
  * whole way.
  */
 import {
+  cpSync,
   createWriteStream,
+  globSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -196,4 +198,27 @@ test("new custody of the role publishing also renews the timer's PIN", LONG, asy
   expect(readOperatorConfig(at('operator/operator.json')).release).toMatchObject([
     { pin: { custodians: { ceremony: 'vault.example 4' } } },
   ]);
+});
+
+test("the publisher's folder has only the tokens and shares for publishing", async () => {
+  cpSync(at('witness/roots'), at('roots'), { recursive: true });
+  await signRoot();
+  const labels = globSync('publisher/**/token.object', { cwd: folder }).map(
+    (path) => /(node|root|code|entries|operator)-[\w-]+/.exec(read(path))?.[0],
+  );
+  expect(labels.sort()).toEqual(['entries-1', 'operator-1']);
+  expect(readdirSync(at('publisher/etc/shares'))).toEqual([expect.stringContaining('entries-1')]);
+});
+
+test("a publisher's folder without its tokens does not replace the installed ones", async () => {
+  const install = () => {
+    // This one changes nothing on the machine.
+    const stub = 'refuse() { echo "$*" >&2; exit 1; }\ninstall_program() { echo installs; exit; }\n';
+    writeFileSync(at('publisher/install-program.sh'), stub);
+    return ran('sh', [at('publisher/install.sh')]);
+  };
+  expect((await install()).out).toContain('installs');
+  rmSync(at('ceremonies/2-operator-keys/publishing/tokens'), { recursive: true });
+  await signRoot();
+  expect(await install()).toMatchObject({ code: 1, err: expect.stringContaining('tokens-first is missing') });
 });

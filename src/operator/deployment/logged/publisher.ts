@@ -50,7 +50,7 @@ export function publisherFiles(lineage: FleetLineage, release: Release): Files {
       (sum, member) => sum + member.ceremonies.nextNumber,
       signedRoots(deployment).length,
     ),
-    tokens: tokensName,
+    tokens: tokens ? tokensName : '',
     evidence: evidenceDir,
     sha256: program.sha256,
   };
