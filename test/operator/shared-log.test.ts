@@ -178,3 +178,21 @@ test('the old release stays until every node has signed that it runs another', a
     },
   );
 });
+
+test('a node that has moved is asked for its release at its new address', async () => {
+  const at = new TestOperator();
+  onTestFinished(() => at.remove());
+  const fleetWith = (digest: Id) => ({
+    ...planned(),
+    measurements: [{ digest, rebuild: 'npm run release' }],
+  });
+  await publish({ ...at.context, fleets: [fleetWith(OLD)] });
+  const nodes = planned().nodes.map((node, i) => ({ ...node, url: `https://moved-${i}.example.org` }));
+  const asked: string[] = [];
+  at.live = (url) => {
+    asked.push(url);
+    return '';
+  };
+  await publish({ ...at.context, fleets: [{ ...fleetWith(NEW), nodes }], keepRunningReleases: true });
+  expect(asked).toEqual(nodes.map(({ url }) => url));
+});

@@ -1,7 +1,8 @@
 /** A change of custody names each copy that keeps the old PIN, and such a copy goes only if the site can do without it. */
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { deleteCopyCommand } from '../../../src/operator/cli/deploy/delete-copy.ts';
 import { drillCommand } from '../../../src/operator/cli/deploy/drill.ts';
 import { hold, load } from '../../../src/operator/cli/deploy/steps.ts';
 import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
@@ -9,6 +10,7 @@ import { saveDrill } from '../../../src/operator/deployment/drills.ts';
 import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import { copiesElsewhere } from '../../../src/operator/deployment/old-copies.ts';
 import * as snapshotFile from '../../../src/operator/fleet-snapshots/file.ts';
+import * as prompts from '../../../src/platform/terminal/secret-prompt.ts';
 import { holdfast } from '../../cli/holdfast.ts';
 import { printedBy } from '../../cli/printed.ts';
 import { PaperDeployment } from './paper.ts';
@@ -69,6 +71,31 @@ test(
     expect((await deleteCopy('node-1', '--yes')).err).toContain(`${SPARE} is missing`);
     renameSync(`${spare}.away`, spare);
     expect((await deleteCopy(SPARE, '--yes')).code).not.toBe(0);
+    expect(tokens()).toEqual(before);
+  },
+);
+
+test(
+  'nothing is deleted if the answer is no, or if a ceremony begins while the question is open',
+  LONG,
+  async () => {
+    const before = tokens();
+    const answering = (answer: () => boolean) => {
+      vi.spyOn(prompts, 'confirmed').mockImplementationOnce(async () => answer());
+      return printedBy(() =>
+        deleteCopyCommand().parseAsync(['node-1', '--file', paper.file], { from: 'user' }),
+      );
+    };
+    expect(await answering(() => false)).toContain('Nothing is deleted');
+    const begun = paper.at('ceremonies/3-change-custody');
+    const [firstLine] = paper.read('ceremonies/2-change-custody/transcript.jsonl').split('\n');
+    const beginsCeremony = () => {
+      mkdirSync(begun);
+      writeFileSync(join(begun, 'transcript.jsonl'), `${firstLine}\n`);
+      return true;
+    };
+    await expect(answering(beginsCeremony)).rejects.toThrow('finish the ceremony');
+    rmSync(begun, { recursive: true });
     expect(tokens()).toEqual(before);
   },
 );

@@ -17,6 +17,7 @@ import { Admission } from '../../../../src/node/server/overload/admission.ts';
 import { NO_ID } from '../../../../src/protocol/base/bytes.ts';
 import { EXPIRIES, REMEDIES, TROUBLES } from '../../../../src/protocol/base/remedies.ts';
 import { sectionOf } from '../../../docs/pages.ts';
+import { World } from '../../../protocol/trust/world.ts';
 import { calm } from './calm.ts';
 import { newFleet } from './fleet.ts';
 
@@ -220,6 +221,29 @@ it('Prometheus raises an alarm for a missed snapshot, and for one that outlives 
     firing(alert, 3, 1),
   ]);
   expectPassed([{ interval: '1h', input_series, promql_expr_test }], '1h');
+});
+
+it('a node reports the number of the entry that it serves, and none before it serves one', async () => {
+  const token = { state: 'up', failing: undefined, calls: 0, waiting: 0, spentMs: 0 } as const;
+  const vault = { fleet, health: async () => health } as unknown as ServicePort;
+  const reported = async (served: object | undefined) => {
+    const node = { ...calm, vault, token, publication: { served } as never };
+    const pages = operatorPages(
+      createMetrics(() => token, new Admission(60_000)),
+      node,
+    );
+    return /^holdfast_entry_sequence (.*)$/m.exec(
+      String(await pages['/metrics']?.text(undefined as never)),
+    )?.[1];
+  };
+  const world = new World();
+  await world.publish();
+  await world.publish();
+  const { line: text, digest } = await world.bundle();
+  expect([await reported(undefined), await reported({ text, digest, freshUntilMs: 0 })]).toEqual([
+    undefined,
+    '2',
+  ]);
 });
 
 it('Prometheus pages for each new entry, and one node of three neither silences nor raises that', () => {
