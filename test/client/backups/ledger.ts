@@ -48,7 +48,10 @@ export class Ledger {
       candidates.some((content) => data.every((name) => content.includes(name))),
       `in the ${which} snapshot`,
     ).toBe(true);
-    for (const name of data) this.#saved.add(name);
+    for (const name of data) {
+      this.#saved.add(name);
+      this.#releasedAtMs.delete(name);
+    }
   }
 
   release(data: Iterable<string>, days = 0): void {

@@ -78,3 +78,16 @@ it('the next phone asks about a restored day that a migration has emptied', asyn
   await next.live(1);
   expect([phone.kinds, next.kinds]).toEqual([['vanished-data'], ['vanished-data']]);
 });
+
+it('an emptied database is still asked about after another device’s backup was restored', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  await phone.restore(await phone.newestId());
+  phone.database.exec('DELETE FROM messages');
+  await phone.live(1);
+  await (await world.phone()).live(1, 'other');
+  await phone.live(1);
+  await phone.answer('other-backup', 'restore');
+  await phone.live(33);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+});

@@ -103,7 +103,8 @@ class Year {
       const replaced = before.filter((tag) => !messagesOf(phone).includes(tag));
       const isSaved = !losses.includes('unsaved-data');
       if (replaced.length > 0 && isSaved) await this.#ledger.expectSaved(before, 'any');
-      this.#ledger.release(replaced, isSaved ? 29 : 0);
+      // The photos stay on the phone, and the next backup makes them count again.
+      this.#ledger.release([...replaced, ...(replaced.length > 0 ? phone.photos : [])], isSaved ? 29 : 0);
     }
     if (!mayReplace && before.length > 0)
       expect(messagesOf(phone), 'messages after an action').toEqual(before);
@@ -248,7 +249,7 @@ class Year {
 it.each(SEEDS)('the storage loses only what the person has given up, with seed %d', async (seed) => {
   const year = new Year(seed);
   await year.run().catch((error: Error) => {
-    error.message += `\n${year.log.slice(-40).join('\n')}`;
+    error.message += `\n${year.log.join('\n')}`;
     throw error;
   });
 });

@@ -2,6 +2,7 @@
 import { type ActionResult, type Loss, STATE_CHANGED } from '../../backup-account/results.ts';
 import type { Catalogue } from '../../history/catalogue.ts';
 import { union } from '../../history/device-state.ts';
+import { heldBy } from '../../history/lineage/marks.ts';
 import type { Call } from '../call.ts';
 import { removePartialFiles } from '../local/settle.ts';
 import { findSource } from '../remote/sources.ts';
@@ -124,8 +125,12 @@ const giveUp: Handler = async (call, alert, accept) => {
 };
 
 /** Lists a conflicting snapshot, and those of its ancestors that no other data descends from. */
-function exclusiveTo({ record }: Call, { ancestry, pins, records }: Catalogue, id: string): string[] {
-  const others = [...ancestry.heads, ...pins.map(({ snapshot }) => snapshot)].filter((other) => other !== id);
+function exclusiveTo({ record }: Call, catalogue: Catalogue, id: string): string[] {
+  const { ancestry, pins, records } = catalogue;
+  const held = heldBy(catalogue, ancestry.heads);
+  const others = [...ancestry.heads, ...held, ...pins.map(({ snapshot }) => snapshot)].filter(
+    (other) => other !== id,
+  );
   const needed = ancestry.withAncestors([...others, record.last?.id ?? '']);
   return [...ancestry.withAncestors([id])].filter((other) => records.has(other) && !needed.has(other));
 }

@@ -6,7 +6,7 @@ import { foldersOf } from '../format/manifest.ts';
 import type { Setup } from '../session.ts';
 import type { GoneItem } from '../types.ts';
 import { goneFrom, measureLoss } from './gone.ts';
-import { ancestorsOf, lineageByMarks, lineageOf, markOf, refuseUsedMark } from './marks.ts';
+import { ancestorsOf, lineageByMarks, lineageOf, lineagesOf, markOf, refuseUsedMark } from './marks.ts';
 import type { Base, Contents, Descent, Judgement, LineageRules, ReadBase } from './rules.ts';
 
 /** Each manifest that a backup reads takes time and memory. */
@@ -130,7 +130,9 @@ export class MarkedRules implements LineageRules {
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
     const forFiles = [
-      ...(before?.lineage?.heldForFiles ?? []),
+      ...lineagesOf(catalogue, [parent?.id ?? '', ...this.#call.replaces]).flatMap(
+        (other) => other.heldForFiles ?? [],
+      ),
       ...(policy && !loss.needsRollback ? holds : []),
     ];
     const heldForFiles = forFiles.filter((id) => lineage.held?.includes(id));

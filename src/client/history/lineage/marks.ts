@@ -26,6 +26,12 @@ interface Candidate {
 export const lineageOf = (entry: Entry | undefined): Lineage | undefined =>
   entry?.status === 'ok' ? entry.record?.content.lineage : undefined;
 
+export const lineagesOf = ({ entries }: Catalogue, ids: readonly string[]): Lineage[] =>
+  entries.flatMap((entry) => (ids.includes(entry.id) && lineageOf(entry)) || []);
+
+export const heldBy = (catalogue: Catalogue, ids: readonly string[]): string[] =>
+  lineagesOf(catalogue, ids).flatMap(({ held = [] }) => held);
+
 export const markOf = (entry: Entry | undefined): string | undefined => lineageOf(entry)?.marks?.slice(-1)[0];
 
 /** @returns a copy, because the app may add to its list while the backup waits @throws `malformed` */
@@ -91,7 +97,11 @@ export function lineageByMarks(catalogue: Catalogue, next: Candidate): Lineage {
   const replaced = next.hasSkipped ? [] : next.replaces;
   const confirmed = next.isExact ? new Set(replaced) : ancestry.withAncestors(replaced);
   const stands = (id: string): boolean => !confirmed.has(id) || (next.isExact && next.holds.includes(id));
-  const held = [...new Set([...next.holds, ...(lineageOf(ancestors[0])?.held ?? [])])].filter(
+  // Nobody else would ask about what a replaced snapshot holds.
+  const takenOver = heldBy(catalogue, next.isExact ? replaced : []).filter(
+    (id) => !ancestors.some((ancestor) => ancestor.id === id),
+  );
+  const held = [...new Set([...next.holds, ...(lineageOf(ancestors[0])?.held ?? []), ...takenOver])].filter(
     (id) => !tombstones.has(id) && stands(id),
   );
   const mayContinue = (id: string): boolean => records.has(id) && !held.includes(id);

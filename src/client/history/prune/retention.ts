@@ -1,6 +1,6 @@
 /** Chooses the snapshots that a prune removes. */
 import type { Catalogue, Entry } from '../catalogue.ts';
-import { lineageOf, markOf } from '../lineage/marks.ts';
+import { heldBy, markOf } from '../lineage/marks.ts';
 import { isContinuedInContent, rankRivals } from '../unmarked/index.ts';
 import type { Collector, Removal } from './collector.ts';
 import { type Health, lastOfEachDay } from './days.ts';
@@ -45,9 +45,7 @@ export async function chooseRemoval(
   const { isGood } = health;
   const daily = await lastOfEachDay(catalogue, keepDays, health);
   // Another snapshot may continue a held one, and be continued itself.
-  const held = entries.flatMap(
-    (entry) => (ancestry.heads.includes(entry.id) && lineageOf(entry)?.held) || [],
-  );
+  const held = heldBy(catalogue, ancestry.heads);
   const spared = new Set([...daily, ...held, ...pins.map(({ snapshot }) => snapshot)]);
   /** One with marks goes only when the app says so. One whose record does not open may have marks. */
   const isBounded = (entry: Entry): boolean =>
