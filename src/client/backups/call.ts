@@ -43,7 +43,7 @@ export class Call implements Setup {
   readonly files: FileSystem;
   readonly database: Database | undefined;
   readonly clock: () => number;
-  #deleted = { record: EMPTY_RECORD, matches: matcherOf([]) };
+  #deleted = { names: EMPTY_RECORD.deleted, matches: matcherOf([]) };
 
   constructor({ options, platform, layout, store }: Setup, control: HistoryCallOptions) {
     const { account, database, retryDelaysMs: pausesMs = RETRY_DELAYS_MS } = options;
@@ -73,9 +73,8 @@ export class Call implements Setup {
 
   /** Tells whether the app has deleted this file on purpose, even during this call. */
   isDeleted(name: string): boolean {
-    const { record } = this;
-    if (this.#deleted.record !== record)
-      this.#deleted = { record, matches: matcherOf([...record.deleted, ...record.deletedBefore]) };
+    const names = this.record.deleted;
+    if (this.#deleted.names !== names) this.#deleted = { names, matches: matcherOf(names) };
     return this.#deleted.matches(name);
   }
 

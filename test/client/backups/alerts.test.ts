@@ -351,17 +351,6 @@ it('photos that are deleted to free a full phone raise no alert', async () => {
   expect(phone.kinds).toEqual([]);
 });
 
-it('a photo that was named just before a backup, and removed after it, raises no alert', async () => {
-  const world = new World();
-  const phone = await world.usedPhone();
-  const names = phone.photos.slice(0, 1);
-  await phone.backups.noteDeleted(names);
-  await phone.live(1);
-  phone.remove(...names);
-  await phone.live(1);
-  expect(phone.kinds).toEqual([]);
-});
-
 it('the next phone asks about an emptied database, although it has grown again', async () => {
   const world = new World();
   const old = await world.usedPhone();

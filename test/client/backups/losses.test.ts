@@ -30,15 +30,6 @@ it('files that were given up, and came back with the card, are missed the next t
   expect(phone.kinds).toEqual(['vanished-files']);
 });
 
-it('a folder that was named just before a backup, and removed after it, raises no alert', async () => {
-  const phone = await new World().usedPhone();
-  await phone.backups.noteDeleted(['media']);
-  await phone.live(1);
-  phone.remove('media');
-  await phone.live(1);
-  expect(phone.kinds).toEqual([]);
-});
-
 it('files that were named after an interrupted backup do not hide a later loss of the database', async () => {
   const world = new World();
   const phone = await world.usedPhone();
@@ -90,4 +81,58 @@ it('an emptied database is still asked about after another device’s backup was
   await phone.answer('other-backup', 'restore');
   await phone.live(33);
   expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+});
+
+it('new photos in a folder that was cleared before their backup are missed when they vanish', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  await phone.backups.noteDeleted(['media']);
+  phone.remove('media');
+  phone.shoot('fresh', 50);
+  expect(await phone.live(1)).toMatchObject({ kind: 'done' });
+  phone.remove('media');
+  await phone.live(33);
+  expect([phone.kinds, (await world.find('fresh')).photos]).toEqual([['vanished-files'], 50]);
+});
+
+it.each(['messages', 'photos'] as const)(
+  'a restored day whose %s have vanished stays when an earlier day is restored',
+  async (what) => {
+    const world = new World();
+    const phone = await world.usedPhone();
+    const earlier = await phone.newestId();
+    phone.say('mid', 3000);
+    phone.shoot('mid', 100);
+    await phone.live(1);
+    const id = await phone.newestId();
+    await phone.live(2);
+    await phone.restore(id);
+    if (what === 'messages') phone.database.exec('DELETE FROM messages');
+    else phone.remove('media');
+    await phone.live(1);
+    expect(phone.kinds).toEqual([what === 'messages' ? 'vanished-data' : 'vanished-files']);
+    await phone.restore(earlier);
+    await phone.live(34);
+    const found = await world.find('mid');
+    expect([phone.kinds.length, found[what]]).toEqual([1, what === 'messages' ? 3000 : 100]);
+    await phone.answer(phone.alerts[0]!.kind, 'give-up');
+    await phone.live(3);
+    expect([phone.kinds, (await world.find('mid'))[what]]).toEqual([[], 0]);
+  },
+);
+
+it('the snapshot of an open question stays, although the backup that asked it was interrupted', async () => {
+  const world = new World();
+  const phone = await world.usedPhone();
+  phone.database.exec('DELETE FROM messages');
+  world.bucket.failAfter(0, (verb, name) => verb === 'put' && name.startsWith('snapshots/'));
+  await phone.live(1);
+  expect(phone.kinds).toEqual(['vanished-data']);
+  world.bucket.hook = undefined;
+  phone.say('synced', 3200);
+  await phone.live(34);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([['vanished-data'], 3000]);
+  await phone.answer('vanished-data', 'give-up');
+  await phone.live(2);
+  expect([phone.kinds, (await world.find('old')).messages]).toEqual([[], 0]);
 });

@@ -274,3 +274,33 @@ it('the old key’s backups are not offered for deletion while they have vanishe
   expect(phone.answersTo('storage-full')).not.toContain('delete-other-key-backups');
   expect(await phone.answer('vanished-data', 'restore')).toMatchObject({ kind: 'done' });
 });
+
+it('a full quota can be freed of the old key’s backups after vanished photos have come back', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(50e3);
+  phone.remove('media');
+  await phone.live(1);
+  await agreeing((options) => phone.account.turnOff(options));
+  world.fleet.advance(DAY_MS);
+  await phone.account.turnOn({ passcode: '271828' });
+  await phone.live(1);
+  phone.shoot('old', 50, 50e3);
+  world.bucket.quotaBytes = world.bucket.usedBytes + 2e6;
+  const result = await phone.live(1);
+  expect(result).toMatchObject({ kind: 'partial' });
+  if (phone.kinds.includes('vanished-files')) await phone.answer('vanished-files', 'give-up');
+  expect(phone.answersTo('storage-full')).toContain('delete-other-key-backups');
+  await phone.answer('storage-full', 'delete-other-key-backups');
+  world.key = (await phone.account.exportKey())!;
+  expect([phone.kinds, (await world.find('old')).byDefault.photos]).toEqual([[], 50]);
+});
+
+it('after a reset on a phone that keeps its data, the database is backed up if it fits', async () => {
+  const world = new World();
+  const phone = await world.usedPhone(50e3);
+  await agreeing((options) => phone.account.turnOff(options));
+  world.fleet.advance(DAY_MS);
+  await phone.account.turnOn({ passcode: '271828' });
+  world.bucket.quotaBytes = world.bucket.usedBytes + 2e6;
+  expect(await phone.live(3)).toMatchObject({ kind: 'partial' });
+});

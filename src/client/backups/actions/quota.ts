@@ -1,5 +1,6 @@
 /** Backs up as much as the quota takes: the database first, and then the new files that fit. */
 import { fail } from '#protocol/base';
+import { keyIdOf } from '../../history/format/epoch.ts';
 import type { SizedItem } from '../../history/format/record.ts';
 import { bytesOf } from '../../history/lineage/gone.ts';
 import { foreignManifests } from '../../history/prune/shared-packs.ts';
@@ -127,7 +128,7 @@ async function noteShortage(
 /** @throws `disk-full` if not even the database fits */
 export async function saveWithinQuota(call: Call, remote: Remote, data: PreparedData): Promise<Saved> {
   // Beside another key's snapshots, no prune deletes a pack that is older than the first record under this key.
-  if (call.record.last === undefined) {
+  if (keyIdOf(call.record.last?.id ?? '') !== remote.keyId) {
     const catalogue = await remote.catalogue();
     if (catalogue.entries.length === 0 && foreignManifests(catalogue).length > 0)
       await trySnapshot(call, remote, data, { ...WITHOUT_NEW_FILES, isPreliminary: true });

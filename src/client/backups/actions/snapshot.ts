@@ -74,12 +74,13 @@ export async function saveSnapshot(
   options: SnapshotOptions = {},
 ): Promise<Saved> {
   const { name: mainName } = call.layout.main;
-  const { deleted, awaited } = call.record;
+  const { deleted, awaited, losses } = call.record;
   const replaces = replacedFor(call, data);
   const { items, unlisted } = await collectItems(call, data, options);
   let hasMetDamage = false;
   const policy: BackupPolicy = {
     awaited: namesIn(awaited),
+    held: losses.flatMap(({ held, needsRollback }) => (needsRollback ? held : [])),
     database: call.database && { name: mainName, bytes: data.usedBytes },
     isDeleted: (name) => call.isDeleted(name) || (options.repack === true && name === mainName),
     databaseIn: async (id) => call.database && databaseIn(remote, id, mainName).catch(unlessDamaged),
@@ -124,7 +125,6 @@ async function noteResult(call: Call, remote: Remote, result: BackedUp, listed: 
     saved.has(name) && (bytes === 0 || Boolean(sizeOfFile(call, name)));
   await call.update((record) => ({
     deleted: record.deleted.slice(listed.deleted.length),
-    deletedBefore: listed.deleted.filter((name) => name !== call.layout.main.name),
     ...withoutLostFiles({ ...record, losses: [...record.losses, ...inherited] }, isBack),
     conflicts: rivals.filter((rival) => !held.includes(rival.id)),
     unreadable: listed.unreadable,

@@ -85,8 +85,8 @@ function vanishedData({ record }: Situation): readonly Finding[] {
 }
 
 function vanishedFiles({ record }: Situation): readonly Finding[] {
-  const elsewhere = new Set([...namesIn(record.awaited), ...(record.full?.leftOut ?? [])]);
-  const names = namesIn(record.losses).filter((name) => !elsewhere.has(name));
+  const awaited = new Set(namesIn(record.awaited));
+  const names = namesIn(record.losses).filter((name) => !awaited.has(name));
   if (names.length === 0) return [];
   const details = { kind: 'vanished-files', names } as const;
   return [{ details, cause: digestOf(names), isUrgent: true, answers: ['restore', 'give-up'] }];

@@ -61,8 +61,6 @@ export interface BackupRecord {
   readonly awaited: readonly Awaited[];
   /** The files and folders that the app has named as deleted since the last backup began. */
   readonly deleted: readonly string[];
-  /** Those from before it. They count once more, because the app may have removed them only after that backup. */
-  readonly deletedBefore: readonly string[];
   readonly losses: readonly ReportedLoss[];
   readonly conflicts: readonly SnapshotInfo[];
   readonly replaced: readonly Replaced[];
@@ -78,7 +76,6 @@ export interface BackupRecord {
 export const EMPTY_RECORD: BackupRecord = {
   awaited: [],
   deleted: [],
-  deletedBefore: [],
   losses: [],
   conflicts: [],
   replaced: [],
@@ -158,7 +155,7 @@ export function afterCommit(record: BackupRecord, { awaited, replaced, mark }: C
   }));
   return {
     ...{ commit: undefined, chosen: undefined, problem: undefined, last: undefined, sinceMs: undefined },
-    ...{ deleted: [], deletedBefore: [], conflicts: [], unreadable: [], replaced, mark },
+    ...{ deleted: [], conflicts: [], unreadable: [], replaced, mark },
     ...withAwaited({ ...record, ...withoutAwaited(record, (name) => restored.has(name)) }, [awaited]),
     losses: losses.filter(({ files }) => files.length > 0),
   };

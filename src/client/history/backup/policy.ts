@@ -19,6 +19,8 @@ export interface ReportedLoss extends Loss {
 export interface BackupPolicy {
   /** The items that a restore has yet to bring. They keep their copies. */
   readonly awaited: readonly string[];
+  /** The snapshots of open questions. The backup that raised one may have been interrupted before its record. */
+  readonly held: readonly string[];
   readonly database: SizedItem | undefined;
   /** Tells whether the app has deleted this item on purpose. */
   isDeleted(name: string): boolean;

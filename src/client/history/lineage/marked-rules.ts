@@ -125,7 +125,7 @@ export class MarkedRules implements LineageRules {
       // `Backups` merges nothing, and a full quota must not keep the person from replacing a snapshot.
       hasSkipped: skipped.size > 0 && policy === undefined,
       isExact: policy !== undefined,
-      holds,
+      holds: union(holds, policy?.held ?? []),
       unmarked: unmarked.lineage,
       hasRestoredUnmarked: past.unmarked.hasRestored ?? false,
     });
