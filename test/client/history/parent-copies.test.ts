@@ -103,11 +103,21 @@ it.each([false, true])('names a held snapshot that a former phone continues (pru
   const rival = await former.backUp();
   const items = ALL.slice(0, 2);
   expect(await phone.backUp(items)).toMatchObject({ held: [id], rivals: [{ id: rival.id }] });
-  if (prunes) expect(await former.prune()).not.toContain(id);
+  if (prunes) expect(await former.prune()).toContain(id);
   expect((await phone.backUp(items)).held).toEqual([id]);
   // The former phone's further messages are another question.
   expect(await phone.backUp(items, { replaces: [id] })).toMatchObject({
     held: [],
     rivals: [{ id: rival.id }],
   });
+});
+
+it('a loss is still reported if a former phone has already pruned the snapshot before it', async () => {
+  const { phone: former, id } = await usedPhone();
+  const phone = former.successor();
+  const rival = await former.backUp();
+  expect(await former.prune()).not.toContain(id);
+  const items = ALL.slice(0, 2);
+  expect(await phone.backUp(items)).toMatchObject({ rivals: [{ id: rival.id }] });
+  expect(await phone.prune()).toContain(rival.id);
 });
