@@ -102,6 +102,33 @@ test(
   TIMEOUT_MS,
 );
 
+const SEARCHES = {
+  quickstart: 'integrate/sdk.html',
+  'high availability': 'operate/nodes.html#high-availability-and-failover',
+  failover: 'operate/nodes.html#high-availability-and-failover',
+  'brute force': 'understand/how-it-works.html#brute-force-protection',
+  'rate limit': 'operate/nodes.html#rate-limits',
+  GDPR: 'integrate/support.html',
+  'two devices': 'integrate/backup-details.html#two-devices',
+};
+
+test(
+  "the first result of a newcomer's search is the page that answers it",
+  async () => {
+    const page = await newPage();
+    await page.goto(site.url);
+    await page.waitForLoadState('networkidle');
+    await page.getByRole('button', { name: 'Search' }).click();
+    for (const [words, target] of Object.entries(SEARCHES)) {
+      await page.locator('#localsearch-input').fill('');
+      await page.locator('.result').first().waitFor({ state: 'detached' });
+      await page.locator('#localsearch-input').fill(words);
+      expect(await page.locator('.result').first().getAttribute('href'), words).toContain(target);
+    }
+  },
+  TIMEOUT_MS,
+);
+
 test(
   'all diagrams are drawn, and none widens the page of a phone',
   async () => {
@@ -119,14 +146,17 @@ test(
 );
 
 test(
-  'no page scrolls sideways on a phone',
+  'no page or table scrolls sideways on a phone',
   async () => {
     // Pages come whole from the server, and their scripts would take most of the time.
     const page = await newPage({ ...PHONE, javaScriptEnabled: false });
     const tooWide: string[] = [];
     for (const file of globSync(['*.html', '!(source)/*.html'], { cwd: folder })) {
       await page.goto(site.url + file);
-      if (await scrollsSideways(page)) tooWide.push(file);
+      const hasWideTable = await page
+        .locator('.vp-doc table')
+        .evaluateAll((tables) => tables.some((table) => table.scrollWidth > table.clientWidth));
+      if (hasWideTable || (await scrollsSideways(page))) tooWide.push(file);
     }
     expect(tooWide).toEqual([]);
   },

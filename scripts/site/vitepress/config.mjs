@@ -1,6 +1,17 @@
 /** VitePress's settings. ../build.ts copies this folder beside the pages, and adds sidebar.json. */
 import { readFileSync } from 'node:fs';
+import { labelledCells } from './labelled-cells.mjs';
 import { githubAnchor, likeGitHub } from './markdown.mjs';
+
+/**
+ * Ranks the guides above the reference, the API and the specification. VitePress copies this function's source into the
+ * page, so it can use nothing outside itself.
+ * @param {string} url of a section
+ */
+const boostDocument = (url) => {
+  if (/\/(api|spec)\/[^/]*$/.test(url)) return 0.1;
+  return /\/reference\/[^/]*$/.test(url) ? 0.5 : 1;
+};
 
 export default {
   title: 'Holdfast',
@@ -17,11 +28,14 @@ export default {
     html: false,
     attrs: { disable: true },
     anchor: { slugify: githubAnchor },
-    config: likeGitHub,
+    config: (markdown) => void markdown.use(likeGitHub).use(labelledCells),
   },
   themeConfig: {
     sidebar: JSON.parse(readFileSync('.vitepress/sidebar.json', 'utf8')),
-    search: { provider: 'local', options: { detailedView: true } },
+    search: {
+      provider: 'local',
+      options: { detailedView: true, miniSearch: { searchOptions: { combineWith: 'AND', boostDocument } } },
+    },
     outline: [2, 3],
   },
   // The index of the search is one large chunk, which loads only when somebody searches.
