@@ -101,13 +101,13 @@ describe('docker compose up', { timeout: LIMIT_MS }, () => {
     const screen = await up();
     expect(await shell.type('docker compose logs core-1')).toMatch(/This is a trial image.*signed by trial/s);
     expect(screen).toContain('http://localhost:18419');
-    for (const heading of ['Use the command', 'Use the SDK'])
+    for (const heading of ['Use the CLI', 'Use the SDK'])
       expect(screen).toContain(commandsUnder(GUIDE, heading)[0]);
     for (const service of ['node-1', 'accounts']) await expect.poll(() => health(service), PATIENTLY).toBe(0);
   });
 
   test('the command backs up into the clone, as its owner', async () => {
-    await follow('Use the command');
+    await follow('Use the CLI');
     expect(statSync(join(clone, 'trial/usb')).uid).toBe(OWNER);
   });
 
@@ -182,7 +182,7 @@ describe('less usual steps', { tags: 'long', timeout: LIMIT_MS }, () => {
       const screens = await Promise.all([ceremony(), ceremony()]);
       expect(screens.filter((screen) => screen.includes('Holding the key ceremony'))).toHaveLength(1);
       await shell.type('docker compose up --detach');
-      await follow('Use the command');
+      await follow('Use the CLI');
       await restore();
       // The SDK's state on the host is still that of the deleted fleet.
       await runSdkProgram();

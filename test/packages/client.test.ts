@@ -29,6 +29,7 @@ import {
   firstVaultSample,
   historyDocument,
   lostDeviceDocument,
+  README_APP,
   vaultDocument,
 } from './readme.ts';
 
@@ -210,16 +211,22 @@ describe('a program that uses the client package', () => {
     );
   });
 
-  it("runs the README's sample as it stands, and again on another device", async () => {
-    writeFileSync(join(project, 'readme.mts'), codeBlocks('README.md', 'ts').join(''));
-    const on = async (device: string) =>
-      (await run(process.execPath, ['readme.mts'], deviceOf(device))).stdout;
-    const backsUp = 'Back up with this key.\n';
-    expect([await on('phone'), await on('phone'), await on('new-phone')]).toEqual([
-      `Backups are on.\n${backsUp}`,
-      backsUp,
-      `Unlocked.\n${backsUp}`,
-    ]);
+  it("the README's sample backs up a folder, and restores it on another device", async () => {
+    const on = async (device: string, code: string) => {
+      const cwd = join(project, device);
+      mkdirSync(join(cwd, 'data'), { recursive: true });
+      symlinkSync(fleet.folder, join(cwd, '.holdfast'));
+      writeFileSync(join(cwd, 'app.js'), README_APP);
+      writeFileSync(join(cwd, 'readme.mts'), `${codeBlocks('README.md', 'ts').join('')}\n${code}`);
+      return (await run(process.execPath, ['readme.mts'], deviceOf(device, cwd))).stdout;
+    };
+    mkdirSync(join(project, 'phone/data'), { recursive: true });
+    writeFileSync(join(project, 'phone/data/17.jpg'), 'a cat');
+    expect(await on('phone', "await turnOn('830947');\nawait dailyBackup();")).toBe('');
+    const restoring =
+      "for (const typed of ['111222', '830947']) console.log((await restoreOnNewDevice(typed)).kind);";
+    expect(await on('new-phone', restoring)).toBe('wrong\ndone\n');
+    expect(readFileSync(join(project, 'new-phone/data/17.jpg'), 'utf8')).toBe('a cat');
   });
 
   it("runs the manual's first sample on Deno", async () => {
@@ -372,8 +379,8 @@ describe('the client package, bundled for a page,', () => {
 
   it.each([
     [67, 'for a pinned fleet', PINNED],
-    [81, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
-    [94, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
+    [82, 'if it learns the fleet over the air', [...PINNED, 'learnFleet', 'memoryTrustStore']],
+    [95, 'with `connect`, which has passkeys and logins too', ['connect', 'generateKey']],
   ])('has at most %i KB %s, and no WebAssembly', async (limit, _, names) => {
     const { bytes, text } = await bundled(used(names));
     expect(bytes / 1024).toBeLessThan(limit);

@@ -5,13 +5,28 @@
 import { oldSamples } from '../client/history/samples.ts';
 import { codeBlocks } from '../docs/pages.ts';
 
-const [FIRST_OF_ACCOUNT = '', ...TASKS_OF_ACCOUNT] = codeBlocks('docs/integrate/sdk.md', 'ts');
+const [FIRST_OF_ACCOUNT = '', ...TASKS_OF_ACCOUNT] = ['sdk', 'account-details'].flatMap((page) =>
+  codeBlocks(`docs/integrate/${page}.md`, 'ts'),
+);
 const [FIRST = '', ...TASKS] = codeBlocks('docs/integrate/vault.md', 'ts');
 
 /** The first sample of sdk.md, for the person that the environment names. */
 export const firstSample = (): string => FIRST_OF_ACCOUNT.replace("'alice'", "String(process.env['NAME'])");
 
-/** The first sample of vault.md, likewise. */
+/** What the README's sample leaves to the app. Its storage is the folder `cloud`. */
+export const README_APP = `
+import { readFileSync } from 'node:fs';
+import { folderStorage } from '@holdfast/client/history/node';
+
+export const userId = 'dana';
+export const profile = JSON.parse(readFileSync('.holdfast/profile.json', 'utf8'));
+export const login = async ({ nonce }) =>
+  (await fetch(\`\${profile.accounts}/login?user=\${userId}&nonce=\${nonce}\`)).text();
+export const remote = folderStorage('../cloud');
+export const notify = ({ kind }) => console.log(kind);
+`;
+
+/** The first sample of vault.md, for the person that the environment names. */
 export const firstVaultSample = (): string => FIRST.replace("'alice'", "process.env['NAME']");
 
 /** The other samples of sdk.md, and a program that uses them with the fleet in memory. */

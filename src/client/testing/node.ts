@@ -44,7 +44,7 @@ export class MemoryNode extends MemoryMember {
     super();
     // Without these, which the fleet's `fetch` uses, all nodes would seem to be down.
     for (const name of ['Response', 'Headers'])
-      requireGlobal(name, 'for Jest, see docs/integrate/platforms.md');
+      requireGlobal(name, 'for Jest, see docs/integrate/testing.md');
     this.#surroundings = surroundings;
   }
 

@@ -1,9 +1,11 @@
 /** Makes one app of the samples in docs/integrate/backups.md. */
 import { codeBlocks } from '../../docs/pages.ts';
 
+const PAGES = ['docs/integrate/backups.md', 'docs/integrate/backup-details.md'];
+
 /** A module whose `startApp` takes what the page leaves to the app. */
 export function backupsDocument(): string {
-  const samples = codeBlocks('docs/integrate/backups.md', 'ts').join('\n');
+  const samples = PAGES.flatMap((page) => codeBlocks(page, 'ts')).join('\n');
   const isImport = (line: string) => line.startsWith('import ');
   const lines = samples.split('\n');
   const runSample = codeBlocks('docs/integrate/sdk.md', 'ts').find((code) => code.includes('function run('));

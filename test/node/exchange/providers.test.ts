@@ -35,7 +35,7 @@ const REFUSED = { code: 'pass-refused' };
 const IN_APPS = [
   'Apple',
   'Google in an app',
-  'Google with the command',
+  'Google with the CLI',
   'Firebase',
   'Cognito',
   'Supabase',
@@ -43,7 +43,7 @@ const IN_APPS = [
   ...THROUGH_EXCHANGE,
 ];
 const IN_COMMAND = [
-  'Google with the command',
+  'Google with the CLI',
   ...THROUGH_EXCHANGE.flatMap((name) => [name, `${name} with DPoP`]),
 ];
 
@@ -52,8 +52,8 @@ test('every block is tested, and says against what', () => {
   for (const [name, { tried }] of BLOCKS)
     expect(tried).toMatch(
       name in PLAYED && !name.startsWith('Keycloak')
-        ? /^Tried against its (documentation|source)/
-        : /the real one/,
+        ? /^Tested with a simulated provider/
+        : /the real provider/,
     );
 });
 
@@ -136,8 +136,8 @@ test('the exchange refuses an ID token that is old, bound to another key, or not
 });
 
 test('an exchange that demands the nonce gives no access token for the ID token of another device', async () => {
-  const { exchange } = await deploy('Google with the command');
-  const token = await idToken('Google with the command', await generateClientKey());
+  const { exchange } = await deploy('Google with the CLI');
+  const token = await idToken('Google with the CLI', await generateClientKey());
   await expect(
     accessTokenFor(token, { clientKey: await generateClientKey(), fetch, exchange }),
   ).rejects.toThrow('its nonce does not name the key of this device');

@@ -93,7 +93,7 @@ export const PLAYED: Readonly<Record<string, Played>> = {
     inApp: (nonce) => ({ aud: 'org.example.app', nonce: sha256(nonce, 'hex'), nonce_supported: true }),
   },
   'Google in an app': google,
-  'Google with the command': google,
+  'Google with the CLI': google,
   Firebase: {
     issuer: 'securetoken.google.com/example-app',
     user: 'Xk893u23H9SI893',
