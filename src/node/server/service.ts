@@ -14,7 +14,7 @@ import type { CoordinatorPort, PeersPort, ShareCounts, SpareCount } from '../cor
 import type { OwnMember, ServerPort } from '../core/ports.ts';
 import type { Loop } from '../core/tasks/loop.ts';
 import { RepairProgress } from '../core/tasks/repair-progress.ts';
-import { jitter, Tasks } from '../core/tasks/tasks.ts';
+import { jitter, Tasks, type Turn } from '../core/tasks/tasks.ts';
 import { DEFAULT_TIMING, type Timing } from '../core/time.ts';
 import { withTimeout } from '../core/timers.ts';
 import { runConversation } from './coordinator/conversation.ts';
@@ -23,6 +23,7 @@ import { FleetMembers, type ServerDependencies } from './coordinator/members.ts'
 import type { Health, ServicePort } from './http/ports.ts';
 import { countShares, type InventoryOf } from './monitoring/share-counts.ts';
 import { catchUpTask } from './replication/catch-up.ts';
+import { PeerCatchUp } from './replication/catch-up-now.ts';
 import type { Healing } from './replication/healing.ts';
 import type { KnownSpares } from './replication/spares.ts';
 
@@ -54,6 +55,7 @@ export class NodeService implements ServicePort, ServerPort {
   readonly #behind = new Map<Id, number>();
   /** Peers whose feed was read to its head at least once. */
   readonly #caughtUp = new Set<Id>();
+  readonly #catchUps = new Map<Id, PeerCatchUp>();
   readonly #progress: RepairProgress;
   /** Runs while this node heals. */
   #healing: Loop | undefined;
@@ -85,15 +87,25 @@ export class NodeService implements ServicePort, ServerPort {
     await core.start(healing !== undefined);
     const behind = (peer: Id, changes: number) => {
       this.#behind.set(peer, changes);
+      this.#catchUps.get(peer)?.noteBehind(changes);
       if (changes === 0) this.#caughtUp.add(peer);
       this.#healing?.wake();
     };
     const isUrgent = () => this.#healing !== undefined;
     const dropped = (): void => this.#noteDropped();
     const options = { intervalMs, limitMs, vary: jitter(random), behind, dropped, isUrgent, backlog: {} };
-    for (const peer of this.members.others)
-      this.#tasks.start('catch-up', catchUpTask(this.#dependencies, this.members, peer, options), intervalMs);
+    const startLoop = (turn: Turn): Loop => this.#tasks.start('catch-up', turn, intervalMs);
+    for (const peer of this.members.others) {
+      const turn = catchUpTask(this.#dependencies, this.members, peer, options);
+      const isUnreachable = (): boolean => this.members.silence(peer) !== undefined;
+      this.#catchUps.set(peer, new PeerCatchUp(turn, startLoop, isUnreachable));
+    }
     this.#healing = healing && this.#tasks.start('heal', () => this.#heal(healing), rejoinIntervalMs);
+  }
+
+  async catchUp(): Promise<void> {
+    const limit = this.#peerSignal();
+    await Promise.all([...this.#catchUps.values()].map((peer) => peer.now(limit)));
   }
 
   #noteDropped(): void {

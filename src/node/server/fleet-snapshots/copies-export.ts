@@ -35,15 +35,18 @@ const proofFile = (secret: Id, dataDir: string): string => join(dataDir, `export
 
 /** Answers POST /copies. */
 export function serveCopies(
-  { fleet, member }: Pick<ServicePort, 'fleet' | 'member'>,
+  service: Pick<ServicePort, 'fleet' | 'member' | 'catchUp'>,
   names: NodeNames,
   dataDir: string,
 ) {
   return async ({ body }: { readonly body: string }): Promise<Answer> => {
     const { secret, site, after } = decodeText(drillPage.request, body, 'the body');
     if (!existsSync(proofFile(secret, dataDir))) return { status: 403, text: '{}' };
+    const { fleet, member } = service;
     const node = fleet.nodes.find(({ id }) => names.get(id) === site)?.id;
     if (node === undefined) return { status: 404, text: '{}' };
+    // `operator shares` calls a spare current once any other node has each copy, and that may not be this one.
+    if (after === 0) await service.catchUp();
     const { changes, next, head } = await member.changes(after, PAGE);
     const shares = changes.flatMap(({ proof }) => drillShareOf(fleet, node, proof) ?? []);
     return encodeText(drillPage.reply, { node, shares, ...(next > after && next < head && { next }) });

@@ -68,6 +68,8 @@ export interface ServicePort {
   health(): Promise<Health>;
   /** Asks every member, including this one. */
   shares(): Promise<ShareCounts>;
+  /** Learns what the reachable peers have now. It gives up after `peerLimitMs`. */
+  catchUp(): Promise<void>;
 }
 
 /** The publication of the fleet's keys by this node (core/fleet/publication.ts). */

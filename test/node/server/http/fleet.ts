@@ -115,7 +115,16 @@ export function vaultOf(
     (typeof operations)[number],
     typeof absent
   >;
-  return { fleet, self: self.id, member: whole, clients, health: absent, shares: absent, ...rest };
+  return {
+    fleet,
+    self: self.id,
+    member: whole,
+    clients,
+    health: absent,
+    shares: absent,
+    catchUp: absent,
+    ...rest,
+  };
 }
 
 /** A node that serves nothing over the air. */
