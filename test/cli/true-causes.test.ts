@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 import { backUpWithKey64, enterKey64 } from '../../src/backup/device/account/key64.ts';
 import { DeviceHome } from '../../src/backup/device/home.ts';
-import { readDeployment } from '../../src/operator/deployment/read.ts';
+import { readDeployment } from '../../src/operator/deployment/file/read.ts';
 import { parsePublishedProfile } from '../../src/platform/files/profile.ts';
 import { spreadViolation } from '../../src/protocol/trust/spread.ts';
 import { holdfast, MAIN, ran } from './holdfast.ts';

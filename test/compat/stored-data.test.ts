@@ -8,7 +8,7 @@ import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
 import { successionIn } from '../../src/operator/ceremony/steps/existing-fleet.ts';
-import { whyMaybeUnfinished } from '../../src/operator/deployment/last-replacement.ts';
+import { whyMaybeUnfinished } from '../../src/operator/deployment/spares/last-replacement.ts';
 import { toHex } from '../../src/protocol/base/bytes.ts';
 import { parseEntry } from '../../src/protocol/exports/fleet.ts';
 import { POSTGRES_BIN, PostgresServer } from '../node/server/store/postgres-server.ts';

@@ -7,7 +7,7 @@ import { parseSettings } from '../../src/appliance/settings/settings.ts';
 import { type LearnOptions, learnFleet, loadFleetKeys, memoryKnown } from '../../src/client/index.ts';
 import { readConfig } from '../../src/node/core/config/config.ts';
 import { readOperatorConfig } from '../../src/operator/config.ts';
-import { readDeployment } from '../../src/operator/deployment/read.ts';
+import { readDeployment } from '../../src/operator/deployment/file/read.ts';
 import { NO_ID, utf8 } from '../../src/protocol/base/bytes.ts';
 import { hash } from '../../src/protocol/statements/signed.ts';
 import { logSource, openWeb } from '../../src/transparency/auditor/sources.ts';

@@ -9,7 +9,7 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import express from 'express';
 import { type Authority, certify, keyOfRequest, makeAuthorityKey } from '../../src/operator/authority.ts';
-import { validFor } from '../../src/operator/deployment/certificates.ts';
+import { validFor } from '../../src/operator/deployment/certificates/certificates.ts';
 
 const HOST = { name: 'localhost', hosts: ['localhost'] };
 

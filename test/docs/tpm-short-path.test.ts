@@ -20,7 +20,7 @@ import express from 'express';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { fetchStatus } from '../../src/appliance/operator-client/client.ts';
-import { merged } from '../../src/operator/deployment/configs.ts';
+import { merged } from '../../src/operator/deployment/hosts/configs.ts';
 import { freePorts } from '../../src/operator/local/ports.ts';
 import { vendorCertificatesIn } from '../appliance/software-host.ts';
 import { builtRelease } from '../built-release.ts';

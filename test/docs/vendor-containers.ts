@@ -2,7 +2,7 @@
 import { cpSync } from 'node:fs';
 import { parse } from 'yaml';
 import { load, writeFiles } from '../../src/operator/cli/deploy/steps.ts';
-import { template } from '../../src/operator/deployment/template.ts';
+import { template } from '../../src/operator/deployment/file/template.ts';
 import { holdfast } from '../cli/holdfast.ts';
 import { save } from '../operator/deployment/example.ts';
 import { OnDoubles } from '../operator/deployment/on-doubles.ts';

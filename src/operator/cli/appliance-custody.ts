@@ -1,18 +1,18 @@
 /** The commands of `holdfast appliance` for a deployment in TPM custody. */
 import { Command, Option } from 'commander';
 import { EXIT, print, say } from '#platform/output';
-import { vendorsOf } from '../deployment/appliance.ts';
-import { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import { vendorsOf } from '../deployment/appliances/host-files.ts';
+import { CeremonyHistory } from '../deployment/ceremonies/history.ts';
 import { drillHost, requireUpgraded } from '../deployment/custody/drill.ts';
 import { advanceFirmware, type FirmwareOptions, type FirmwareStep } from '../deployment/custody/firmware.ts';
 import { advancePolicy, type PolicyStep } from '../deployment/custody/policy.ts';
 import { readmitHosts } from '../deployment/custody/readmit.ts';
 import { retireHost } from '../deployment/custody/retire.ts';
 import type { Deployment } from '../deployment/deployment.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../deployment/file/read.ts';
 import { generate } from '../deployment/generate.ts';
 import { APPROVE, EXTRA_STARTS_FILE, OPERATOR_CONFIG } from '../deployment/layout.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../deployment/read.ts';
-import { readRelease } from '../deployment/release.ts';
+import { readRelease } from '../deployment/release/release.ts';
 import type { Signer } from '../signer.ts';
 import { openKeyAtTerminal } from './ceremony/signing-key.ts';
 import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';

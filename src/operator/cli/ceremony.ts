@@ -20,7 +20,7 @@ import { buildScript } from '../ceremony/script/script.ts';
 import { headerIn } from '../ceremony/transcript/state.ts';
 import { Transcript, wordRows } from '../ceremony/transcript/transcript.ts';
 import { verifyTranscript } from '../ceremony/transcript/verify.ts';
-import { readReleaseArchive } from '../deployment/release.ts';
+import { readReleaseArchive } from '../deployment/release/release.ts';
 import { DEFAULT_FOLDER } from '../local/layout.ts';
 import { chooseParameters, runDevelopmentCeremony } from '../local/run.ts';
 import { DevelopmentWorkspace } from '../local/workspace.ts';

@@ -9,8 +9,7 @@ import { HAND_OVER } from '../ceremony/plans/hand-over.ts';
 import { namesIn } from '../ceremony/plans/kind.ts';
 import { NEXT_SPARE } from '../ceremony/plans/next-spare.ts';
 import { REPLACE_SPARE } from '../ceremony/plans/replace-spare.ts';
-import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
-import { firstParameters } from '../deployment/first-ceremony.ts';
+import { firstParameters } from '../deployment/ceremonies/first-ceremony.ts';
 import {
   custodyParameters,
   enrolParameters,
@@ -18,12 +17,13 @@ import {
   requireNoSpare,
   siteNamed,
   spareParameters,
-} from '../deployment/later-ceremonies.ts';
+} from '../deployment/ceremonies/later-ceremonies.ts';
+import { copiesElsewhere } from '../deployment/custodians/old-copies.ts';
+import { hasGate, spareCeremony } from '../deployment/custody/spares.ts';
+import { DEPLOYMENT_FILE } from '../deployment/file/read.ts';
 import { machineRecipient } from '../deployment/logged/operator-secrets.ts';
 import { firstRootOf, publishingKeysParameters, rootCeremony } from '../deployment/logged/root-ceremony.ts';
-import { copiesElsewhere } from '../deployment/old-copies.ts';
-import { DEPLOYMENT_FILE } from '../deployment/read.ts';
-import { replaceSpareParameters, requireWithdrawable } from '../deployment/withdrawal.ts';
+import { replaceSpareParameters, requireWithdrawable } from '../deployment/spares/withdrawal.ts';
 import { collectPairs, rehearseIn } from './ceremony/hold.ts';
 import { buildCommands } from './deploy/build.ts';
 import { deleteCopyCommand } from './deploy/delete-copy.ts';

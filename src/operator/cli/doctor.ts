@@ -7,7 +7,7 @@ import { EXIT, printJson, say } from '#platform/output';
 import { readJson } from '#platform/system';
 import { propertiesOf } from '#protocol/base';
 import type { Deployment } from '../deployment/deployment.ts';
-import { DEPLOYMENT_FILE } from '../deployment/read.ts';
+import { DEPLOYMENT_FILE } from '../deployment/file/read.ts';
 import { checkCustodians, checkPlanned, checkVendors } from '../doctor/deployment.ts';
 import { examine, kindOf } from '../doctor/doctor.ts';
 import { PARTS, type Part } from '../doctor/host.ts';

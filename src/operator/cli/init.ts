@@ -8,10 +8,10 @@ import { print, say } from '#platform/output';
 import { readText, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import { makeAuthority, makeAuthorityKey } from '../authority.ts';
-import { validFor } from '../deployment/certificates.ts';
-import { readKey } from '../deployment/edit.ts';
-import { PINS_FOLDER, PRESETS } from '../deployment/presets.ts';
-import { DEPLOYMENT_FILE } from '../deployment/read.ts';
+import { validFor } from '../deployment/certificates/certificates.ts';
+import { readKey } from '../deployment/file/edit.ts';
+import { PINS_FOLDER, PRESETS } from '../deployment/file/presets.ts';
+import { DEPLOYMENT_FILE } from '../deployment/file/read.ts';
 import {
   CA_FILE,
   CA_KEY_FILE,
@@ -20,7 +20,7 @@ import {
   SCHEMA_FILE,
   type TemplateOptions,
   template,
-} from '../deployment/template.ts';
+} from '../deployment/file/template.ts';
 import { THREE_HOSTS } from '../doctor/token-classes.ts';
 import { ensureSigningKey } from './ceremony/signing-key.ts';
 

@@ -22,7 +22,7 @@ import { readConfig } from '#node/config';
 import { type Cell, EXIT, jsonOf, print, printJson, printTable, say } from '#platform/output';
 import { askFor } from '#platform/prompts';
 import { Secret } from '#protocol/base';
-import { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremonies/history.ts';
 import { pinFromCards } from './custodian.ts';
 import { type DrillOptions, endDrill, receiptOption } from './drill-result.ts';
 

@@ -2,8 +2,8 @@
 import { dirname, join, relative, resolve } from 'node:path';
 import { type PinProtection, type TokenLocation, timeoutEnvironment } from '#hsm/config';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
+import type { DeploymentFile } from './file/schema.ts';
 import { ANY_CEREMONY } from './layout.ts';
-import type { DeploymentFile } from './schema.ts';
 
 export const SOFTHSM = 'softhsm';
 export const signingTokenName = (number: number): string => `code-${number}`;

@@ -13,12 +13,12 @@ import { dirname, join, relative } from 'node:path';
 import { fail, jsonText } from '#protocol/base';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
 import { ROOT_FILE } from '../ceremony/steps/sign-root.ts';
-import { changedUrls, recordAddresses, requirePublishableUrls } from './addresses.ts';
-import type { CeremonyHistory } from './ceremony-history.ts';
-import { certificateNeed, isCertificateObsolete } from './certificates.ts';
-import { clientProfile } from './configs.ts';
+import type { CeremonyHistory } from './ceremonies/history.ts';
+import { DELIVERED_FILES } from './ceremonies/token-files.ts';
+import { changedUrls, recordAddresses, requirePublishableUrls } from './certificates/addresses.ts';
+import { certificateNeed, isCertificateObsolete } from './certificates/certificates.ts';
+import { sheets } from './custodians/sheets.ts';
 import { type Deployment, LOGGED_ROLES, type Site } from './deployment.ts';
-import { requireReleaseForExpiry } from './expiry.ts';
 import { clientEntry, newestInService } from './fleet-lineage/entries.ts';
 import {
   type FleetLineage,
@@ -29,7 +29,9 @@ import {
 } from './fleet-lineage/lineage.ts';
 import { publisherOf } from './fleet-lineage/links.ts';
 import { requireNoRollback, type Summary, saveSummary, withSummary } from './fleet-lineage/summary.ts';
-import { hostFiles, type SignedRelease } from './hosts.ts';
+import { clientProfile } from './hosts/configs.ts';
+import { hostFiles, type SignedRelease } from './hosts/host-folder.ts';
+import { requireReleaseForPinStore } from './hosts/pin-store.ts';
 import {
   CLIENTS,
   type Files,
@@ -47,16 +49,14 @@ import { logHostFiles } from './logged/log-host.ts';
 import { loggedFiles, measurementsOf, operatorConfigFile } from './logged/operator-files.ts';
 import { publisherFiles } from './logged/publisher.ts';
 import { proposedRoots, signedRoots } from './logged/roots.ts';
-import { requireReleaseForPinStore } from './pin-store.ts';
 import { requireSameAccounts } from './plan/accounts.ts';
 import { recordOf, stalePaths } from './plan/digests.ts';
 import { type Plan, planBetween, showChanges } from './plan/plan.ts';
 import { type GenerationRecord, readRecord, saveRecord } from './plan/record.ts';
-import { noteOf, type Release, releaseKeyOf } from './release.ts';
-import { sheets } from './sheets.ts';
-import { snapshotJobFiles } from './snapshot-job.ts';
-import { requireReleaseForSecrets } from './snapshot-secrets.ts';
-import { DELIVERED_FILES } from './token-files.ts';
+import { requireReleaseForExpiry } from './release/expiry.ts';
+import { noteOf, type Release, releaseKeyOf } from './release/release.ts';
+import { snapshotJobFiles } from './snapshots/job.ts';
+import { requireReleaseForSecrets } from './snapshots/secrets.ts';
 
 export interface GenerationOptions {
   /** For a plan that is only shown. It needs neither the release's signature nor the operator's secrets. */

@@ -1,7 +1,7 @@
 import { type AgentStatus, agentStatus, callAgent, isSwitchedOff } from '#appliance/operator-client';
 import { type HostRole, refusesOperator, troublesOf } from '../appliance/status.ts';
 import { hostOf, isExample } from '../clients/https.ts';
-import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../deployment/ceremonies/history.ts';
 import type { Deployment, Site } from '../deployment/deployment.ts';
 import { describe, type Report } from '../report.ts';
 import { sharedFates } from './shared-fate.ts';

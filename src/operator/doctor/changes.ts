@@ -3,7 +3,7 @@ import type { Folder } from '../deployment/fleet-lineage/lineage.ts';
 import { hiddenAccounts } from '../deployment/plan/accounts.ts';
 import { readRecord } from '../deployment/plan/record.ts';
 import { changesBetween, settingsOf } from '../deployment/plan/settings.ts';
-import type { Release } from '../deployment/release.ts';
+import type { Release } from '../deployment/release/release.ts';
 import type { Report } from '../report.ts';
 
 export function checkChanges(report: Report, folder: Folder, release: Release | undefined): void {

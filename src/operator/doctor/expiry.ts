@@ -1,8 +1,8 @@
 /** Recommends that announcements expire. */
 import { RECOMMENDED_EXPIRY_SECONDS } from '#protocol/registration';
 import type { Deployment } from '../deployment/deployment.ts';
-import { requireReleaseForExpiry, takesExpiry } from '../deployment/expiry.ts';
-import type { Release } from '../deployment/release.ts';
+import { requireReleaseForExpiry, takesExpiry } from '../deployment/release/expiry.ts';
+import type { Release } from '../deployment/release/release.ts';
 import type { Report } from '../report.ts';
 
 const SUBJECT = 'announcements';

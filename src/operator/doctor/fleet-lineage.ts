@@ -1,13 +1,13 @@
 /** Says what is left to do while one fleet succeeds another. */
 
-import { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../deployment/ceremonies/history.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { outdatedSites, readySites, runningSites } from '../deployment/fleet-lineage/count.ts';
 import { type Member, readFleetLineage, shortId, takesUsers } from '../deployment/fleet-lineage/lineage.ts';
 import { readSuccessor } from '../deployment/fleet-lineage/links.ts';
 import { requireCompatible } from '../deployment/fleet-lineage/rules.ts';
 import { requireNoRollback } from '../deployment/fleet-lineage/summary.ts';
-import { isPinned } from '../deployment/snapshots.ts';
+import { isPinned } from '../deployment/snapshots/snapshots.ts';
 import type { Report } from '../report.ts';
 
 /** @returns whether the usual checks apply. They ask what a profile names, or before a ceremony the blank tokens. */

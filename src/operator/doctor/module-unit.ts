@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readText } from '#platform/system';
 
-/** deployment/hosts.ts writes it. */
+/** deployment/hosts/host-folder.ts writes it. */
 const UNIT = '/etc/systemd/system/holdfast-core.service.d/module.conf';
 
 export function readModuleUnit(): { environment: Record<string, string>; groups: string[] } {

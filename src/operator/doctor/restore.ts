@@ -6,12 +6,12 @@ import { isAbsent } from '#protocol/spares';
 import { weakQuorum } from '#protocol/votes';
 import { TAKE_OVER } from '../ceremony/plans/take-over.ts';
 import { ENTRY_FILE } from '../ceremony/steps/fleet-entry.ts';
-import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
-import { requestOf } from '../deployment/certificate-requests.ts';
+import type { CeremonyHistory } from '../deployment/ceremonies/history.ts';
+import { requestOf } from '../deployment/certificates/requests.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { nodeEntryOf } from '../deployment/fleet-lineage/entries.ts';
+import { runningEntry } from '../deployment/hosts/site-state.ts';
 import { HOSTS } from '../deployment/layout.ts';
-import { isRecentSuccessor } from '../deployment/replacement-guard.ts';
 import {
   endReadmissionStep,
   installStep,
@@ -19,8 +19,8 @@ import {
   spareStep,
 } from '../deployment/restore/next-steps.ts';
 import { type RestoreProgress, unfinishedRestore } from '../deployment/restore/progress.ts';
-import { runningEntry } from '../deployment/site-state.ts';
-import { approvalState, isPinned, pinnedEntryOf } from '../deployment/snapshots.ts';
+import { approvalState, isPinned, pinnedEntryOf } from '../deployment/snapshots/snapshots.ts';
+import { isRecentSuccessor } from '../deployment/spares/replacement-guard.ts';
 import type { Report } from '../report.ts';
 import type { FleetState } from './fleet.ts';
 import { hasTrouble, isDown, isQuarantined, type NamedState, RESTORE } from './lost-quorum.ts';

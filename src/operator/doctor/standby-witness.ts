@@ -1,7 +1,7 @@
 /** Checks that the standby witness could take over, if the newest root names one. */
 import { rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { askCosigners, statementsIn, summariseReports } from '#transparency/witness';
-import type { CeremonyHistory } from '../deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../deployment/ceremonies/history.ts';
 import type { Deployment } from '../deployment/deployment.ts';
 import { readPartners } from '../deployment/logged/partners.ts';
 import { signedRoots } from '../deployment/logged/roots.ts';

@@ -11,7 +11,7 @@ import {
 } from '../ceremony/plans/development-parameters.ts';
 import type { Folder } from '../ceremony/run/folder.ts';
 import { FLEET_FILES } from '../ceremony/steps/development-files.ts';
-import { clientProfile, type Fleet, nodeConfig } from '../deployment/configs.ts';
+import { clientProfile, type Fleet, nodeConfig } from '../deployment/hosts/configs.ts';
 import { developmentModule } from './modules.ts';
 
 const AUDIENCE = 'holdfast';

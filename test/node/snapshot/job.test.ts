@@ -11,7 +11,7 @@ import { snapshotRoutes } from '../../../src/node/server/fleet-snapshots/routes.
 import { addOperatorRoutes } from '../../../src/node/server/http/operator-routes.ts';
 import { snapshotsCommands } from '../../../src/operator/cli/snapshots.ts';
 import { readPage } from '../../../src/operator/clients/node-pages.ts';
-import { siteNodes } from '../../../src/operator/deployment/node-access.ts';
+import { siteNodes } from '../../../src/operator/deployment/hosts/node-access.ts';
 import { readSnapshotSecret } from '../../../src/operator/fleet-snapshots/client.ts';
 import { scanSnapshotBytes } from '../../../src/operator/fleet-snapshots/file.ts';
 import { shortFleetId } from '../../../src/operator/fleet-snapshots/job/config.ts';

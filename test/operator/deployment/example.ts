@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { template } from '../../../src/operator/deployment/template.ts';
+import { template } from '../../../src/operator/deployment/file/template.ts';
 import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 
 const someKey = (name: string): string => toBase64url(new Uint8Array(32).fill(name.charCodeAt(0)));

@@ -25,17 +25,17 @@ import { runCeremony } from '../../../src/operator/ceremony/run/run.ts';
 import { renderHtml } from '../../../src/operator/ceremony/script/html.ts';
 import { buildScript } from '../../../src/operator/ceremony/script/script.ts';
 import { readOperatorConfig } from '../../../src/operator/config.ts';
-import { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
-import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { firstParameters } from '../../../src/operator/deployment/ceremonies/first-ceremony.ts';
+import { CeremonyHistory } from '../../../src/operator/deployment/ceremonies/history.ts';
+import { custodyParameters } from '../../../src/operator/deployment/ceremonies/later-ceremonies.ts';
+import { readDeployment } from '../../../src/operator/deployment/file/read.ts';
 import { generate } from '../../../src/operator/deployment/generate.ts';
-import { custodyParameters } from '../../../src/operator/deployment/later-ceremonies.ts';
 import {
   machineRecipient,
   writeOperatorSecrets,
 } from '../../../src/operator/deployment/logged/operator-secrets.ts';
 import { rootCeremony } from '../../../src/operator/deployment/logged/root-ceremony.ts';
-import { readDeployment } from '../../../src/operator/deployment/read.ts';
-import { readRelease } from '../../../src/operator/deployment/release.ts';
+import { readRelease } from '../../../src/operator/deployment/release/release.ts';
 import { plannedOf } from '../../../src/operator/publish/open-context.ts';
 import { spkiOf } from '../../../src/platform/x509.ts';
 import { readConfig } from '../../../src/transparency/witness/config.ts';

@@ -19,7 +19,7 @@ import { describeFinding } from '../../../src/operator/ceremony/run/findings.ts'
 import { requireTokens } from '../../../src/operator/ceremony/run/preflight.ts';
 import { verifyTranscript } from '../../../src/operator/ceremony/transcript/verify.ts';
 import { load, perform, writeFiles } from '../../../src/operator/cli/deploy/steps.ts';
-import { firstParameters } from '../../../src/operator/deployment/first-ceremony.ts';
+import { firstParameters } from '../../../src/operator/deployment/ceremonies/first-ceremony.ts';
 import { HoldfastError } from '../../../src/protocol/base/errors.ts';
 import { type HSMS, makeHsm, type Rules } from '../../hsm/pkcs11/faults/hsm.ts';
 import { FACTS, layOut } from '../../node/release/small.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { readDeployment } from '../../../src/operator/deployment/read.ts';
+import { readDeployment } from '../../../src/operator/deployment/file/read.ts';
 import { checkPlanned } from '../../../src/operator/doctor/deployment.ts';
 import { Report } from '../../../src/operator/report.ts';
 import { example, save } from '../deployment/example.ts';

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { CeremonyHistory } from '../../../src/operator/deployment/ceremony-history.ts';
+import type { CeremonyHistory } from '../../../src/operator/deployment/ceremonies/history.ts';
 import type { Deployment } from '../../../src/operator/deployment/deployment.ts';
 import { checkStandbyWitness } from '../../../src/operator/doctor/standby-witness.ts';
 import { writeAtomically } from '../../../src/platform/files/atomic-write.ts';

@@ -4,15 +4,15 @@ import { Command } from 'commander';
 import { print } from '#platform/output';
 import { confirmed } from '#platform/prompts';
 import { fail } from '#protocol/base';
-import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
+import { siteNamed } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { madeFolderOf, nodeCopies } from '../../deployment/custodians/old-copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
-import { hasPassedDrill } from '../../deployment/drills.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
 import type { Folder } from '../../deployment/fleet-lineage/lineage.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
-import { siteNamed } from '../../deployment/later-ceremonies.ts';
 import { shownPath } from '../../deployment/layout.ts';
-import { madeFolderOf, nodeCopies } from '../../deployment/old-copies.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
+import { hasPassedDrill } from '../../deployment/spares/drills.ts';
 
 interface Options {
   readonly file: string;

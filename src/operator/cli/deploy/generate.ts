@@ -2,28 +2,28 @@
 import { print, say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
 import { hostOf } from '../../clients/https.ts';
-import { formerUrls, newlyMoved } from '../../deployment/addresses.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { formerUrls, newlyMoved } from '../../deployment/certificates/addresses.ts';
 import {
   possibleUrls,
   renewRequest,
   requestedHosts,
   requestOf,
   sitesWithOutdatedRequest,
-} from '../../deployment/certificate-requests.ts';
+} from '../../deployment/certificates/requests.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
 import { Generation } from '../../deployment/generate.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
+import { listenersAt, siteNodes } from '../../deployment/hosts/node-access.ts';
 import { fetchSignedRoots } from '../../deployment/logged/roots.ts';
-import { listenersAt, siteNodes } from '../../deployment/node-access.ts';
 import { type HostPlan, type Plan, showChanges, showDowntime } from '../../deployment/plan/plan.ts';
-import { noteOf } from '../../deployment/release.ts';
+import { noteOf } from '../../deployment/release/release.ts';
 import {
   hasSecretPerNode,
   hasSnapshots,
   missingSecretFiles,
   secretFileOf,
-} from '../../deployment/snapshot-secrets.ts';
-import { isPinned } from '../../deployment/snapshots.ts';
+} from '../../deployment/snapshots/secrets.ts';
+import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { nextSteps, showNext } from './next-steps.ts';
 import type { AccessOptions } from './snapshot.ts';
 import { generateAll, load } from './steps.ts';

@@ -5,13 +5,13 @@ import { propertiesOf } from '#protocol/base';
 import { rootKeyId, standbyWitnessOf } from '#protocol/publishing';
 import { parseRoot } from '#protocol/trust';
 import { readRequest, requestDigest } from '#transparency/witness';
-import type { CeremonyHistory } from '../../deployment/ceremony-history.ts';
-import { copySteps } from '../../deployment/copies.ts';
+import { dueCeremonies } from '../../deployment/ceremonies/due-ceremonies.ts';
+import type { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { oldCopySteps } from '../../deployment/custodians/old-copies.ts';
 import type { Deployment, Site } from '../../deployment/deployment.ts';
-import { dueCeremonies } from '../../deployment/due-ceremonies.ts';
 import { readFleetLineage, takesUsers } from '../../deployment/fleet-lineage/lineage.ts';
 import { isPublished, publisherOf, publishingCommands } from '../../deployment/fleet-lineage/links.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
 import {
   APPROVE,
   CLIENTS,
@@ -27,11 +27,11 @@ import {
 import { hasPublisher, proposalsOf, publishedMembers } from '../../deployment/logged/operator-files.ts';
 import { readPartners } from '../../deployment/logged/partners.ts';
 import { pendingRoot, signedRoots } from '../../deployment/logged/roots.ts';
-import { oldCopySteps } from '../../deployment/old-copies.ts';
 import type { Plan } from '../../deployment/plan/plan.ts';
-import { type Release, releaseKeyOf } from '../../deployment/release.ts';
+import { type Release, releaseKeyOf } from '../../deployment/release/release.ts';
 import { spareStep } from '../../deployment/restore/next-steps.ts';
-import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshot-secrets.ts';
+import { copySteps } from '../../deployment/snapshots/operator-backup.ts';
+import { hasSnapshotJob, lacksSharedSecret } from '../../deployment/snapshots/secrets.ts';
 import { certificateSteps, installAllStep, installSteps } from './host-steps.ts';
 
 /** The steps that bring a plan into force, in their order. */

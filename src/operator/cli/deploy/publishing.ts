@@ -5,9 +5,9 @@ import { fail, HoldfastError, idFromBytes, type Secret, systemRandom } from '#pr
 import { fetchApproval } from '../../appliance/wait-proof.ts';
 import type { ShareFile } from '../../ceremony/cards/share-files.ts';
 import { Web } from '../../clients/https.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
 import { LOGGED_ROLES } from '../../deployment/deployment.ts';
 import { publisherOf } from '../../deployment/fleet-lineage/links.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
 import { APPROVE, OPERATOR_CONFIG } from '../../deployment/layout.ts';
 import { proposalsOf } from '../../deployment/logged/operator-files.ts';
 import { readPartners } from '../../deployment/logged/partners.ts';

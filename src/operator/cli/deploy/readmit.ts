@@ -2,13 +2,17 @@
 import { Command, Option } from 'commander';
 import { print, say } from '#platform/output';
 import { fail } from '#protocol/base';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { generate } from '../../deployment/generate.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
 import { askListeners } from '../../deployment/restore/hosts.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
-import { approvePinnedReadmission, endPinnedReadmission, isPinned } from '../../deployment/snapshots.ts';
+import {
+  approvePinnedReadmission,
+  endPinnedReadmission,
+  isPinned,
+} from '../../deployment/snapshots/snapshots.ts';
 import { latestReadmission, type SnapshotNode } from '../../fleet-snapshots/client.ts';
 import { selectFleet } from '../operator/select-fleet.ts';
 import { type AccessOptions, INSTALL, loadForSnapshots, METRICS_HELP, reachNodes } from './snapshot.ts';

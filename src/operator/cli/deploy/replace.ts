@@ -2,15 +2,15 @@
 import { say } from '#platform/output';
 import { fail } from '#protocol/base';
 import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
-import { hasGate } from '../../deployment/custody/spares.ts';
 import {
   type Context,
   replaceParameters,
   siteNamed,
   takeOverParameters,
-} from '../../deployment/later-ceremonies.ts';
-import { requireReplaceable } from '../../deployment/replacement-guard.ts';
-import { hasSnapshots } from '../../deployment/snapshot-secrets.ts';
+} from '../../deployment/ceremonies/later-ceremonies.ts';
+import { hasGate } from '../../deployment/custody/spares.ts';
+import { hasSnapshots } from '../../deployment/snapshots/secrets.ts';
+import { requireReplaceable } from '../../deployment/spares/replacement-guard.ts';
 import { type HoldOptions, hold, type LoadOptions, load, requireCopiesOf } from './steps.ts';
 
 export interface ReplaceOptions extends LoadOptions, HoldOptions {

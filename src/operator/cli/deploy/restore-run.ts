@@ -1,15 +1,15 @@
 /** One run of `holdfast deploy restore`, and the files that it writes. */
 import { writeAtomically } from '#platform/system';
 import { jsonText } from '#protocol/base';
-import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { DEPLOYMENT_FILE } from '../../deployment/file/read.ts';
 import { withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { generate } from '../../deployment/generate.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
 import { RESTORE_FILE } from '../../deployment/layout.ts';
-import { DEPLOYMENT_FILE } from '../../deployment/read.ts';
 import type { ScannedSnapshot } from '../../deployment/restore/plan.ts';
 import { type RestoreProgress, saveProgress } from '../../deployment/restore/progress.ts';
-import { approvePinnedRestore, isPinned } from '../../deployment/snapshots.ts';
+import { approvePinnedRestore, isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { proposalOf, type RestorePlan } from '../../fleet-snapshots/proposal.ts';
 import { type AccessOptions, loadForSnapshots } from './snapshot.ts';
 import type { HoldOptions } from './steps.ts';

@@ -8,7 +8,7 @@ import { kindOf } from '../../ceremony/plans/kinds.ts';
 import { type Change, listChanges, requireCorrectable } from '../../ceremony/transcript/correction.ts';
 import { recordedIn } from '../../ceremony/transcript/state.ts';
 import { END } from '../../ceremony/transcript/transcript.ts';
-import type { Ceremony } from '../../deployment/ceremony-history.ts';
+import type { Ceremony } from '../../deployment/ceremonies/history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
 
 export interface Resumption {

@@ -4,7 +4,8 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { print, say } from '#platform/output';
 import { fail, HoldfastError, isoSeconds, systemClock } from '#protocol/base';
 import { type LastCount, RETIREMENT } from '../../ceremony/plans/retirement.ts';
-import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
 import {
   countRemaining,
   listedFleet,
@@ -34,12 +35,11 @@ import {
 } from '../../deployment/fleet-lineage/retirement.ts';
 import { possibleQuorum, stopRisks } from '../../deployment/fleet-lineage/stop-risks.ts';
 import { successorRisks } from '../../deployment/fleet-lineage/successor-risks.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
+import type { SiteNode } from '../../deployment/hosts/node-access.ts';
 import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
 import { proposedRoots } from '../../deployment/logged/roots.ts';
-import type { SiteNode } from '../../deployment/node-access.ts';
 import { unfinishedRestore } from '../../deployment/restore/progress.ts';
-import { isPinned } from '../../deployment/snapshots.ts';
+import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP } from './snapshot.ts';
 import { type HoldOptions, hold, type LoadOptions, load, perform, requireReady } from './steps.ts';

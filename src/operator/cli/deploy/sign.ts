@@ -5,16 +5,20 @@ import { say, stderrLogger } from '#platform/output';
 import { fail, type Secret } from '#protocol/base';
 import { REMOTE_SIGNING } from '../../ceremony/plans/remote-signing.ts';
 import { readOperatorConfig } from '../../config.ts';
-import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
+import {
+  type Context,
+  newKeyParameters,
+  signParameters,
+} from '../../deployment/ceremonies/later-ceremonies.ts';
+import { remoteSignParameters } from '../../deployment/ceremonies/remote-signing.ts';
 import { type Deployment, LOGGED_ROLES } from '../../deployment/deployment.ts';
 import { publisherOf } from '../../deployment/fleet-lineage/links.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
-import { type Context, newKeyParameters, signParameters } from '../../deployment/later-ceremonies.ts';
 import { OPERATOR_CONFIG, SIGNING_SOCKET } from '../../deployment/layout.ts';
 import { signedRoots } from '../../deployment/logged/roots.ts';
 import { showDowntime } from '../../deployment/plan/plan.ts';
-import { noteOf } from '../../deployment/release.ts';
-import { remoteSignParameters } from '../../deployment/remote-signing.ts';
+import { noteOf } from '../../deployment/release/release.ts';
 import { publish } from '../../publish/publish.ts';
 import { pinFromCards } from '../custodian.ts';
 import { absenceIn, runWithCards } from '../operator/publish.ts';

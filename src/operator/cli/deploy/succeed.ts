@@ -2,8 +2,9 @@
 import { Command } from 'commander';
 import { print, printJson } from '#platform/output';
 import { fail } from '#protocol/base';
-import { CeremonyHistory } from '../../deployment/ceremony-history.ts';
+import { CeremonyHistory } from '../../deployment/ceremonies/history.ts';
 import type { Deployment } from '../../deployment/deployment.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
 import {
   countRemaining,
   listenersOf,
@@ -19,9 +20,8 @@ import {
 } from '../../deployment/fleet-lineage/lineage.ts';
 import { readSuccessor, saveSuccessor, withLineageLock } from '../../deployment/fleet-lineage/links.ts';
 import { CLIENTS, HOSTS, shownPath } from '../../deployment/layout.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
-import { hasSecretPerNode } from '../../deployment/snapshot-secrets.ts';
-import { isPinned } from '../../deployment/snapshots.ts';
+import { hasSecretPerNode } from '../../deployment/snapshots/secrets.ts';
+import { isPinned } from '../../deployment/snapshots/snapshots.ts';
 import { publishStep, showNext } from './next-steps.ts';
 import { type AccessOptions, METRICS_HELP, requireSites } from './snapshot.ts';
 import { load, writeFiles } from './steps.ts';

@@ -2,12 +2,12 @@
 import { Command } from 'commander';
 import { say } from '#platform/output';
 import { fail, HoldfastError } from '#protocol/base';
+import { Rollout } from '../../deployment/appliances/rollout.ts';
+import type { Context } from '../../deployment/ceremonies/later-ceremonies.ts';
+import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/file/read.ts';
 import { requireSameFleet } from '../../deployment/generate.ts';
-import type { Context } from '../../deployment/later-ceremonies.ts';
 import { CLIENTS, OPERATOR } from '../../deployment/layout.ts';
 import { fetchSignedRoots, proposedRoots } from '../../deployment/logged/roots.ts';
-import { DEPLOYMENT_FILE, readDeployment } from '../../deployment/read.ts';
-import { Rollout } from '../../deployment/rollout.ts';
 import type { Signer } from '../../signer.ts';
 import { openKeyAtTerminal } from '../ceremony/signing-key.ts';
 import { pinFromCards } from '../custodian.ts';

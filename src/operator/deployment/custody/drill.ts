@@ -5,7 +5,7 @@ import { fail } from '#protocol/base';
 import { askHost, reachHost } from '../../appliance/custody-calls.ts';
 import { batchesOf, scanSnapshot } from '../../fleet-snapshots/file.ts';
 import type { Signer } from '../../signer.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 
 export async function drillHost(

@@ -20,7 +20,7 @@ import { askHost, type ReachedHost, reachHost, waitProofFor } from '../../applia
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
 

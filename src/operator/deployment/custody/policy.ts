@@ -13,13 +13,13 @@ import { askHost, reachHost, waitProofFor } from '../../appliance/custody-calls.
 import { bindingFor, type TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
-import { policyInFile } from '../appliance.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import { policyInFile } from '../appliances/host-files.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
 import { collectTakeover, replacedRoot } from '../logged/takeover.ts';
-import { releaseKeyOf } from '../release.ts';
+import { releaseKeyOf } from '../release/release.ts';
 
 export interface PolicyOptions {
   readonly signer: Signer;

@@ -9,7 +9,7 @@ import { type Challenge, fetchApproval } from '../../appliance/wait-proof.ts';
 import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
 import type { Signer } from '../../signer.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 import { EXTRA_STARTS_FILE, OPERATOR_CONFIG } from '../layout.ts';
 

@@ -6,7 +6,7 @@ import { verifyP256 } from '#protocol/statements';
 import { askHost, reachHost } from '../../appliance/custody-calls.ts';
 import { successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import type { Signer } from '../../signer.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 
 export interface RetireOptions {

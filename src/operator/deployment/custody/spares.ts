@@ -9,8 +9,8 @@ import { PROPOSE_SPARE } from '../../ceremony/plans/propose-spare.ts';
 import { firstSuccessionIn, successionIn } from '../../ceremony/steps/existing-fleet.ts';
 import { bindingFor, mayBeCopied, type ProposedSpare } from '../../ceremony/steps/tpm-custody.ts';
 import { readLogAccess } from '../../publish/log-access.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
-import { counterRoom } from '../first-ceremony.ts';
+import { counterRoom } from '../ceremonies/first-ceremony.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import {
   attendedByHolders,
   type Context,
@@ -18,9 +18,9 @@ import {
   newSpare,
   siteNamed,
   withLabel,
-} from '../later-ceremonies.ts';
+} from '../ceremonies/later-ceremonies.ts';
 import { OPERATOR_CONFIG } from '../layout.ts';
-import { withdrawalOf } from '../withdrawal.ts';
+import { withdrawalOf } from '../spares/withdrawal.ts';
 
 /** Whether this token's spare must wait in the log. A host of release 0.4 certifies one at once. */
 export async function hasGate(ceremonies: CeremonyHistory, token: string | undefined): Promise<boolean> {

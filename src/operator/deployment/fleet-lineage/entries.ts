@@ -3,7 +3,7 @@ import { fail, isoSeconds } from '#protocol/base';
 import { type FleetEntry, type FleetInput, makeEntry } from '#protocol/fleet';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { fleetsOf, nextEntry, withUrls } from '../../publish/draft.ts';
-import { isPinned, pinnedEntryOf } from '../snapshots.ts';
+import { isPinned, pinnedEntryOf } from '../snapshots/snapshots.ts';
 import { type FleetLineage, type Folder, type Member, readFleetLineage, takesUsers } from './lineage.ts';
 import { summaryOf } from './summary.ts';
 

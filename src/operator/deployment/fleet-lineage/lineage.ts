@@ -4,9 +4,9 @@
  */
 import { existsSync } from 'node:fs';
 import { fail } from '#protocol/base';
-import { CeremonyHistory } from '../ceremony-history.ts';
+import { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
-import { readDeployment } from '../read.ts';
+import { readDeployment } from '../file/read.ts';
 import { isSameFile, predecessorsOf, readSuccessor, SUCCESSOR_FILE } from './links.ts';
 
 export interface Folder {

@@ -6,8 +6,8 @@ import { id } from '#protocol/api';
 import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
+import { readDeployment } from '../file/read.ts';
 import { CEREMONIES, OPERATOR, OPERATOR_CONFIG, withDeploymentLock } from '../layout.ts';
-import { readDeployment } from '../read.ts';
 
 /** It is beside the transcripts, of which the operator keeps copies. */
 export const SUCCESSOR_FILE = `${CEREMONIES}/successor.json`;

@@ -5,9 +5,9 @@ import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
 import { type LastCount, lastCount } from '../../ceremony/plans/retirement.ts';
 import { goneStepId } from '../../ceremony/steps/destroy-token.ts';
+import { attendedOf } from '../ceremonies/first-ceremony.ts';
+import { type Context, ceremonyName, existing, inForce } from '../ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../deployment.ts';
-import { attendedOf } from '../first-ceremony.ts';
-import { type Context, ceremonyName, existing, inForce } from '../later-ceremonies.ts';
 import { CEREMONIES } from '../layout.ts';
 import type { Folder } from './lineage.ts';
 

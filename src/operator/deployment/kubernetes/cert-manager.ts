@@ -1,8 +1,8 @@
 /** Has cert-manager get and renew a node's certificate (docs/operate/certificates.md). */
 import { isIP } from 'node:net';
-import { acmeAuthority } from '../acme.ts';
-import { type ContainerNode, yamlText } from '../containers.ts';
+import { acmeAuthority } from '../certificates/acme.ts';
 import type { Deployment } from '../deployment.ts';
+import { type ContainerNode, yamlText } from '../hosts/containers.ts';
 import { type Addition, podPatch } from './kustomize.ts';
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';

@@ -1,6 +1,7 @@
 /** Gives the core the HSM vendor's client that is installed on its machine, as the module's settings describe it. */
-import { clientMounts } from '../containers.ts';
+
 import type { Site } from '../deployment.ts';
+import { clientMounts } from '../hosts/containers.ts';
 import { type Addition, corePatch, fieldPatch } from './kustomize.ts';
 
 export function hsmClient(site: Site): Addition {

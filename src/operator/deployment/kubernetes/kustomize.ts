@@ -1,5 +1,5 @@
 /** The pieces of which kustomizations are made. */
-import { yamlText } from '../containers.ts';
+import { yamlText } from '../hosts/containers.ts';
 import type { Files } from '../layout.ts';
 
 export interface Patch {

@@ -1,9 +1,10 @@
 /** The kustomization that runs one node (docs/operate/kubernetes.md). */
-import { outerPorts } from '../configs.ts';
-import { type ContainerNode, hasOldImage } from '../containers.ts';
+
 import type { Deployment } from '../deployment.ts';
+import { outerPorts } from '../hosts/configs.ts';
+import { type ContainerNode, hasOldImage } from '../hosts/containers.ts';
+import { settingsDigests } from '../hosts/restarts.ts';
 import { deployFile, type Files } from '../layout.ts';
-import { settingsDigests } from '../restarts.ts';
 import { certManager } from './cert-manager.ts';
 import { hsmClient } from './hsm-client.ts';
 import { type Addition, corePatch, fieldPatch, kustomization, podPatch } from './kustomize.ts';

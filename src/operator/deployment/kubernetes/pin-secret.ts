@@ -1,6 +1,6 @@
 /** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/nodes.md). */
-import { type ContainerNode, yamlText } from '../containers.ts';
-import { pinSecretOf } from '../pin-store.ts';
+import { type ContainerNode, yamlText } from '../hosts/containers.ts';
+import { pinSecretOf } from '../hosts/pin-store.ts';
 import { type Addition, corePatch } from './kustomize.ts';
 
 const RBAC = 'rbac.authorization.k8s.io';

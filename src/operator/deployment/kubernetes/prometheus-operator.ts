@@ -1,7 +1,7 @@
 /** Has the Prometheus operator scrape a node, and load the alerts of deploy/alerts.yml. */
 import { parse } from 'yaml';
-import { yamlText } from '../containers.ts';
 import type { Site } from '../deployment.ts';
+import { yamlText } from '../hosts/containers.ts';
 import { deployFile } from '../layout.ts';
 import type { Addition } from './kustomize.ts';
 

@@ -10,11 +10,11 @@ import { makeRequest } from '#transparency/witness';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
 import { TRANSCRIPT_FILE } from '../../ceremony/run/run.ts';
 import { type OperatorConfig, VALID_DAYS_MAX } from '../../config.ts';
-import type { Ceremony, CeremonyHistory } from '../ceremony-history.ts';
-import { tokenConfig } from '../configs.ts';
+import type { Ceremony, CeremonyHistory } from '../ceremonies/history.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import type { FleetLineage, Member } from '../fleet-lineage/lineage.ts';
 import { summaryOf } from '../fleet-lineage/summary.ts';
+import { tokenConfig } from '../hosts/configs.ts';
 import {
   ATTESTATIONS,
   type Files,
@@ -25,7 +25,7 @@ import {
   ROOTS,
   within,
 } from '../layout.ts';
-import type { Release } from '../release.ts';
+import type { Release } from '../release/release.ts';
 import { CREDENTIAL, operatorTlsDigest } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { timerFiles } from './refresh-timer.ts';

@@ -18,7 +18,7 @@ import { Secret } from '#protocol/base';
 import { makeKeyFile } from '#transparency/witness';
 import { openCards } from '../../ceremony/cards/encryption.ts';
 import { machinePinFile } from '../../ceremony/steps/signing-token.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { type Deployment, LOGGED_ROLES } from '../deployment.ts';
 import { OPERATOR, withDeploymentLock } from '../layout.ts';
 

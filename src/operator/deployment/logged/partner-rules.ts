@@ -3,7 +3,7 @@ import { NOTE_KEY, parseVkey } from '#protocol/notes';
 import { tryVerify } from '#protocol/statements';
 import { isSafeUrl } from '#transparency/witness';
 import type { Deployment } from '../deployment.ts';
-import { type Problem, when } from '../problems.ts';
+import { type Problem, when } from '../file/problems.ts';
 
 export function partnerProblems({ logged, sites }: Deployment): Problem[] {
   const { log, witness, standby, cosigners = [] } = logged ?? {};

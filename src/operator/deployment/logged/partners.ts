@@ -5,7 +5,7 @@ import { readText } from '#platform/system';
 import { fail } from '#protocol/base';
 import { parseVkey } from '#protocol/notes';
 import { type Offer, ownLogPaths, readOffer } from '#transparency/witness';
-import { acmeAuthority } from '../acme.ts';
+import { acmeAuthority } from '../certificates/acme.ts';
 import type { Deployment } from '../deployment.ts';
 import { LOG_KEYS } from '../layout.ts';
 

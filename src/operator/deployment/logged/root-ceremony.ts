@@ -11,13 +11,13 @@ import { type FirstRoot, OPERATOR_KEYS } from '../../ceremony/plans/operator-key
 import { checkAttested } from '../../publish/attestations.ts';
 import { nextEntry } from '../../publish/draft.ts';
 import { plannedOf } from '../../publish/open-context.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import { attendedOf, loggedHoldings } from '../ceremonies/first-ceremony.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import { attendedByHolders, type Context, ceremonyName, existing } from '../ceremonies/later-ceremonies.ts';
+import { inFolderNamed } from '../ceremonies/token-files.ts';
 import { type Deployment, LOGGED_ROLES, locateToken } from '../deployment.ts';
-import { attendedOf, loggedHoldings } from '../first-ceremony.ts';
 import { type Folder, type Member, readFleetLineage } from '../fleet-lineage/lineage.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
-import { attendedByHolders, type Context, ceremonyName, existing } from '../later-ceremonies.ts';
-import { inFolderNamed } from '../token-files.ts';
 import { fleetConfig } from './operator-files.ts';
 import { machineRecipient } from './operator-secrets.ts';
 import { loggedOf, readPartners } from './partners.ts';

@@ -10,7 +10,7 @@ import { openRoot, parseRoot, type Root, verifyNextRoot } from '#protocol/trust'
 import { readRoots, signAsOwnLog } from '#transparency/witness';
 import { ROOT_FILE } from '../../ceremony/steps/sign-root.ts';
 import { Web } from '../../clients/https.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
 import { LOG_KEYS, REQUEST_FILE, ROOTS } from '../layout.ts';

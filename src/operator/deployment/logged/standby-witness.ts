@@ -2,7 +2,7 @@
 import { fail } from '#protocol/base';
 import { hasWitness, rootKeyId, type StandbyWitness } from '#protocol/publishing';
 import { WAIT_SECONDS } from '#protocol/trust';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 import type { Deployment } from '../deployment.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { signedRoots } from './roots.ts';

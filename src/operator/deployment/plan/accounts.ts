@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { readJson, readText } from '#platform/system';
 import { fail, propertiesOf } from '#protocol/base';
 import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
-import { clientProfile, nodeConfig } from '../configs.ts';
 import type { Deployment } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
+import { clientProfile, nodeConfig } from '../hosts/configs.ts';
 import { CLIENTS, HOSTS } from '../layout.ts';
 import { readRecord } from './record.ts';
 

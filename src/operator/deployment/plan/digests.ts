@@ -6,6 +6,7 @@ import { hash } from '#protocol/statements';
 import type { Site } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
+import { digestOf, settingsDigests } from '../hosts/restarts.ts';
 import type { Patch } from '../kubernetes/kustomize.ts';
 import {
   CLIENTS,
@@ -20,8 +21,7 @@ import {
 } from '../layout.ts';
 import { measurementsOf } from '../logged/operator-files.ts';
 import { signedRoots } from '../logged/roots.ts';
-import type { Release } from '../release.ts';
-import { digestOf, settingsDigests } from '../restarts.ts';
+import type { Release } from '../release/release.ts';
 import { accountsOf } from './accounts.ts';
 import type { GenerationRecord, HostDigests } from './record.ts';
 import { settingsOf } from './settings.ts';

@@ -4,7 +4,7 @@
  */
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
-import { SERVER_KEYS } from '../restarts.ts';
+import { SERVER_KEYS } from '../hosts/restarts.ts';
 
 export type Effect = 'nothing' | 'reload' | 'server' | 'core' | 'clients' | 'ceremony' | 'permanent';
 

@@ -1,10 +1,10 @@
 /** Compares what is to be generated with what was generated last, as `terraform plan` does. */
 import { existsSync } from 'node:fs';
 import { print, say } from '#platform/output';
-import type { CertificateNeed } from '../certificates.ts';
+import type { CertificateNeed } from '../certificates/certificates.ts';
 import type { Deployment, Site } from '../deployment.ts';
+import { pinStoreWarnings } from '../hosts/pin-store.ts';
 import { HOSTS } from '../layout.ts';
-import { pinStoreWarnings } from '../pin-store.ts';
 import type { GenerationRecord } from './record.ts';
 import { type Change, changesBetween } from './settings.ts';
 

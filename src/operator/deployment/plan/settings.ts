@@ -3,8 +3,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { isObject } from '#platform/system';
 import { hash } from '#protocol/statements';
 import type { Deployment } from '../deployment.ts';
-import { namedFiles } from '../named-files.ts';
-import type { Release } from '../release.ts';
+import { namedFiles } from '../file/named-files.ts';
+import type { Release } from '../release/release.ts';
 import { type Effect, effectsOf, rowOf } from './effects.ts';
 
 /** By keys such as `sites[node-1].url`. Values are JSON. */

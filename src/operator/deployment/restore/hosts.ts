@@ -2,10 +2,10 @@
 import { equalBytes, type Id } from '#protocol/base';
 import { reachableListeners } from '../../clients/readiness.ts';
 import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
+import type { Context } from '../ceremonies/later-ceremonies.ts';
 import { nodeEntryOf } from '../fleet-lineage/entries.ts';
-import type { Context } from '../later-ceremonies.ts';
-import { runningEntry } from '../site-state.ts';
-import { hasChangedApproval, isPinned } from '../snapshots.ts';
+import { runningEntry } from '../hosts/site-state.ts';
+import { hasChangedApproval, isPinned } from '../snapshots/snapshots.ts';
 import { installStep } from './next-steps.ts';
 import type { PlannedSite } from './plan.ts';
 

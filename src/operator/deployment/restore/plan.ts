@@ -7,7 +7,7 @@ import type { EntryNode } from '#protocol/fleet';
 import type { SnapshotFile } from '#protocol/fleet-snapshots';
 import { weakQuorum } from '#protocol/votes';
 import { planRestoreBy, type RestorePlan, type RunningToken } from '../../fleet-snapshots/proposal.ts';
-import type { CeremonyHistory } from '../ceremony-history.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
 
 export type ScannedSnapshot = Omit<SnapshotFile, 'pages'>;
 

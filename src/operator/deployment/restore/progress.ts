@@ -5,7 +5,7 @@ import { fail, jsonText } from '#protocol/base';
 import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
-import { approvalState, revertApprovals } from '../snapshots.ts';
+import { approvalState, revertApprovals } from '../snapshots/snapshots.ts';
 
 /** Not in restores.json, which release 0.5 reads strictly, and only pinned fleets have. */
 const PROGRESS_FILE = `${CEREMONIES}/restore-progress.json`;

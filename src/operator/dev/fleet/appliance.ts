@@ -40,7 +40,7 @@ import { splitPin } from '../../ceremony/cards/split.ts';
 import type { DevelopmentNode, DevelopmentParameters } from '../../ceremony/plans/development-parameters.ts';
 import { Folder } from '../../ceremony/run/folder.ts';
 import { FLEET_FILES } from '../../ceremony/steps/development-files.ts';
-import { nodeConfig, tokenConfig } from '../../deployment/configs.ts';
+import { nodeConfig, tokenConfig } from '../../deployment/hosts/configs.ts';
 import { HOSTS, RELEASE_KEYS } from '../../deployment/layout.ts';
 import { developmentDeployment } from '../../local/configs.ts';
 import {

@@ -1,0 +1,136 @@
+/** What a deployment of appliances has besides the files of every host (docs/operate/appliance.md). */
+
+import { readVendorCertificates, type VendorCertificates } from '#appliance/operator-client';
+import { APPLIANCE_FILE, type ApplianceFile } from '#appliance/settings';
+import { rootsOf } from '#appliance/tpm';
+import type { ApplianceLocation } from '#hsm/config';
+import { NOTE_FILE } from '#node/release';
+import { fail, jsonText, toId, utf8 } from '#protocol/base';
+import { parseVkey } from '#protocol/notes';
+import { rootKeyId } from '#protocol/publishing';
+import { hash } from '#protocol/statements';
+import type { ShareFile } from '../../ceremony/cards/share-files.ts';
+import type { NamedToken } from '../../ceremony/plans/kind.ts';
+import type { TpmCustody } from '../../ceremony/steps/tpm-custody.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import type { Deployment, HostKeys, Site } from '../deployment.ts';
+import { type Files, RELEASE_KEYS } from '../layout.ts';
+import { readPartners } from '../logged/partners.ts';
+import { type Release, releaseKeyOf } from '../release/release.ts';
+
+const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without vendors');
+
+export function vendorsOf(deployment: Deployment): VendorCertificates {
+  const appliance = applianceOf(deployment);
+  const key = appliance.makers === undefined ? 'vendors' : 'makers';
+  const path = appliance[key] ?? fail('alarm', 'appliances without vendors');
+  return readVendorCertificates(deployment.at(path), `appliance.${key}`);
+}
+
+/** For the ceremony that enrols the site's host. */
+export function hostOf(
+  deployment: Deployment,
+  { agent, endorsement }: HostKeys & { agent: string },
+  image: string,
+) {
+  const vendors = vendorsOf(deployment).pem;
+  const given = endorsement && {
+    endorsement: readVendorCertificates(deployment.at(endorsement), 'sites.endorsement').pem,
+  };
+  const { firmwarePrograms } = applianceOf(deployment);
+  return { url: agent, image, makers: vendors, ...given, ...(firmwarePrograms && { firmwarePrograms }) };
+}
+
+/** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
+export const signedImages = (ceremonies: CeremonyHistory, { measurement }: Release): string[] => [
+  ...new Set([measurement, ...ceremonies.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
+];
+
+/** The policy that the file asks for, as a first one. */
+export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocation['policy']> {
+  const { witness, standby, cosigners } = readPartners(deployment);
+  const { cosignerThreshold, releaseKey } = applianceOf(deployment);
+  return {
+    version: 1,
+    origin: parseVkey(witness.log.vkey).name,
+    cosigners: cosigners.map(({ vkey }) => vkey),
+    threshold: cosignerThreshold,
+    vendorRoots: rootsOf(vendorsOf(deployment).pem).map(toId),
+    releaseKey,
+    isAdopted: false,
+    ...(standby && { standby: rootKeyId(standby.log) }),
+  };
+}
+
+function policyFor(
+  deployment: Deployment,
+  { version }: Release,
+  ceremonies: CeremonyHistory | undefined,
+): ApplianceLocation['policy'] {
+  if (ceremonies?.tpmCustody.length) return ceremonies.policy;
+  return version.startsWith('0.4.') ? undefined : policyInFile(deployment);
+}
+
+/**
+ * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the fixed policy of the first.
+ * @param ceremonies undefined for the first ceremony
+ */
+export function applianceFor(
+  deployment: Deployment,
+  host: HostKeys,
+  release: Release,
+  ceremonies?: CeremonyHistory,
+): ApplianceLocation {
+  const {
+    agent = fail('configuration', 'name the host of the spare in "spare.agent"'),
+    provider,
+    uncloneable,
+  } = host;
+  const { image: _, ...found } = hostOf(deployment, { ...host, agent }, release.measurement);
+  const fixedPolicy = ceremonies?.tpmCustody[0]?.appliance.terms ?? {
+    witnessRootKey: readPartners(deployment).witness.log.rootKey,
+    makers: rootsOf(found.makers),
+    waitSeconds: applianceOf(deployment).waitSeconds,
+    releaseKey: ceremonies && releaseKeyOf(ceremonies),
+  };
+  const images = ceremonies ? signedImages(ceremonies, release) : [release.measurement];
+  return {
+    ...found,
+    images,
+    provider,
+    uncloneable,
+    terms: fixedPolicy,
+    policy: policyFor(deployment, release, ceremonies),
+  };
+}
+
+/** The token on its appliance, if the site has `custody: tpm`. */
+export function withCustody(site: Site, named: NamedToken, appliance: () => ApplianceLocation): NamedToken {
+  return site.custody === 'tpm' ? { ...named, token: { ...named.token, appliance: appliance() } } : named;
+}
+
+/** @param held if the TPM of a host has the token's PIN */
+export function applianceFiles(
+  deployment: Deployment,
+  { agent, sealPin }: Site,
+  custody: ShareFile,
+  replaced: number,
+  { note, key }: { readonly note: string; readonly key: string },
+  held?: TpmCustody,
+  isSpare = false,
+): Files {
+  const appliance: ApplianceFile = {
+    url: held?.appliance.url ?? agent,
+    ...(held && { custody: { host: held.published.host, isSpare } }),
+    // Custodians need this file anyway, and only its plain digest is published.
+    ticket: hash(utf8(`ticket ${jsonText(custody)}`)),
+    sealPin,
+    replaced,
+    timeServers: applianceOf(deployment).timeServers,
+  };
+  return {
+    [`etc/${APPLIANCE_FILE}`]: jsonText(appliance),
+    [`etc/${RELEASE_KEYS}`]: `${key}\n`,
+    [NOTE_FILE]: note,
+  };
+}

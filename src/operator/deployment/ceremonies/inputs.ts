@@ -1,0 +1,73 @@
+/** Finds what is missing for the files that follow a ceremony, before anybody has come for it. */
+import { basename } from 'node:path';
+import { say } from '#platform/output';
+import { fail, HoldfastError, propertiesOf } from '#protocol/base';
+import { tryVerify } from '#protocol/statements';
+import { TAKE_OVER } from '../../ceremony/plans/take-over.ts';
+import { ownAuthority } from '../certificates/certificates.ts';
+import { LOGGED_ROLES } from '../deployment.ts';
+import { isPublished, publisherOf } from '../fleet-lineage/links.ts';
+import { Generation } from '../generate.ts';
+import { requireReleaseForPinStore } from '../hosts/pin-store.ts';
+import { ROOTS, readAuthority, SNAPSHOT_SECRET } from '../layout.ts';
+import { signedRoots } from '../logged/roots.ts';
+import { requireSameAccounts } from '../plan/accounts.ts';
+import { lacksSharedSecret } from '../snapshots/secrets.ts';
+import type { Context } from './later-ceremonies.ts';
+
+/** They put a token with another TLS key in force. */
+const NEW_CERTIFICATE = [TAKE_OVER, 'replace-node'];
+
+/** @param wanted the ceremony's parameters @throws the error that writing the files would end with */
+export function requireInputs(context: Context, kind: string, wanted: object): void {
+  try {
+    checkInputs(context, kind, wanted);
+  } catch (error) {
+    if (!(error instanceof HoldfastError)) throw error;
+    fail(
+      error.code,
+      `nothing was done, because no files could be written afterwards: ${error.message}`,
+      error.evidence,
+      error,
+    );
+  }
+}
+
+function checkInputs(context: Context, kind: string, wanted: object): void {
+  const { deployment, ceremonies, release } = context;
+  for (const key of ['tls', 'login'] as const) {
+    const { caFile } = deployment[key];
+    if (caFile !== undefined) readAuthority(deployment.at(caFile), `${key}.caFile`);
+  }
+  requireReleaseForPinStore(deployment, release);
+  if (ceremonies.nextNumber === 1) return;
+  requireSameAccounts(context);
+  requireRoots(context);
+  warnOfLostCeremony(context);
+  if (propertiesOf(wanted)['keys'] === 'make' && lacksSigningShares(context)) return;
+  const { plan } = new Generation(context, { isPreview: true });
+  if (NEW_CERTIFICATE.includes(kind) || plan.hosts.some(({ certificate }) => certificate === 'issue'))
+    ownAuthority(deployment);
+  if (plan.hosts.length > 0 && lacksSharedSecret(deployment, release))
+    say(`warning: ${SNAPSHOT_SECRET} is missing, so nodes with the new files give no snapshots: put it back`);
+}
+
+/** A new key may take the place of one whose shares are lost. */
+const lacksSigningShares = ({ ceremonies }: Context): boolean =>
+  [ceremonies.signingToken, ...LOGGED_ROLES.publishing].some(
+    (token) => ceremonies.hasCards(token) && tryVerify(() => ceremonies.custodyOf(token)) === undefined,
+  );
+
+/** Without them, a published fleet would get the files of a pinned one. */
+function requireRoots({ deployment }: Context): void {
+  if (deployment.level === 'logged' && isPublished(deployment) && signedRoots(deployment).length === 0)
+    fail(
+      'missing',
+      `${publisherOf(deployment).at(ROOTS)} is missing: "holdfast deploy generate" gets it from the witness`,
+    );
+}
+
+function warnOfLostCeremony({ ceremonies: { all, folder } }: Context): void {
+  const gap = all.findIndex((ceremony, i) => Number.parseInt(basename(ceremony.folder), 10) !== i + 1);
+  if (gap >= 0) say(`warning: ${folder} lacks the transcript of ceremony ${gap + 1}: restore it from a copy`);
+}

@@ -1,0 +1,109 @@
+/** The certificates in the hosts' folders. `deploy` issues them itself, if the file names the key of its authority. */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { isIP } from 'node:net';
+import { rootCertificates } from 'node:tls';
+import { readCertificates, readConfiguredFile, readText, writeAtomically } from '#platform/system';
+import { DAY_MS, fail } from '#protocol/base';
+import { tryVerify } from '#protocol/statements';
+import { type Authority, certify, keyOfRequest } from '../../authority.ts';
+import { CeremonyHistory } from '../ceremonies/history.ts';
+import type { Deployment, Site } from '../deployment.ts';
+import type { Folder } from '../fleet-lineage/lineage.ts';
+import { HOSTS } from '../layout.ts';
+import { hasOtherHosts, hostsOf } from './addresses.ts';
+import { requestOf } from './requests.ts';
+
+const RENEW_DAYS = 90;
+
+/** It begins a day ago, because other clocks may be behind. */
+export const validFor = (days: number) => ({
+  notBefore: new Date(Date.now() - DAY_MS),
+  notAfter: new Date(Date.now() + days * DAY_MS),
+});
+
+/** @returns undefined if the file names no key @throws `configuration` */
+export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Authority | undefined {
+  if (caFile === undefined || caKeyFile === undefined) return undefined;
+  const refuse = (cause?: unknown) =>
+    fail(
+      'configuration',
+      `tls.caKeyFile: expected the P-256 key of ${caFile}, without a passphrase`,
+      {},
+      cause,
+    );
+  const text = readConfiguredFile(at(caKeyFile), 'tls.caKeyFile');
+  let key: KeyObject;
+  try {
+    key = createPrivateKey(text);
+  } catch (error) {
+    return refuse(error);
+  }
+  const own = readCertificates(at(caFile), 'tls.caFile').find((certificate) =>
+    certificate.checkPrivateKey(key),
+  );
+  if (own === undefined || key.asymmetricKeyDetails?.namedCurve !== 'prime256v1') return refuse();
+  return { certificate: own.toString(), key };
+}
+
+/** What a host's folder needs: no other tls.pem, one that `deploy` issues, or one that the operator must obtain. */
+export type CertificateNeed = 'none' | 'issue' | 'obtain';
+
+const hostFile = ({ at }: Deployment, { name }: Site, file: string): string => at(`${HOSTS}/${name}/${file}`);
+
+/** Whether the folder's tls.pem was for another key or name, or ACME takes its place. Ask before tls.csr is written. */
+export function isCertificateObsolete(folder: Folder, site: Site): boolean {
+  const request = hostFile(folder.deployment, site, 'tls.csr');
+  if (folder.deployment.tls.acme !== undefined) return true;
+  return existsSync(request) && readText(request) !== requestOf(folder, site.name);
+}
+
+/** @returns the chain in the host's folder, if it has a readable one that clients accept */
+function trustedChain(folder: Folder, site: Site): readonly X509Certificate[] {
+  const { at, tls } = folder.deployment;
+  const file = hostFile(folder.deployment, site, 'tls.pem');
+  if (!existsSync(file) || isCertificateObsolete(folder, site)) return [];
+  const chain = tryVerify(() => readCertificates(file, 'tls.pem')) ?? [];
+  const authorities = tls.caFile
+    ? readCertificates(at(tls.caFile), 'tls.caFile')
+    : rootCertificates.map((pem) => new X509Certificate(pem));
+  const isTrusted = (certificate: X509Certificate): boolean =>
+    authorities.some(
+      (authority) =>
+        certificate.raw.equals(authority.raw) ||
+        (certificate.checkIssued(authority) && certificate.verify(authority.publicKey)),
+    );
+  return chain.some(isTrusted) ? chain : [];
+}
+
+export function certificateNeed(folder: Folder, site: Site): CertificateNeed {
+  const { acme, caKeyFile } = folder.deployment.tls;
+  if (acme !== undefined) return 'none';
+  const [leaf] = trustedChain(folder, site);
+  if (caKeyFile === undefined) return leaf === undefined ? 'obtain' : 'none';
+  const fits =
+    leaf !== undefined && (!hasOtherHosts(folder, site) || hasExactly(leaf, hostsOf(folder, site)));
+  return fits && leaf.validToDate > validFor(RENEW_DAYS).notAfter ? 'none' : 'issue';
+}
+
+/**
+ * Writes each tls.pem that is missing, ends soon, is from an authority that clients no longer trust, or has other names
+ * than a moved site. Only then does it need the key.
+ */
+export async function certifyHosts(deployment: Deployment): Promise<void> {
+  if (deployment.tls.caKeyFile === undefined) return;
+  const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
+  if (folder.ceremonies.retirement !== undefined) return;
+  for (const site of deployment.sites) {
+    if (certificateNeed(folder, site) !== 'issue') continue;
+    const authority = ownAuthority(deployment) ?? fail('alarm', 'a key without its authority');
+    const publicKey = keyOfRequest(requestOf(folder, site.name));
+    const node = { name: site.name, publicKey, hosts: hostsOf(folder, site) };
+    const certificate = await certify(authority, node, validFor(730));
+    writeAtomically(hostFile(deployment, site, 'tls.pem'), certificate, { isPublic: true });
+  }
+}
+
+const hasExactly = (certificate: X509Certificate, hosts: readonly string[]): boolean =>
+  certificate.subjectAltName?.split(', ').length === hosts.length &&
+  hosts.every((host) => (isIP(host) ? certificate.checkIP(host) : certificate.checkHost(host)));

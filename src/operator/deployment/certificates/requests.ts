@@ -1,0 +1,78 @@
+/** A site with a new host name needs a new request for its certificate, which its running node signs. */
+import { existsSync } from 'node:fs';
+import { isIPv6 } from 'node:net';
+import { parseCertificateRequest } from '#hsm/provisioning';
+import { loadX509, readText, writeAtomically } from '#platform/system';
+import { fail } from '#protocol/base';
+import { hostOf } from '../../clients/https.ts';
+import type { SnapshotNode } from '../../fleet-snapshots/client.ts';
+import type { Site } from '../deployment.ts';
+import type { Folder } from '../fleet-lineage/lineage.ts';
+import { CEREMONIES } from '../layout.ts';
+import { formerUrls, hasOtherHosts, hostsOf } from './addresses.ts';
+
+/** By token, because a spare has another TLS key. */
+const keptFile = ({ deployment, ceremonies }: Folder, site: string): string =>
+  deployment.at(`${CEREMONIES}/requests/${ceremonies.tokensOf(site).inForce}.csr`);
+
+/** The newest request of a site's token in force. */
+export function requestOf(folder: Folder, site: string): string {
+  const { ceremonies } = folder;
+  if (existsSync(keptFile(folder, site))) return readText(keptFile(folder, site));
+  return ceremonies.files(`${ceremonies.tokensOf(site).inForce}/tls.csr`)[0] ?? '';
+}
+
+export function requestedHosts(pem: string): string[] {
+  const x509 = loadX509();
+  return new x509.Pkcs10CertificateRequest(pem).extensions.flatMap((extension) =>
+    extension instanceof x509.SubjectAlternativeNameExtension
+      ? extension.names.items.map(({ value }) => value)
+      : [],
+  );
+}
+
+/** The deployment's own authority takes only the key from a request, and cert-manager makes its own. */
+export function sitesWithOutdatedRequest(folder: Folder): Site[] {
+  const { sites, tls, runtime } = folder.deployment;
+  const needsNone = tls.caKeyFile !== undefined || (runtime === 'kubernetes' && tls.acme !== undefined);
+  if (needsNone || folder.ceremonies.retirement !== undefined) return [];
+  return sites
+    .filter((site) => hasOtherHosts(folder, site) || existsSync(keptFile(folder, site.name)))
+    .filter((site) => requestedHosts(requestOf(folder, site.name)).join() !== hostsOf(folder, site).join());
+}
+
+/**
+ * A node stays at a former address until its folder is installed. But a name that its certificate has dropped may
+ * belong to a stranger by now, who must not get the snapshot secret.
+ */
+export function possibleUrls(folder: Folder, site: Site): string[] {
+  const kept = [...hostsOf(folder, site), ...requestedHosts(requestOf(folder, site.name))];
+  return [site.url, ...formerUrls(folder, site).filter((url) => kept.includes(hostOf(url)))];
+}
+
+/** @param listeners where the node may be @throws `unreachable` with the cause for each; `configuration` */
+export async function renewRequest(
+  folder: Folder,
+  site: Site,
+  listeners: readonly SnapshotNode[],
+): Promise<void> {
+  const hosts = hostsOf(folder, site);
+  const address = hosts.find((host) => isIPv6(host));
+  if (address !== undefined)
+    fail(
+      'configuration',
+      `a running node requests no IPv6 address: leave ${address} out of "url" and "aliases"`,
+    );
+  const { publicKey } = await parseCertificateRequest(requestOf(folder, site.name));
+  const ask = async ({ url, call }: SnapshotNode): Promise<string> => {
+    const { pem } = await call('certificateRequest', { hosts });
+    const made = await parseCertificateRequest(pem);
+    const isRight =
+      made.verifies && made.publicKey === publicKey && requestedHosts(pem).join() === hosts.join();
+    return isRight ? pem : fail('untrusted-answer', `${url} signs for another key or name`);
+  };
+  const pem = await Promise.any(listeners.map(ask)).catch(({ errors }: AggregateError) =>
+    fail('unreachable', errors.map(({ message }) => message).join('; ')),
+  );
+  writeAtomically(keptFile(folder, site.name), `${pem}\n`, { isPublic: true });
+}

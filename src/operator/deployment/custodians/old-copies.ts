@@ -1,0 +1,83 @@
+/**
+ * Finds the copies of tokens that earlier cards still open. A change of custody changes the PIN of the token that a
+ * node runs on. If that token is files, the copy from which the node was installed keeps the old PIN.
+ */
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import type { TokenLocation } from '#hsm/config';
+import { kindOf } from '../../ceremony/plans/kinds.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import { DELIVERED_FILES, filesOf } from '../ceremonies/token-files.ts';
+import type { Site } from '../deployment.ts';
+import type { Folder } from '../fleet-lineage/lineage.ts';
+import { HOSTS, shownPath } from '../layout.ts';
+
+/** @param folder of the ceremony that names the location @returns undefined unless the token is files */
+function folderOf(location: TokenLocation | undefined, folder: string): string | undefined {
+  const path = location && ('softhsm' in location ? join(location.softhsm, 'tokens') : filesOf(location));
+  return path && resolve(folder, path);
+}
+
+/** Where a ceremony left the files of a token, whether or not they are still there. */
+export const madeFolderOf = (ceremonies: CeremonyHistory, token: string): string | undefined =>
+  folderOf(ceremonies.locationOf(token), ceremonies.folder);
+
+/** The existing copies of the token that a node runs on, in the deployment's folder. */
+export function nodeCopies({ deployment, ceremonies }: Folder, { name }: Site): string[] {
+  const made = madeFolderOf(ceremonies, ceremonies.tokensOf(name).inForce);
+  const delivered = ['softhsm', DELIVERED_FILES].map((folder) => deployment.at(`${HOSTS}/${name}/${folder}`));
+  return [made ?? [], delivered].flat().filter((path) => existsSync(path));
+}
+
+/** Whether the token's last change of custody was made on another copy than the ceremony's. */
+function wasChangedElsewhere(ceremonies: CeremonyHistory, token: string): boolean {
+  const last = ceremonies.all.findLast(
+    ({ plan, verified, shareDigests }) =>
+      plan === 'change-custody' && verified && Object.hasOwn(shareDigests, token),
+  );
+  const changed =
+    last && folderOf(kindOf(last.plan).attended?.locations(last.parameters)[token], last.folder);
+  return changed !== undefined && changed !== madeFolderOf(ceremonies, token);
+}
+
+/** The site's replaced tokens and withdrawn spares whose files are still here, and did not get the newest cards. */
+function leftBehind(ceremonies: CeremonyHistory, { name }: Site): string[] {
+  const replaced = Array.from({ length: ceremonies.tokensOf(name).replaced }, (_, i) =>
+    ceremonies.nameOf(name, i),
+  );
+  return [...replaced, ...ceremonies.withdrawnOf(name)]
+    .filter((token) => ceremonies.hasCards(token))
+    .filter((token) => wasChangedElsewhere(ceremonies, token) || ceremonies.newerCards(token) !== undefined)
+    .flatMap((token) => madeFolderOf(ceremonies, token) ?? [])
+    .filter((path) => existsSync(path));
+}
+
+/** @returns a sentence for each site that has such copies here */
+export function oldCopySteps(folder: Folder): string[] {
+  const { deployment, ceremonies } = folder;
+  const listed = (paths: readonly string[]): string =>
+    paths.map((path) => shownPath(deployment, path)).join(', ');
+  return deployment.sites.flatMap((site) => {
+    const { inForce } = ceremonies.tokensOf(site.name);
+    const own = wasChangedElsewhere(ceremonies, inForce) ? nodeCopies(folder, site) : [];
+    const former = leftBehind(ceremonies, site);
+    return [
+      ...(own.length > 0
+        ? [
+            `The old cards still open the copies of ${inForce} in ${listed(own)}. Drill its spare, and run: holdfast deploy delete-copy ${site.name}`,
+          ]
+        : []),
+      ...(former.length > 0
+        ? [`The old cards still open former tokens of ${site.name}, in ${listed(former)}.`]
+        : []),
+    ];
+  });
+}
+
+/** @returns what to say of the copies that no command can see, if any of these tokens is files */
+export function copiesElsewhere(ceremonies: CeremonyHistory, tokens: readonly string[]): string | undefined {
+  const names = tokens.filter((token) => madeFolderOf(ceremonies, token) !== undefined).join(', ');
+  return names
+    ? `The old cards also open ${names} in every earlier copy of this folder, in the folders that you brought to hosts and to the publisher, and in backups of their disks. Replace or destroy those.`
+    : undefined;
+}

@@ -1,0 +1,26 @@
+/** Reads and changes single keys of a deployment file, which need not be complete. Its comments stay. */
+
+import { type Document, parseDocument } from 'yaml';
+import { readText, writeAtomically } from '#platform/system';
+import { fail } from '#protocol/base';
+import { FILL_IN } from '../../ceremony/plans/parameters.ts';
+
+function documentOf(file: string): Document {
+  const document = parseDocument(readText(file));
+  const [broken] = document.errors;
+  return broken === undefined ? document : fail('configuration', `${file}: ${broken.message}`);
+}
+
+/** @param key such as `people.operator.key` @throws `configuration` */
+export function readKey(file: string, key: string): string {
+  const value = documentOf(file).getIn(key.split('.'));
+  return typeof value === 'string' && !value.startsWith(FILL_IN)
+    ? value
+    : fail('configuration', `${file}: ${key}: not filled in yet`);
+}
+
+export function writeKeys(file: string, values: Readonly<Record<string, string | readonly string[]>>): void {
+  const document = documentOf(file);
+  for (const [key, value] of Object.entries(values)) document.setIn(key.split('.'), value);
+  writeAtomically(file, document.toString({ lineWidth: 0 }), { isPublic: true });
+}

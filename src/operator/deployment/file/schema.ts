@@ -1,0 +1,394 @@
+/**
+ * The deployment file, holdfast.yaml: the one file that an operator writes (docs/operate/production.md).
+ * read.ts checks what a schema cannot say.
+ */
+
+import { hsmLocation, timeoutSeconds } from '#hsm/config';
+import { word } from '#platform/system';
+import * as v from '#protocol/schema';
+import { WAIT_SECONDS } from '#protocol/trust';
+import { ageRecipient, personName, signer } from '../../ceremony/participants.ts';
+
+/** Adds the text that editors show from the JSON Schema. */
+const described = <T extends v.Schema>(schema: T, description: string): T => ({
+  ...schema,
+  description,
+});
+
+const matching = (pattern: RegExp, expected: string) => v.pipe(v.string(), v.regex(pattern, expected));
+const path = v.nonEmptyText(4096);
+const address = matching(/^(\[[0-9a-fA-F:]+\]|[A-Za-z0-9.-]+):[0-9]{1,5}$/, 'expected host:port');
+const extraKeys = (target: string) =>
+  described(v.optional(v.looseObject({}), {}), `More keys for ${target}. They replace generated ones.`);
+
+const custodians = v.list(
+  v.union([personName, v.strictObject({ name: personName, recipient: v.optional(ageRecipient) })]),
+  2,
+  16,
+);
+
+const { module: modulePath, slot, label, serial, adopt, ...moduleKeys } = hsmLocation.entries;
+
+const hostPaths = (example: string) =>
+  v.optional(v.array(matching(/^(\/[\w.+-]+)+$/, `expected a path such as ${example}`)));
+
+const hsmModule = v.strictObject({
+  path: modulePath,
+  ...moduleKeys,
+  timeoutSeconds: v.optional(timeoutSeconds),
+  readable: hostPaths('/etc/Chrystoki.conf'),
+  writable: hostPaths('/opt/nfast/kmdata'),
+  devices: hostPaths('/dev/k7pf0'),
+  groups: v.optional(v.array(matching(/^\w[\w-]*$/, 'expected a group, or its number in quotes'))),
+});
+
+const token = v.strictObject({
+  module: described(word, 'A name from `modules`, or `softhsm`, which protects nothing.'),
+  slot: described(slot, 'The slot of the blank token, if the module has several.'),
+  label: described(label, 'The label of the token, if the HSM dictates it.'),
+  serial: described(serial, 'The serial number of the token, if several have its label.'),
+  adopt: described(adopt, "For a token that its vendor's tool has initialised."),
+});
+
+/** Of an appliance: that of a site, or with `custody: tpm` that of its spare. */
+const hostKeys = {
+  agent: described(
+    v.optional(v.httpsUrl(255)),
+    "Of an appliance: its agent's address. Default for a site: the host of `url`, port 8445.",
+  ),
+  endorsement: described(
+    v.optional(path),
+    "PEM or DER: the endorsement certificate of an appliance's TPM, if that does not hold it.",
+  ),
+  provider: described(v.optional(word), 'With `custody: tpm`: who runs the TPM, if it is a virtual one.'),
+  uncloneable: described(
+    v.optional(v.nonEmptyText(1000)),
+    'With `custody: tpm` and an HSM: how you know that nobody can clone or restore the token.',
+  ),
+};
+
+const storePin = v.picklist(['never', 'tpm', 'disk']);
+
+const kubernetes = v.optional(
+  v.strictObject({
+    namespace: described(
+      v.optional(
+        matching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'expected up to 63 small letters, digits and -'),
+      ),
+      'Default: `holdfast`, or with `succeeds` `holdfast-NODE`. A node cannot move to another.',
+    ),
+    siteGuard: described(
+      v.optional(v.boolean()),
+      "Makes the namespace refuse another node's folder. Applying it needs rights over the whole cluster.",
+    ),
+    disruptionBudget: described(
+      v.optional(v.boolean()),
+      'Makes a drain wait, unless the pod is ready and the site has `storePin`.',
+    ),
+    mountHsmClient: described(
+      v.optional(v.boolean()),
+      "Gives the core the files and groups that its module names, from the pod's machine.",
+    ),
+    prometheusOperator: described(
+      v.optional(
+        v.strictObject({
+          labels: described(
+            v.optional(v.record(v.string(), v.string())),
+            'Those by which your Prometheus selects them.',
+          ),
+        }),
+      ),
+      'Adds a ServiceMonitor and a PrometheusRule.',
+    ),
+    acmeSolver: described(
+      v.optional(v.looseObject({})),
+      "With `tls.acme`: the solver for cert-manager's Issuer.",
+    ),
+  }),
+);
+
+const site = v.strictObject({
+  name: described(
+    // A token's label has 32 bytes, and a spare's ends in "-spare-14".
+    matching(/^[a-z0-9][a-z0-9-]{0,22}$/, 'expected up to 23 small letters, digits and -'),
+    'Name of the node and of its token. Permanent.',
+  ),
+  region: described(word, 'Where the node is. Permanent.'),
+  operator: described(v.optional(word), 'Who runs the node, unless `organisation` runs all. Permanent.'),
+  url: described(v.httpsUrl(255), 'Where clients reach the node. For a port below 1024, it listens on 8443.'),
+  aliases: described(
+    v.optional(v.list(matching(/^[a-z0-9.-]{1,253}$/, 'expected a host name in small letters'), 0, 16)),
+    'More host names for its certificate. Default: those that `url` had before.',
+  ),
+  peer: described(v.optional(address), 'Where other nodes reach it. Default: the host of `url`, port 8444.'),
+  metrics: described(v.optional(address), 'Where it serves /metrics and /ready. Default: 127.0.0.1:9464.'),
+  ...hostKeys,
+  custody: described(
+    v.optional(v.picklist(['cards', 'tpm']), 'cards'),
+    "Who keeps the PINs of the site's tokens: custodians, or the TPMs of their appliances. `tpm` is experimental, and permanent.",
+  ),
+  sealPin: described(v.optional(v.boolean(), true), 'Whether an appliance keeps its PIN across restarts.'),
+  storePin: described(v.optional(storePin), 'In place of `storePin`, for this site.'),
+  custodians: described(v.optional(custodians), "Who keeps the cards of this site's tokens."),
+  token: described(token, "The node's token."),
+  spare: described(
+    v.optional(v.strictObject({ ...token.entries, ...hostKeys })),
+    'A second token, kept offline. Without one, a site cannot be repaired.',
+  ),
+  kubernetes: described(
+    kubernetes,
+    "For this site's cluster. These keys replace those at the top of the file.",
+  ),
+  node: extraKeys("this site's node.json"),
+});
+
+const ownLog = v.strictObject({
+  url: described(
+    matching(
+      /^https:\/\/[a-z0-9.-]{1,200}(:[0-9]{1,5})?$/,
+      'expected an address such as https://log.example.org, without a path',
+    ),
+    'In place of `witness`, for good: the address of a log that you run. The first value is its permanent name.',
+  ),
+  contact: described(
+    matching(/^[^\p{C}]{1,255}$/u, 'expected one line'),
+    'How witnesses reach you, such as an email address.',
+  ),
+  operatorPort: described(v.optional(v.int(1, 65_535), 8444), 'Where the publisher submits entries.'),
+  metrics: described(v.optional(address, '127.0.0.1:9464'), 'Where it serves /metrics.'),
+});
+
+const standardWitness = v.strictObject({
+  name: v.nonEmptyText(255),
+  key: v.nonEmptyText(4096),
+  url: v.httpUrl(255),
+  monitoringUrl: v.optional(v.httpUrl(255)),
+});
+
+const cosigner = v.union(
+  [path, standardWitness],
+  'expected the path of an offer, or "name", "key" and "url"',
+);
+
+const logged = v.strictObject({
+  log: v.optional(ownLog),
+  witness: described(
+    v.optional(path),
+    'The offer.json of the witness, which keeps the log. Required, unless you give `log`, or the fleet succeeds a logged one.',
+  ),
+  cosigners: described(
+    v.optional(v.list(cosigner, 1, 16)),
+    'For each cosigner its offer.json, or for any C2SP witness its `name`, `key` (vkey) and `url`, and `monitoringUrl` if that differs. A root needs them.',
+  ),
+  // Only for editors and the manual: read.ts has renamed this key before it applies the schema.
+  thirdParties: described(
+    v.optional(v.list(path, 1, 16)),
+    'The old name of `cosigners`. Give one of the two.',
+  ),
+  standby: v.optional(
+    v.strictObject({
+      offer: described(path, 'The offer.json of a standby, which continues the log if the witness is lost.'),
+      threshold: described(
+        v.optional(v.int(1, 16)),
+        "How many cosigners must attest the witness's silence. Default: a majority. With `custody: tpm`, `appliance.cosignerThreshold` takes its place.",
+      ),
+      silenceSeconds: described(
+        v.optional(v.int(1)),
+        'How long that silence must last. Default: a week. With `custody: tpm`, the sealed waiting time takes its place.',
+      ),
+    }),
+  ),
+  tokens: v.optional(
+    v.strictObject({
+      root: described(token, 'The token that signs roots. Keep it offline.'),
+      entries: described(token, 'The token that signs fleet entries.'),
+      operator: described(token, 'The token that countersigns the log from a timer.'),
+    }),
+  ),
+  measurements: described(
+    v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected a measurement'), 0, 15), []),
+    'Releases that nodes may run besides `release`. Only appliances need the one before during an upgrade.',
+  ),
+  evidenceDir: described(
+    v.optional(matching(/^(\/[\w.+-]+)+$/, 'expected an absolute path of letters, digits and ._+-')),
+    "Where the timer publishes the evidence, for a web server. Default on the publisher's machine: /var/lib/holdfast-evidence.",
+  ),
+  attestationsUrl: described(v.optional(v.httpsUrl(160)), 'Where you serve the folder `attestations`.'),
+  imagesUrl: described(
+    v.optional(v.httpsUrl(160)),
+    'With `custody: tpm`: where you serve the folders of images, each under its own name, so that anybody can rebuild one that waits.',
+  ),
+});
+
+const snapshots = v.strictObject({
+  to: described(
+    v.optional(
+      matching(
+        /^(s3:\/\/[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]|\/[\w.+-]+)(\/[\w.+-]+)*\/?$/,
+        'expected an absolute path or s3://BUCKET/PREFIX, of letters, digits and ._+-',
+      ),
+      '/var/lib/holdfast-snapshots',
+    ),
+    "Where the daily snapshots go: a folder on the job's machine, or s3://BUCKET/PREFIX.",
+  ),
+  keepDays: described(
+    v.optional(v.int(1), 30),
+    'How long a snapshot is kept, and with it the keys that people have deleted since.',
+  ),
+  secrets: described(
+    v.optional(v.picklist(['shared', 'per-node']), 'shared'),
+    'Whether each node has its own secret for the snapshot job and `doctor`. With `shared`, one node can stop all snapshots. `per-node` needs release 0.7.',
+  ),
+});
+
+export const deploymentSchema = v.strictObject({
+  name: described(
+    matching(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, 'expected a name such as vault.example.org'),
+    'The namespace of all accounts. Permanent.',
+  ),
+  succeeds: described(
+    v.optional(path),
+    'The deployment file of the fleet that this one replaces. Permanent, except for its path.',
+  ),
+  level: described(
+    v.picklist(['pinned', 'logged']),
+    'pinned: clients get the fleet keys in a file. logged: they get them from a log that others cosign.',
+  ),
+  organisation: described(v.optional(word), 'The one organisation that runs all sites, if there is one.'),
+  release: described(
+    path,
+    'The archive that `npm run release` built. For appliances, the folder of their image.',
+  ),
+  runtime: described(
+    v.optional(v.picklist(['systemd', 'compose', 'kubernetes', 'appliance']), 'systemd'),
+    'What runs the nodes.',
+  ),
+  storePin: described(
+    v.optional(storePin, 'never'),
+    "Whether hosts store their PIN once custodians have given it, and so restart by themselves. tpm: bound to the host's TPM, with systemd. disk: also without a TPM, so that a stolen disk can give the PIN.",
+  ),
+  image: described(
+    v.optional(matching(/^[a-z0-9][\w./:@-]*$/, 'expected the name of an image')),
+    'The image of the release, for compose and kubernetes.',
+  ),
+  kubernetes: described(kubernetes, 'For all clusters. docs/operate/kubernetes.md explains these keys.'),
+  appliance: v.optional(
+    v.pipe(
+      v.strictObject({
+        vendors: described(
+          v.optional(path),
+          "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER. Appliances need it.",
+        ),
+        // In the schema itself, because editors check existing files against the JSON Schema.
+        makers: described(v.optional(path), 'The old name of `vendors`.'),
+        firmwarePrograms: described(
+          v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),
+          'The digests of the programs that a firmware may run before the image. `holdfast appliance check` prints them.',
+        ),
+        timeServers: described(
+          v.optional(v.list(matching(/^\w[\w.:-]*$/, 'expected a host'), 0, 8), ['2.debian.pool.ntp.org']),
+          'The NTP servers of the hosts.',
+        ),
+        waitSeconds: described(
+          v.optional(v.int(0), WAIT_SECONDS),
+          'With `custody: tpm`: how long a new image, firmware, spare or policy waits in the log. Permanent. Less than a week is for trials.',
+        ),
+        cosignerThreshold: described(
+          v.optional(v.int(1, 16), 1),
+          'With `custody: tpm`: how many of the cosigners must attest that time.',
+        ),
+        releaseKey: described(
+          v.optional(v.nonEmptyText(400)),
+          'With `custody: tpm`: a key that is to sign images in place of the newest one from a ceremony.',
+        ),
+      }),
+      v.check(
+        ({ vendors, makers }) => (vendors === undefined) !== (makers === undefined),
+        'expected either "vendors" or its old name "makers"',
+      ),
+    ),
+  ),
+  network: described(
+    v.optional(v.nonEmptyText(128)),
+    "What the ceremony's machine must be connected to, if anything.",
+  ),
+  accounts: described(
+    v.optional(v.int(1)),
+    "How many accounts you expect. A new token keeps their counters if those fit, and otherwise the root of a tree on the node's disk. Default: 100000.",
+  ),
+  pages: described(
+    v.optional(v.int(1)),
+    'The exact number of pages for counters in each new token. It overrides `accounts`.',
+  ),
+  people: v.strictObject({
+    operator: described(signer, 'Who types in ceremonies, with the key from `holdfast ceremony key`.'),
+    observers: described(v.list(signer, 1, 8), 'Who compares and signs in ceremonies.'),
+    custodians: described(
+      custodians,
+      'Who keeps the cards of the release signing key, and with `organisation` those of the sites.',
+    ),
+    threshold: described(v.optional(v.int(2, 16), 2), 'How many custodians open a token.'),
+    signersHoldCards: described(
+      v.optional(v.boolean(), false),
+      'Whether the operator and the observers may be custodians too. Each transcript then says so.',
+    ),
+  }),
+  modules: described(
+    v.optional(v.record(v.string(), hsmModule), {}),
+    'The PKCS#11 modules, by names of your choice. docs/operate/hsm.md explains their keys.',
+  ),
+  signing: described(token, 'The token of the release signing key.'),
+  sites: v.list(site, 1, 7),
+  login: v.strictObject({
+    issuer: described(v.httpUrl(255), 'Your signer or provider, exactly as its tokens name it. Permanent.'),
+    clientId: described(word, 'The public client that you registered there.'),
+    audience: described(word, '`aud` of its access tokens.'),
+    tenant: described(v.optional(v.nonEmptyText(64), 'default'), 'The name of the tenant. Permanent.'),
+    minWaitSeconds: described(
+      v.optional(v.int(0)),
+      'The shortest waiting time that users may choose, also for a recovery by contacts. `holdfast init` writes a day. Raising it later blocks changes in accounts with a shorter one.',
+    ),
+    coolingOff: v.optional(
+      v.strictObject({
+        expirySeconds: described(
+          v.optional(v.int(1, 365 * 86_400)),
+          'How long after its waiting time an announced change can still be made. Then it expires, and must wait anew. `holdfast init` writes 30 days. Without it, announcements never expire. It needs release 0.8.',
+        ),
+      }),
+    ),
+    caFile: described(
+      v.optional(path),
+      "PEM: the authority of the provider's certificate, if it is your own.",
+    ),
+    node: extraKeys("the nodes' account service"),
+    client: extraKeys('`accounts` in the profile'),
+  }),
+  tls: v.optional(
+    v.strictObject({
+      caFile: described(
+        v.optional(path),
+        "PEM: the authority of the nodes' certificates, if it is your own.",
+      ),
+      caKeyFile: described(
+        v.optional(path),
+        'PEM: the P-256 key of that authority. `deploy` then certifies the nodes itself.',
+      ),
+      acme: described(
+        v.optional(
+          v.strictObject({
+            email: matching(/^[\w.+-]+@[\w.-]+$/, 'expected an email address'),
+            server: v.optional(matching(/^https:\/\/[\w.:/[\]~-]+$/, 'expected an https URL')),
+          }),
+        ),
+        "Each host renews its certificate by ACME. `server` is the directory, by default Let's Encrypt's.",
+      ),
+    }),
+    {},
+  ),
+  snapshots: v.optional(snapshots, {}),
+  logged: v.optional(logged),
+  node: extraKeys('every node.json'),
+  profile: extraKeys("the clients' profile"),
+});
+
+export type DeploymentFile = v.Output<typeof deploymentSchema>;

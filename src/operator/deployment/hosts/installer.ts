@@ -1,0 +1,27 @@
+/** The install.sh of a host with systemd or Compose, and what it must know of the deployment. */
+import { shellVariables } from '#platform/deployment';
+import { shareFileName } from '../../ceremony/cards/share-files.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import { deployFile, type Files } from '../layout.ts';
+
+/** @param token the one in force @param settings more for install.env. */
+export function installerFiles(
+  script: 'install.sh' | 'install-compose.sh',
+  ceremonies: CeremonyHistory,
+  token: string,
+  settings: Readonly<Record<string, string | number>> = {},
+): Files {
+  const all = {
+    ...settings,
+    shares: shareFileName(token),
+    known_shares: ceremonies.all
+      .flatMap(({ verified, shareDigests }) => (verified && shareDigests[token]) ?? [])
+      .join(' '),
+  };
+  return {
+    'install.sh': deployFile(script),
+    'install-common.sh': deployFile('install-common.sh'),
+    'ready.mjs': deployFile('ready.mjs'),
+    'install.env': shellVariables(all),
+  };
+}

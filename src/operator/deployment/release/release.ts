@@ -1,0 +1,71 @@
+/** The release that a deployment file names, and its signature. */
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync, statSync } from 'node:fs';
+import { readImage } from '#appliance/image';
+import {
+  checkEntries,
+  measure,
+  NOTE_FILE,
+  noteText,
+  openNote,
+  parseManifest,
+  parseReleaseKey,
+  readArchive,
+} from '#node/release';
+import { readText } from '#platform/system';
+import { fail } from '#protocol/base';
+import { tryVerify } from '#protocol/statements';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import type { Deployment } from '../deployment.ts';
+
+export interface Release {
+  readonly file: string;
+  readonly version: string;
+  readonly platform: string;
+  readonly measurement: string;
+  /** Of the whole archive. An appliance's image has none. */
+  readonly sha256: string;
+}
+
+/** @throws `configuration` if there is no such file; `release-refused` if it is damaged */
+export async function readRelease({ at, release, runtime, file: named }: Deployment): Promise<Release> {
+  const file = at(release);
+  if (runtime === 'appliance') return { ...readImage(file), file, sha256: '' };
+  if (!statSync(file, { throwIfNoEntry: false })?.isFile())
+    fail('configuration', `${named}: release: there is no file ${file}: "npm run release" builds it`);
+  return readReleaseArchive(file);
+}
+
+/** @throws `release-refused` if it is damaged */
+export async function readReleaseArchive(file: string): Promise<Release> {
+  const hash = createHash('sha256');
+  const stream = createReadStream(file).on('data', (chunk) => hash.update(chunk));
+  const { manifest: bytes, files } = await readArchive(stream);
+  const manifest = parseManifest(bytes);
+  checkEntries(files, manifest);
+  const { version, platform } = manifest;
+  return { file, version, platform, measurement: measure(bytes), sha256: hash.digest('hex') };
+}
+
+export const releaseKeyOf = (ceremonies: CeremonyHistory): string => ceremonies.releaseKeys[0] ?? '';
+
+const isSignedBy = (note: string, key: string): boolean =>
+  tryVerify(() => openNote(note, [parseReleaseKey(key)])) !== undefined;
+
+/** @returns the signature from a ceremony, or from `holdfast release sign`; undefined if there is none */
+export function noteOf(release: Release, ceremonies: CeremonyHistory): string | undefined {
+  const beside = `${release.file}.note`;
+  const notes = [...ceremonies.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
+  const own = notes.filter((note) => note.startsWith(noteText(release, release.measurement)));
+  const [newest = '', ...replaced] = ceremonies.releaseKeys;
+  // Hosts in TPM custody keep the sealed key while a new one waits, and the other hosts have the new one.
+  const trusted = [ceremonies.policy?.releaseKey ?? newest, newest];
+  const byTrusted = trusted.flatMap((key) => own.find((text) => isSignedBy(text, key)) ?? []);
+  const signatures = new Set(byTrusted.flatMap((text) => text.match(/^— .*\n/gm) ?? []));
+  if (signatures.size > 0) return `${noteText(release, release.measurement)}\n${[...signatures].join('')}`;
+  const note = own.find((text) => !replaced.some((key) => isSignedBy(text, key)));
+  // A key that the policy has replaced since may have signed the running image. The hosts check the next one.
+  if (note !== undefined && ceremonies.records.policy === undefined)
+    openNote(note, [parseReleaseKey(newest)]);
+  return note;
+}

@@ -1,0 +1,75 @@
+/** The folder that is brought to the machine that takes the daily snapshot (docs/operate/restore.md). */
+import { basename, join } from 'node:path';
+import { parseDocument } from 'yaml';
+import { readText } from '#platform/system';
+import { jsonText } from '#protocol/base';
+import { ENTRY_FILE } from '../../ceremony/steps/fleet-entry.ts';
+import { type JobConfig, shortFleetId } from '../../fleet-snapshots/job/config.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import type { Deployment } from '../deployment.ts';
+import { cronJobFiles } from '../kubernetes/snapshot-job.ts';
+import { type Files, LOGIN_CA, PROJECT, readAuthority, SNAPSHOT_SECRET, within } from '../layout.ts';
+import type { Release } from '../release/release.ts';
+import { hasSecretPerNode, hasSnapshotJob, missingSecretFiles, secretFileOf } from './secrets.ts';
+
+const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
+
+/** Nothing in it changes with a spare, a replacement, a readmission or a node's certificate. */
+export function snapshotJobFiles(
+  deployment: Deployment,
+  ceremonies: CeremonyHistory,
+  release: Release,
+): Files {
+  const { runtime, snapshots } = deployment;
+  if (!hasSnapshotJob(release) || missingSecretFiles(deployment).length > 0) return {};
+  const etc = within('etc', configFiles(deployment, ceremonies));
+  const id = shortFleetId(ceremonies.fleetId);
+  if (runtime === 'kubernetes') return { ...etc, ...cronJobFiles(deployment, id, Object.keys(etc)) };
+  const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
+  return {
+    ...etc,
+    // The schema allows no quote in a folder.
+    'install.env': `fleet='${id}'\nfolder='${folder}'\nsha256='${release.sha256}'\n`,
+    ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : systemdFiles(deployment, release)),
+  };
+}
+
+function configFiles(deployment: Deployment, { entry, fleetId }: CeremonyHistory): Files {
+  const { at, sites, snapshots, tls, login } = deployment;
+  const secretFiles = sites.map((site) => secretFileOf(deployment, site));
+  const config: JobConfig = {
+    to: snapshots.to,
+    keepDays: snapshots.keepDays,
+    entryFile: ENTRY_FILE,
+    fleet: fleetId,
+    urls: sites.map(({ url }) => url),
+    secretFile: hasSecretPerNode(deployment) ? secretFiles.map((file) => basename(file)) : SNAPSHOT_SECRET,
+    caFile: tls.caFile && 'ca.pem',
+    loginCaFile: login.caFile && LOGIN_CA,
+  };
+  return {
+    'snapshots.json': jsonText(config),
+    [ENTRY_FILE]: `${entry.line}\n`,
+    ...Object.fromEntries(secretFiles.map((file) => [basename(file), { copyOf: file }])),
+    ...(tls.caFile && { 'ca.pem': readAuthority(at(tls.caFile), 'tls.caFile') }),
+    ...(login.caFile && { [LOGIN_CA]: readAuthority(at(login.caFile), 'login.caFile') }),
+  };
+}
+
+function systemdFiles({ runtime }: Deployment, release: Release): Files {
+  const names = ['install.sh', 'holdfast-snapshot.service', 'holdfast-snapshot.timer'];
+  return {
+    ...Object.fromEntries(names.map((name) => [name, source(name)])),
+    // An appliance's release is an image. install.sh then asks for an archive.
+    ...(runtime === 'systemd' && { 'release.tar': { copyOf: release.file } }),
+  };
+}
+
+function composeFiles({ image }: Deployment, id: string, folder: string): Files {
+  const compose = parseDocument(source('compose.yaml'));
+  compose.set('name', `holdfast-snapshot-${id}`);
+  compose.setIn(['services', 'job', 'image'], image);
+  const mount = { type: 'bind', source: folder, target: folder, bind: { create_host_path: false } };
+  if (folder !== '') compose.addIn(['services', 'job', 'volumes'], mount);
+  return { 'compose.yaml': compose.toString(), 'install.sh': source('install-compose.sh') };
+}

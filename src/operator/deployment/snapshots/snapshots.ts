@@ -1,0 +1,130 @@
+/** What a deployment keeps for snapshots and restores, and the files of its hosts that follow from that. */
+import { existsSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
+import { readConfiguration, writeAtomically } from '#platform/system';
+import { jsonText, toHex } from '#protocol/base';
+import { type FleetEntry, makeEntry } from '#protocol/fleet';
+import type { FleetSnapshot } from '#protocol/fleet-snapshots';
+import * as v from '#protocol/schema';
+import {
+  pinnedEntryFor,
+  type ReadmissionPlan,
+  type RestorePlan,
+  raisedAbove,
+  readmissionPlan,
+} from '../../fleet-snapshots/proposal.ts';
+import { fleetsOf } from '../../publish/draft.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import type { Deployment } from '../deployment.ts';
+import { CEREMONIES } from '../layout.ts';
+import { signedRoots } from '../logged/roots.ts';
+
+/** The sealing keys of the spares that open the latest snapshot. */
+const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;
+
+/** A snapshot without records, as of spares that were readmitted empty, takes the place of no earlier one. */
+export function recordSnapshot({ at }: Deployment, { parts, recipients }: FleetSnapshot): void {
+  if (parts.every(({ records }) => records === 0)) return;
+  writeAtomically(at(SNAPSHOT_SPARES), jsonText(recipients.map(({ to }) => toHex(to))), { isPublic: true });
+}
+
+/** Whether the latest snapshot is for the node's present spare, and so does not need its token in force. */
+export function hasSnapshotFor({ at }: Deployment, ceremonies: CeremonyHistory, node: string): boolean {
+  const spare = ceremonies.successionOf(node)?.incarnations[ceremonies.tokensOf(node).replaced + 1];
+  if (spare === undefined || !existsSync(at(SNAPSHOT_SPARES))) return false;
+  return readConfiguration(at(SNAPSHOT_SPARES), v.array(v.string())).value.includes(toHex(spare.sealingKey));
+}
+
+export const isPinned = (deployment: Deployment): boolean => signedRoots(deployment).length === 0;
+
+/** Of a pinned fleet. It is beside the transcripts, of which the operator keeps copies. */
+const RESTORES = `${CEREMONIES}/restores.json`;
+const restoresSchema = v.strictObject({
+  plans: v.array(readmissionPlan),
+  isReadmitting: v.boolean(),
+  /** How many plans count, if the later ones are abandoned. Those stay, because a token may have used their numbers. */
+  inForce: v.optional(v.int(0)),
+});
+type Restores = v.Output<typeof restoresSchema>;
+
+function readRestores({ at }: Deployment): Restores {
+  return existsSync(at(RESTORES))
+    ? readConfiguration(at(RESTORES), restoresSchema).value
+    : { plans: [], isReadmitting: false };
+}
+
+function saveRestores({ at }: Deployment, restores: Restores): void {
+  writeAtomically(at(RESTORES), jsonText(restores), { isPublic: true });
+}
+
+/** The number of the last of these plans; 0 for none. */
+const numberOf = (first: FleetEntry, plans: readonly ReadmissionPlan[]): number =>
+  Math.max(...plans.reduce(pinnedEntryFor, first).fleets.map(({ readmitted }) => readmitted?.entry ?? 0));
+
+/** Repeating the last plan changes nothing, because each new approval cuts the guesses again. */
+function isRepeated(
+  { plans, inForce }: Restores,
+  first: FleetEntry,
+  { above = 0, ...plan }: ReadmissionPlan,
+): boolean {
+  const { above: _, ...last } = { ...plans.at(-1) };
+  // By now the nodes may report the number of that very plan.
+  return inForce === undefined && isDeepStrictEqual(last, plan) && above <= numberOf(first, plans);
+}
+
+/** @param first the entry of the fleet's ceremony */
+export function approvePinnedRestore(deployment: Deployment, first: FleetEntry, plan: RestorePlan): void {
+  const restores = readRestores(deployment);
+  if (!isRepeated(restores, first, plan))
+    saveRestores(deployment, { plans: [...restores.plans, plan], isReadmitting: true });
+}
+
+export function approvePinnedReadmission(
+  deployment: Deployment,
+  first: FleetEntry,
+  plan: ReadmissionPlan,
+): void {
+  const restores = readRestores(deployment);
+  if (restores.isReadmitting && isRepeated(restores, first, plan)) return;
+  // An abandoned restore must not come into force with this plan.
+  const { plans, inForce } = restores;
+  saveRestores(deployment, {
+    plans: [...plans.slice(0, inForce), raisedAbove(plan, numberOf(first, plans))],
+    isReadmitting: true,
+  });
+}
+
+/** Whether the restore under way had an earlier approval, for other sites. */
+export function hasChangedApproval(deployment: Deployment): boolean {
+  const { plans, isReadmitting } = readRestores(deployment);
+  const snapshot = plans.at(-1)?.restore?.snapshot;
+  return isReadmitting && plans.filter(({ restore }) => restore?.snapshot === snapshot).length > 1;
+}
+
+interface ApprovalState {
+  readonly inForce: number;
+  readonly isReadmitting: boolean;
+}
+
+export function approvalState(deployment: Deployment): ApprovalState {
+  const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
+  return { inForce, isReadmitting };
+}
+
+export function revertApprovals(deployment: Deployment, before: ApprovalState): void {
+  const { plans } = readRestores(deployment);
+  if (plans.length > before.inForce) saveRestores(deployment, { plans, ...before });
+}
+
+export function endPinnedReadmission(deployment: Deployment): void {
+  saveRestores(deployment, { ...readRestores(deployment), isReadmitting: false });
+}
+
+/** The entry for the nodes of a pinned fleet. Clients keep that of the ceremony. */
+export function pinnedEntryOf(deployment: Deployment, ceremonies: CeremonyHistory): FleetEntry {
+  const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
+  const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, ceremonies.entry);
+  if (inForce === 0 || isReadmitting) return entry;
+  const fleets = fleetsOf(entry).map(({ readmitted: _, absent: __, ...fleet }) => fleet);
+  return makeEntry({ ...JSON.parse(entry.line), fleets });
+}

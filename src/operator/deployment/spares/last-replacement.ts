@@ -1,0 +1,52 @@
+/**
+ * Looks for evidence that a node's last replacement is finished: the successor has its shares, and has copied them for
+ * its own spare. Until then it may be the only token that opens them, and replacing it would lose them.
+ */
+import { open } from 'node:fs/promises';
+import { decodeText } from '#protocol/api';
+import { equalBytes } from '#protocol/base';
+import { drillShare, type Succession } from '#protocol/spares';
+import { reachableListeners } from '../../clients/readiness.ts';
+import { fetchCounts } from '../../clients/shares.ts';
+
+interface Sources {
+  /** The URLs of the nodes' metrics listeners. */
+  readonly metrics: readonly string[];
+  /** A file from `holdfast node export-copies`. */
+  readonly copies?: string | undefined;
+}
+
+/** @returns undefined if the replacement is known to be finished */
+export async function whyMaybeUnfinished(
+  succession: Succession,
+  { metrics, copies }: Sources,
+): Promise<string | undefined> {
+  if (copies !== undefined && (await hasAllForSpare(copies, succession))) return undefined;
+  const urls = (await reachableListeners(metrics)).map((url) => new URL('/shares', url).href);
+  const counts = await fetchCounts(urls).catch(() => undefined);
+  const site = counts?.spares?.find(({ node }) => node === succession.node);
+  if (site === undefined && counts?.unreachable.length) return 'too few nodes answer';
+  if (site === undefined) return 'no metrics listener of this fleet answers (--metrics names one)';
+  const successor = succession.steps.length - 1;
+  if (site.incarnation !== successor || !site.hasSpare) return 'its successor has not taken over yet';
+  return site.lacking === 0 ? undefined : `its new spare lacks ${site.lacking} shares`;
+}
+
+/** The ceremony checks later that the file is whole, and that the copies open. */
+async function hasAllForSpare(path: string, { incarnations }: Succession): Promise<boolean> {
+  const spareKey = incarnations.at(-1)?.sealingKey ?? new Uint8Array();
+  const file = await open(path);
+  try {
+    let shares = 0;
+    for await (const line of file.readLines()) {
+      // The first and the last line are no shares.
+      if (/^\{"(format|shares)"/.test(line)) continue;
+      const { copies } = decodeText(drillShare, line, `a share in ${path}`);
+      if (!copies.some(({ to }) => equalBytes(to, spareKey))) return false;
+      shares += 1;
+    }
+    return shares > 0;
+  } finally {
+    await file.close();
+  }
+}

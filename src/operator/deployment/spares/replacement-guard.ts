@@ -1,0 +1,73 @@
+/**
+ * Keeps a repeated `deploy replace` from discarding a successor that may be the only token to open its site's shares, or
+ * the latest snapshot (docs/operate/replace.md, "Repeating the command").
+ */
+import { DAY_MS, fail } from '#protocol/base';
+import type { Context } from '../ceremonies/later-ceremonies.ts';
+import { latestRestore, unfinishedRestore } from '../restore/progress.ts';
+import { hasSnapshots } from '../snapshots/secrets.ts';
+import { hasSnapshotFor } from '../snapshots/snapshots.ts';
+import { whyMaybeUnfinished } from './last-replacement.ts';
+
+/** Later than this, the command is about another failure, and must work on a machine that reaches no node. */
+const RECENT_MS = 30 * DAY_MS;
+
+interface Evidence {
+  readonly metrics?: string;
+  readonly copies?: string;
+}
+
+/** Whether the site's token has taken over lately, and no snapshot is known for its own spare. */
+export function isRecentSuccessor(
+  { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
+  node: string,
+): boolean {
+  const endedMs = ceremonies.lastTakeoverOf(node)?.endedMs ?? 0;
+  return endedMs > Date.now() - RECENT_MS && !hasSnapshotFor(deployment, ceremonies, node);
+}
+
+/** @throws `not-allowed` */
+export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
+  const { ceremonies } = context;
+  // An unfinished ceremony passed this check when it began, and no other can begin before its end.
+  if (ceremonies.unfinished !== undefined || ceremonies.tokensOf(node).spare === undefined) return;
+  const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
+  if (why !== undefined)
+    fail('not-allowed', `${why}. To replace the successor without this check, give --again`);
+}
+
+/** Counts of shares prove nothing here: before an import the stores are empty, and so no spare lacks a share. */
+function whySnapshotNeedsIt(context: Context, node: string): string | undefined {
+  const { deployment, ceremonies, release } = context;
+  const { inForce } = ceremonies.tokensOf(node);
+  const restore = latestRestore(deployment);
+  const isNamed = restore?.sites.some(({ token, imports }) => imports && token === inForce);
+  if (isNamed && unfinishedRestore(deployment))
+    return `an unfinished restore needs ${inForce}: go on with "${restore?.command}"`;
+  if (!hasSnapshots(release) || !isRecentSuccessor(context, node)) return undefined;
+  const recent = deployment.sites.filter(({ name }) => isRecentSuccessor(context, name));
+  return isNamed || 2 * recent.length > deployment.sites.length
+    ? `${inForce} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first: this folder does not know the snapshots of the daily job`
+    : undefined;
+}
+
+async function whySharesNeedIt(
+  context: Context,
+  node: string,
+  { metrics, copies }: Evidence,
+): Promise<string | undefined> {
+  const { deployment, ceremonies } = context;
+  const { inForce } = ceremonies.tokensOf(node);
+  const succession = ceremonies.successionOf(node);
+  const isInARow = ceremonies.lastTakeoverOf(node) === ceremonies.all.at(-1)?.verified;
+  // A spare in TPM custody waits in the log for a week, under an entry that the successor has signed.
+  const hasWaited = ceremonies.policy !== undefined && ceremonies.tpmCustodyOf(inForce) !== undefined;
+  const needsEvidence = isInARow || (!hasWaited && isRecentSuccessor(context, node));
+  if (succession === undefined || !needsEvidence) return undefined;
+  const listeners = metrics ? [metrics] : deployment.sites.map((site) => `http://${site.metrics}`);
+  const why = await whyMaybeUnfinished(succession, { metrics: listeners, copies });
+  return (
+    why &&
+    `${inForce} has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current`
+  );
+}

@@ -1,0 +1,56 @@
+/** `holdfast deploy spare --replace`: what it checks first, and the parameters of its ceremony. */
+import { fail } from '#protocol/base';
+import { fleetById } from '#protocol/fleet';
+import { WITHDRAWALS_MAX } from '#protocol/statements';
+import { requireVoters } from '../../clients/withdrawal.ts';
+import { counterRoom } from '../ceremonies/first-ceremony.ts';
+import type { CeremonyHistory } from '../ceremonies/history.ts';
+import {
+  attendedByHolders,
+  type Context,
+  inForce,
+  newSpare,
+  siteNamed,
+} from '../ceremonies/later-ceremonies.ts';
+import { readAuthority } from '../layout.ts';
+
+/** @throws `not-allowed` unless the site can withdraw the spare of this name */
+export function requireWithdrawable(ceremonies: CeremonyHistory, node: string, name: string): void {
+  const { spare } = ceremonies.tokensOf(node);
+  if (spare === undefined) fail('not-allowed', `${node} has no spare: leave out --replace`);
+  if (spare !== name) fail('not-allowed', `the spare of ${node} is ${spare}, and not ${name}`);
+  if (ceremonies.withdrawnOf(node).length >= WITHDRAWALS_MAX)
+    fail('not-allowed', `${node} has withdrawn its ${WITHDRAWALS_MAX} spares: move to a new fleet`);
+}
+
+/** The parameter `withdrawal`. @throws as `requireVoters` */
+export async function withdrawalOf({ deployment, ceremonies }: Context, node: string): Promise<object> {
+  const { caFile } = deployment.tls;
+  const authority = caFile && readAuthority(deployment.at(caFile), 'tls.caFile');
+  const { fleet, node: site } =
+    ceremonies.successionOf(node) ?? fail('alarm', 'a withdrawal without a spare');
+  // An unfinished ceremony may have its votes already.
+  if (ceremonies.unfinished === undefined)
+    await requireVoters(
+      { ...fleetById(ceremonies.entry, fleet.id, { allowSimulated: true }), authority },
+      site,
+    );
+  return { withdrawn: ceremonies.tokensOf(node).spare, authority };
+}
+
+export async function replaceSpareParameters(context: Context, node: string): Promise<object> {
+  const { deployment, ceremonies } = context;
+  const certifier = inForce(context, node);
+  if (ceremonies.tpmCustodyOf(certifier.name))
+    fail('not-allowed', `the host of ${node} does not answer, or runs release 0.4, which withdraws no spare`);
+  const spare = newSpare(context, siteNamed(context, node));
+  return {
+    ...attendedByHolders(context, [certifier.name, spare.name]),
+    entry: ceremonies.entry.line,
+    succession: ceremonies.tokensOf(node).succession,
+    certifier,
+    spare,
+    ...counterRoom(deployment, ceremonies),
+    withdrawal: await withdrawalOf(context, node),
+  };
+}

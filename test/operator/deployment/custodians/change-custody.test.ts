@@ -1,0 +1,107 @@
+/** One organisation changes custody site by site. The long run of the production guide does so with running nodes. */
+import { createWriteStream, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collect, packRelease } from '../../../../src/node/release/archive.ts';
+import { openShares } from '../../../../src/operator/ceremony/cards/share-files.ts';
+import type { Person } from '../../../../src/operator/ceremony/participants.ts';
+import { runCeremony } from '../../../../src/operator/ceremony/run/run.ts';
+import { firstParameters } from '../../../../src/operator/deployment/ceremonies/first-ceremony.ts';
+import { CeremonyHistory } from '../../../../src/operator/deployment/ceremonies/history.ts';
+import { custodyParameters } from '../../../../src/operator/deployment/ceremonies/later-ceremonies.ts';
+import { formerCustodians } from '../../../../src/operator/deployment/custodians/former-custodians.ts';
+import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
+import { type Release, readRelease } from '../../../../src/operator/deployment/release/release.ts';
+import { FACTS, layOut } from '../../../node/release/small.ts';
+import { ScriptedPrompter } from '../../ceremony/prompter.ts';
+import { example, save } from '../example.ts';
+
+const NODES = ['node-1', 'node-2', 'node-3'];
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-custody-'));
+const ceremoniesFolder = join(folder, 'ceremonies');
+
+/** Custodians keep all their cards, and bring them one at a time. */
+class Keepers extends ScriptedPrompter {
+  readonly #kept: string[] = [];
+
+  override handOver(to: Person, files: readonly string[]) {
+    this.#kept.push(...files.map((file) => readFileSync(file, 'utf8')));
+    return super.handOver(to, files);
+  }
+
+  override async collectCards(
+    _: unknown,
+    __: unknown,
+    ___: unknown,
+    accept: (text: string) => Promise<void>,
+  ) {
+    // A card of another role or time is refused.
+    for (const card of this.#kept) await accept(card).catch(() => undefined);
+  }
+}
+const prompter = new Keepers();
+const file = { ...example((name) => prompter.keyOf(name)), organisation: 'Acme' };
+for (const site of file.sites)
+  Object.assign(site, { operator: undefined, custodians: undefined, spare: undefined });
+
+let release: Release;
+
+function load() {
+  const deployment = readDeployment(save(folder, file));
+  const softHsms = new Map(NODES.map((name) => [name, join(ceremoniesFolder, '1-deployment', name)]));
+  return { deployment, ceremonies: new CeremonyHistory(deployment), release, softHsms };
+}
+
+function hold(kind: string, parameters: unknown): Promise<void> {
+  const own = join(ceremoniesFolder, `${load().ceremonies.nextNumber}-${kind}`);
+  return runCeremony({ kind, folder: own, parameters, prompter, shares: [ceremoniesFolder] });
+}
+
+/** @returns Carl's newest card */
+async function change(site?: string): Promise<string> {
+  await hold('change-custody', custodyParameters(load(), 'nodes', { site }));
+  return prompter.cardsOf.get('Carl') ?? '';
+}
+
+async function openedBy(card: string): Promise<string[]> {
+  const { ceremonies } = load();
+  const opens = (token: string) =>
+    openShares(card, [ceremonies.custodyOf(token)], [ceremoniesFolder]).then(
+      () => [token],
+      () => [],
+    );
+  return (await Promise.all(NODES.map(opens))).flat();
+}
+
+function behind(): string[] {
+  const { deployment, ceremonies } = load();
+  return formerCustodians(deployment, ceremonies).flatMap((line) => /--site (node-\d)/.exec(line)?.[1] ?? []);
+}
+
+beforeAll(async () => {
+  const root = layOut(folder);
+  await pipeline(packRelease(root, collect(root, FACTS)), createWriteStream(join(folder, 'release.tar')));
+  const { deployment } = load();
+  release = await readRelease(deployment);
+  await hold('deployment', firstParameters(deployment, release, Date.now()));
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test('later sites take the cards of the first, until a site that has them is changed again', async () => {
+  expect(() => custodyParameters(load(), 'release', { site: 'node-1' })).toThrow(/for the role nodes/);
+  file.people.custodians = ['Carl', 'Dora', 'Fay'];
+  const second = await change('node-2');
+  expect([await openedBy(second), behind()]).toEqual([['node-2'], ['node-1', 'node-3']]);
+  file.people.custodians.reverse();
+  expect(await change('node-1')).toBe(second);
+  expect([await openedBy(second), behind()]).toEqual([['node-1', 'node-2'], ['node-3']]);
+
+  const third = await change('node-1');
+  expect([await openedBy(third), behind()]).toEqual([['node-1'], ['node-2', 'node-3']]);
+});
+
+test('all sites change at once, although each has other cards', async () => {
+  expect([await openedBy(await change()), behind()]).toEqual([NODES, []]);
+});

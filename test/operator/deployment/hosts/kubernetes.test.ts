@@ -1,0 +1,137 @@
+/**
+ * What kustomize builds from the manual's settings for Kubernetes. test/docs/kubernetes.test.ts runs pods.
+ * @needs kubectl
+ */
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
+import { template } from '../../../../src/operator/deployment/file/template.ts';
+import { merged, nodeConfig } from '../../../../src/operator/deployment/hosts/configs.ts';
+import { kubernetesFiles } from '../../../../src/operator/deployment/kubernetes/node.ts';
+import { codeBlocks, ROOT } from '../../../docs/pages.ts';
+import { example, save } from '../example.ts';
+
+const KUBECTL = join(ROOT, 'node_modules/.conda/bin/kubectl');
+const [MOUNT, PROMETHEUS] = codeBlocks('docs/operate/kubernetes.md', 'yaml').map((text) => parse(text));
+const SOLVER = parse(codeBlocks('docs/operate/certificates.md', 'yaml')[0]!);
+const ACME = { tls: { acme: { email: 'ops@example.org' } } };
+
+const withModule = (settings: object) => ({
+  modules: { hsm: { path: '/opt/hsm/p11.so', ...settings } },
+  sites: [{ token: { module: 'hsm' } }],
+});
+
+/** @returns the objects of the first site, by kind */
+function build(settings: readonly object[], version = '0.6.0') {
+  const folder = mkdtempSync(join(tmpdir(), 'holdfast-kustomize-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const file = settings.reduce<unknown>(merged, { ...example(), runtime: 'kubernetes', image: 'holdfast' });
+  const deployment = readDeployment(save(folder, file as object));
+  const site = deployment.sites[0]!;
+  const config = JSON.stringify(nodeConfig(deployment, site.name, {}));
+  const node = {
+    site,
+    fleet: 'abc',
+    hosts: ['north.example', '192.0.2.1', 'old.example'],
+    release: { version },
+    environment: {},
+    etc: { 'node.json': config },
+  };
+  const files = {
+    ...kubernetesFiles(deployment, node),
+    'etc/node.json': config,
+    ...(!deployment.tls.acme && { 'tls.pem': '' }),
+  };
+  mkdirSync(join(folder, 'etc'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  return byKind(folder);
+}
+
+function byKind(folder: string) {
+  const documents = parseAllDocuments(String(execFileSync(KUBECTL, ['kustomize', folder])));
+  return Object.fromEntries(documents.map((document) => [document.get('kind'), document.toJS()]));
+}
+
+test.each([
+  ['needs "kubernetes.acmeSolver"', [ACME]],
+  ['a pod knows no group hsm', [MOUNT, withModule({ groups: ['hsm'] })]],
+  ['device plugin', [MOUNT, withModule({ devices: ['/dev/hsm'] })]],
+  ['small letters', [{ kubernetes: { namespace: 'My_Vault' } }]],
+])('a mistake is named: %s', (message, settings) => {
+  expect(() => build(settings)).toThrow(message);
+});
+
+describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
+  test('needs no operator by default, and has no right in the cluster', () => {
+    const kinds = Object.keys(build([]));
+    expect(kinds.join()).not.toMatch(/Monitor|Prometheus|Issuer|Role|Account/);
+  });
+
+  test('by default asks no more of a cluster than release 0.5 did', () => {
+    const objects = build([]);
+    expect(Object.keys(objects).sort().join(' ')).toBe(
+      'ConfigMap Namespace NetworkPolicy Secret Service StatefulSet',
+    );
+    expect(objects.Namespace.metadata.labels).toEqual({ 'pod-security.kubernetes.io/enforce': 'restricted' });
+  });
+
+  test.each([
+    ['never', 0],
+    ['disk', 1],
+  ])('has the guard and the budget that init chooses, with storePin: %s', (storePin, evictions) => {
+    const { kubernetes } = parse(template({ sites: 3, runtime: 'kubernetes' }));
+    const objects = build([{ kubernetes, storePin }]);
+    expect(objects).toHaveProperty('ValidatingAdmissionPolicyBinding');
+    expect(objects.Namespace.metadata.labels).toHaveProperty('holdfast/node');
+    expect(objects.PodDisruptionBudget.spec.maxUnavailable).toBe(evictions);
+  });
+
+  test('gives no right to the PIN of a site of the same name in another namespace', () => {
+    const [first, second] = ['first', 'second'].map((namespace) => {
+      const { ClusterRole, ConfigMap } = build([{ storePin: 'disk', kubernetes: { namespace } }]);
+      const { kubernetesSecret } = JSON.parse(ConfigMap.data['node.json']).pinStore;
+      expect(ClusterRole.rules).toMatchObject([{ resourceNames: [kubernetesSecret] }]);
+      return kubernetesSecret;
+    });
+    expect(first).not.toBe(second);
+  });
+
+  test('adds nothing to the pod of release 0.5', () => {
+    const { StatefulSet } = build([withModule({ groups: ['hsm'] })], '0.5.0');
+    expect(StatefulSet.spec).toEqual(byKind(join(ROOT, 'deploy/kubernetes/base')).StatefulSet.spec);
+  });
+
+  test('takes all settings together, and gives the server nothing of the core', () => {
+    const own = { storePin: 'disk', sites: [{ kubernetes: { namespace: 'vault' } }] };
+    const objects = build([MOUNT, PROMETHEUS, SOLVER, ACME, withModule({ groups: ['1500'] }), own]);
+    const pod = objects.StatefulSet.spec.template.spec;
+    const names = (list: readonly { name: string }[]) => list.map(({ name }) => name);
+    expect(names(pod.initContainers)).toEqual(['sockets', 'core']);
+    expect(pod.initContainers[1].volumeMounts).toContainEqual({
+      name: 'hsm-client-0',
+      mountPath: '/opt/hsm',
+      readOnly: true,
+    });
+    expect(names(pod.containers[0].volumeMounts)).toEqual(['config', 'tls', 'data', 'run', 'tmp']);
+    expect(objects.ClusterRoleBinding.subjects).toMatchObject([
+      { name: pod.serviceAccountName, namespace: 'vault' },
+    ]);
+
+    const { secretName, dnsNames, ipAddresses } = objects.Certificate.spec;
+    expect(dnsNames).toEqual(['north.example', 'old.example']);
+    expect(ipAddresses).toEqual(['192.0.2.1']);
+    expect(pod.volumes).toContainEqual({ name: 'tls', secret: { secretName } });
+    expect(JSON.parse(objects.ConfigMap.data['node.json']).public.tlsKeyFile).toBe(
+      '/etc/holdfast-tls/tls.key',
+    );
+
+    const alerts = JSON.stringify(objects.PrometheusRule.spec);
+    expect(alerts).toContain('HoldfastNodeGone');
+    expect(alerts).not.toContain('HoldfastFleetDown');
+    expect(objects.ServiceMonitor.metadata.labels.release).toBe('prometheus');
+  });
+});

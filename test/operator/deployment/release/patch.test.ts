@@ -1,0 +1,171 @@
+/**
+ * Three people, of whom the operator and the observer hold cards too, sign patches as docs/operate/releases.md says.
+ * The tests build on each other.
+ */
+import {
+  createWriteStream,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pipeline } from 'node:stream/promises';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { collect, packRelease } from '../../../../src/node/release/archive.ts';
+import { verifyTranscript } from '../../../../src/operator/ceremony/transcript/verify.ts';
+import { readDeployment } from '../../../../src/operator/deployment/file/read.ts';
+import { listenersAt, reachSites } from '../../../../src/operator/deployment/hosts/node-access.ts';
+import { utf8 } from '../../../../src/protocol/base/bytes.ts';
+import { hash } from '../../../../src/protocol/statements/signed.ts';
+import { Machine, pathWithCommand, Room } from '../../../docs/machines.ts';
+import { indentedCommand } from '../../../docs/pages.ts';
+import { FACTS, layOut } from '../../../node/release/small.ts';
+import { example, save } from '../example.ts';
+
+const command = (start: string): string => indentedCommand('docs/operate/releases.md', start);
+const ATTEST = command('holdfast ceremony attest');
+const REMOTE = command('holdfast deploy sign --remote');
+const GIVE = command('holdfast custodian give');
+const NODES = ['node-1', 'node-2', 'node-3'];
+
+const folder = mkdtempSync(join(tmpdir(), 'holdfast-patch-'));
+const operator = new Machine(join(folder, 'vault'), join(folder, 'vault'));
+const room = new Room();
+const at = (path: string) => join(operator.home, path);
+const read = (path: string) => readFileSync(at(path), 'utf8');
+let file: ReturnType<typeof example>;
+
+function build(version: string, ...paths: string[]): Promise<unknown> {
+  const root = layOut(folder);
+  const pack = (path: string) =>
+    pipeline(packRelease(root, collect(root, { ...FACTS, version })), createWriteStream(at(path)));
+  return Promise.all(paths.map(pack));
+}
+const observersBuild = /dist\S+/.exec(ATTEST)![0];
+
+function give(name: string) {
+  const custodian = new Machine(join(folder, name), operator.home);
+  return custodian.type(`PATH='${pathWithCommand(custodian.home)}' ${GIVE}`, room.custodian(name, 'release'));
+}
+const untilWaiting = () =>
+  expect.poll(() => operator.screen, { timeout: 60_000 }).toContain(`in this folder: ${GIVE}`);
+
+beforeAll(async () => {
+  mkdirSync(at('dist'), { recursive: true });
+  await operator.type(`export PATH='${pathWithCommand(operator.home)}'`);
+  const keys = new Map<string, string>();
+  for (const name of ['Ada', 'Bea'])
+    keys.set(name, (await operator.type(`holdfast ceremony key --out ${name.toLowerCase()}.key`)).trim());
+  file = { ...example((name) => keys.get(name)!), organisation: 'Acme', snapshots: undefined };
+  for (const site of file.sites)
+    Object.assign(site, { operator: undefined, custodians: undefined, spare: undefined });
+  file.people.custodians = ['Ada', 'Bea', 'Carl'];
+  await build('1.0.0', 'release.tar');
+});
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test('the operator and the observer hold cards only if the file says so, and the transcript records it', async () => {
+  expect(() => readDeployment(save(operator.home, file))).toThrow(/Ada is also .*signersHoldCards/);
+  file.people.signersHoldCards = true;
+  const twice = { ...file, people: { ...file.people, custodians: ['Ada', 'Ada', 'Carl'] } };
+  expect(() => readDeployment(save(operator.home, twice))).toThrow('Ada is also people.custodians.0');
+  save(operator.home, file);
+  await operator.type('holdfast deploy ceremony', room.person);
+  expect(verifyTranscript(read('ceremonies/1-deployment/transcript.jsonl')).attendance).toEqual([
+    'Ada is also a custodian.',
+    'Bea is also a custodian.',
+  ]);
+});
+
+test('in a room, a patch takes 12 questions, and none goes to the custodian who stays at home', async () => {
+  await build('1.0.1', 'release.tar');
+  room.questions = 0;
+  expect(await operator.type('holdfast deploy sign', room.person)).not.toContain('Carl (custodian)');
+  expect(room.questions).toBe(12);
+  expect(read('hosts/node-1/manifest.note')).toContain('1.0.1');
+  expect(await operator.type('holdfast ceremony verify --dir ceremonies/2-*')).toContain(
+    'Of the custodians, Ada, Bea gave their cards in the room.',
+  );
+});
+
+test("without a meeting, nothing but the observer's own build of this code lets it begin", async () => {
+  await build('1.0.2', 'release.tar');
+  await build('1.0.1', observersBuild);
+  const refusal = async () => (await operator.try(REMOTE)).screen;
+  await operator.type(ATTEST);
+  expect(await refusal()).toContain('Bea has built other code');
+  const old = JSON.parse(read('bea.json'));
+  await build('1.0.2', observersBuild);
+  await operator.type(ATTEST.replace('bea.key', 'ada.key'));
+  expect(await refusal()).toContain('which no observer in the file has');
+  writeFileSync(at('bea.json'), JSON.stringify({ ...old, release: JSON.parse(read('bea.json')).release }));
+  expect(await refusal()).toContain('Bea has not signed that they built this release');
+  await operator.type(ATTEST);
+  const second = { name: 'Ben', key: 'A'.repeat(43) };
+  save(operator.home, { ...file, people: { ...file.people, observers: [...file.people.observers, second] } });
+  expect(await refusal()).toContain('Ben has not signed');
+  save(operator.home, file);
+  expect(existsSync(at('ceremonies/3-remote-signing'))).toBe(false);
+});
+
+test('custodians log in, and the transcript says who gave cards, also after an interruption', async () => {
+  const signing = operator.type(REMOTE, room.person);
+  await untilWaiting();
+  for (const name of ['Carl', 'Bea']) await give(name);
+  await signing;
+  expect(read('hosts/node-1/manifest.note')).toContain('1.0.2');
+  const transcript = 'ceremonies/3-remote-signing/transcript.jsonl';
+  expect(await operator.type(`holdfast ceremony verify --transcript ${transcript}`)).toMatch(
+    /Nobody met.*Bea signed that they built the release.*the cards of Carl, Bea were given/s,
+  );
+  expect(verifyTranscript(read(transcript)).signers).toMatchObject([{ name: 'Ada' }]);
+
+  const lines = read(transcript).split(/(?<=\n)/);
+  const unlocked = lines.findIndex((line) => line.includes('"custody/unlocked"'));
+  writeFileSync(at(transcript), lines.slice(0, unlocked + 1).join(''));
+  for (const made of ['manifest.note', 'signatures'])
+    rmSync(at(`ceremonies/3-remote-signing/${made}`), { recursive: true });
+  rmSync(at('release.tar.note'));
+  room.excuses = /interrupted/;
+  const resumed = operator.type(REMOTE, (shown) => (shown.endsWith('(name)> ') ? 'Ada' : room.person(shown)));
+  await untilWaiting();
+  for (const name of ['Ada', 'Carl']) await give(name);
+  await resumed;
+  expect(verifyTranscript(read(transcript)).exceptions.at(-1)?.text).toContain('Ada, Carl gave their cards');
+});
+
+test('after the switch each host has the digest of a new secret of its own, whatever the file says', async () => {
+  const digests = () =>
+    NODES.map((node) => JSON.parse(read(`hosts/${node}/etc/node.json`)).snapshotSecretDigest);
+  const shared = hash(utf8(read('snapshot.secret').trim()));
+  expect(digests()).toEqual([shared, shared, shared]);
+  expect((await operator.try('holdfast doctor')).screen).toContain('secrets: per-node');
+  Object.assign(file, { snapshots: { secrets: 'per-node' }, node: { snapshotSecretDigest: shared } });
+  save(operator.home, file);
+  await operator.type('holdfast deploy generate');
+  expect(digests()).toEqual(NODES.map((node) => hash(utf8(read(`snapshot-job/etc/${node}.secret`).trim()))));
+  expect(new Set([shared, ...digests()]).size).toBe(4);
+  expect(JSON.parse(read('snapshot-job/etc/snapshots.json')).secretFile).toEqual(
+    NODES.map((node) => `${node}.secret`),
+  );
+  expect((await operator.try('holdfast doctor')).screen).not.toContain('secrets: per-node');
+});
+
+test("no command sends a node's secret to an address that may be another's", async () => {
+  file.sites[2].metrics = '127.0.0.3:9464';
+  const deployment = readDeployment(save(operator.home, file));
+  const ask = (...metrics: string[]) => listenersAt(deployment, metrics);
+  expect(ask('http://127.0.0.3:9464', 'node-1=http://127.0.0.1:9001')).toHaveLength(2);
+  for (const metrics of [
+    ['http://127.0.0.1:9001'],
+    ['http://127.0.0.1:9464'],
+    ['node-1=http://127.0.0.1:9001', 'node-2=http://127.0.0.1:9001'],
+    ['node-1=http://127.0.0.3:9464', 'http://127.0.0.3:9464'],
+  ])
+    expect(() => ask(...metrics), `${metrics}`).toThrow('name the one at');
+  expect(await reachSites(deployment, deployment.sites.slice(0, 1))).toMatchObject([{ endpoint: undefined }]);
+});
