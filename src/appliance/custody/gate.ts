@@ -25,7 +25,7 @@ import {
 } from '#protocol/tlog';
 import { parseSignedEntry, type Root, signingFleets } from '#protocol/trust';
 import { refuseUnless } from './refusals.ts';
-import { type FixedPolicy, fleetOf, openWitnessedRoot, witnessInForce } from './sealed-policy.ts';
+import { activeWitness, type FixedPolicy, fleetOf, openWitnessedRoot } from './sealed-policy.ts';
 
 /** A Merkle proof, in base64url. */
 const hashes = v.list(v.text(43), 0, 63);
@@ -130,7 +130,7 @@ export function replaceWitness(
   refuseUnless(standby !== undefined, 'noStandby');
   const silence = {
     origin,
-    witness: witnessInForce(fixedPolicy, policy),
+    witness: activeWitness(fixedPolicy, policy),
     standby,
     seconds: fixedPolicy.waitSeconds,
   };

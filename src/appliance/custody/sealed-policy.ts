@@ -53,13 +53,13 @@ export const fleetOf = ({ entry }: FixedPolicy): Fleet =>
 export const witnessOf = ({ witnessRootKey }: FixedPolicy): Id =>
   tufKeyId(Buffer.from(witnessRootKey, 'base64url'));
 
-export const witnessInForce = (fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Id =>
+export const activeWitness = (fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Id =>
   policy?.successors?.at(-1) ?? witnessOf(fixedPolicy);
 
 /** @param policy without it, the root must be one of the first witness */
 export function openWitnessedRoot(text: string, fixedPolicy: FixedPolicy, policy?: CustodyPolicy): Root {
   const root = openRoot(text);
-  refuseUnless(hasWitness(root, witnessInForce(fixedPolicy, policy)), 'otherWitness');
+  refuseUnless(hasWitness(root, activeWitness(fixedPolicy, policy)), 'otherWitness');
   return root;
 }
 

@@ -1,4 +1,4 @@
-/** A deployment with its defaults filled in, as ceremonies and generated files need it. */
+/** Provides `Deployment`: the deployment file with its defaults filled in, for ceremonies and generated files. */
 import { dirname, join, relative, resolve } from 'node:path';
 import { type PinProtection, type TokenLocation, timeoutEnvironment } from '#hsm/config';
 import type { NamedToken } from '../ceremony/plans/kind.ts';
@@ -10,7 +10,7 @@ export const signingTokenName = (number: number): string => `code-${number}`;
 /** The name of the token with the first release signing key. */
 export const SIGNING_TOKEN = signingTokenName(1);
 
-/** The roles on cards, besides the names of sites that have their own custodians. */
+/** The fixed roles on cards. A site with its own custodians has its name as a role. */
 export const RELEASE_ROLE = 'release';
 export const SHARED_ROLE = 'nodes';
 /** The tokens of a logged deployment, by role. Only the card for `publishing` is typed on a machine that is online. */
@@ -18,11 +18,11 @@ export const LOGGED_ROLES = { root: ['root-1'], publishing: ['entries-1', 'opera
 
 export interface Keeper {
   readonly name: string;
-  /** An age recipient, to whom the card is encrypted. Without one it is printed. */
+  /** The age recipient to which the card is encrypted. Without one, the card is printed. */
   readonly recipient?: string | undefined;
 }
 
-/** What the file says of an appliance. */
+/** The keys of the deployment file that describe an appliance's host. */
 export type HostKeys = Pick<
   DeploymentFile['sites'][number],
   'agent' | 'endorsement' | 'provider' | 'uncloneable'
@@ -34,23 +34,23 @@ export interface Site extends HostKeys {
   readonly operator: string;
   readonly url: string;
   readonly aliases?: readonly string[] | undefined;
-  /** host:port, as is `metrics`. */
+  /** `peer` and `metrics` have the form host:port. */
   readonly peer: string;
   readonly metrics: string;
-  /** Undefined if its host does not store the PIN. */
+  /** How the host stores the PIN. Undefined if it does not. */
   readonly storePin?: PinProtection | undefined;
   readonly kubernetes: NonNullable<DeploymentFile['kubernetes']> & { readonly namespace: string };
-  /** Only appliances use these four. */
+  /** Only appliances use `agent`, `sealPin`, `custody` and `spareHost`. */
   readonly agent: string;
   readonly sealPin: boolean;
   readonly custody: 'cards' | 'tpm';
   readonly spareHost: HostKeys;
   readonly custodians: readonly Keeper[];
-  /** The role on the cards of its custodians. */
+  /** The role on the cards of the site's custodians. */
   readonly role: string;
   readonly token: NamedToken;
   readonly spare?: NamedToken;
-  /** What the module of its token needs on the host. */
+  /** The paths, devices and groups that the token's PKCS#11 module needs on the host. */
   readonly readable: readonly string[];
   readonly writable: readonly string[];
   readonly devices: readonly string[];
@@ -60,12 +60,12 @@ export interface Site extends HostKeys {
 }
 
 export interface Deployment extends Omit<DeploymentFile, 'sites' | 'signing' | 'people'> {
-  /** Absolute paths of the file and of its folder. */
+  /** The absolute paths of the deployment file and of its folder. */
   readonly file: string;
   readonly folder: string;
-  /** The file as its schema reads it. */
+  /** The deployment file as parsed by its schema. */
   readonly parsed: DeploymentFile;
-  /** Makes a path of the file absolute. */
+  /** Resolves a path relative to the deployment's folder. */
   readonly at: (path: string) => string;
   readonly people: Omit<DeploymentFile['people'], 'custodians'> & { readonly custodians: readonly Keeper[] };
   readonly signing: NamedToken;
@@ -75,7 +75,11 @@ export interface Deployment extends Omit<DeploymentFile, 'sites' | 'signing' | '
 const keepersOf = (custodians: DeploymentFile['people']['custodians']): Keeper[] =>
   custodians.map((custodian) => (typeof custodian === 'string' ? { name: custodian } : custodian));
 
-/** @param name the token's. A SoftHSM is in the folder of the ceremony that makes it. */
+/**
+ * Turns a token's keys in the deployment file into its location. A SoftHSM lives in the folder of the ceremony that
+ * makes it.
+ * @param name the token's name
+ */
 export function locateToken(
   { modules, at }: Pick<Deployment, 'modules' | 'at'>,
   name: string,
@@ -92,7 +96,7 @@ export function locateToken(
     profile,
     initString,
     environment: Object.keys(variables).length > 0 ? variables : environment,
-    // Relative, so that the deployment's folder can move.
+    // The path is relative, so that the deployment's folder can move.
     tokenFiles: tokenFiles && {
       ...tokenFiles,
       folder: relative(at(ANY_CEREMONY), join(at(tokenFiles.folder), name)),
@@ -103,7 +107,10 @@ export function locateToken(
   return { name, token };
 }
 
-/** @param file an absolute path */
+/**
+ * Fills in the defaults of a parsed deployment file.
+ * @param file its absolute path
+ */
 export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
   const folder = dirname(file);
   const base = { ...parsed, parsed, file, folder, at: (path: string) => resolve(folder, path) };
@@ -118,7 +125,7 @@ export function deploymentOf(parsed: DeploymentFile, file: string): Deployment {
       timeoutSeconds,
     } = parsed.modules[site.token.module] ?? {};
     const kubernetes = { ...parsed.kubernetes, ...site.kubernetes };
-    // A successor's node may share a cluster with a node of the old fleet.
+    // A successor fleet gets a namespace for each node, because it may share a cluster with the old fleet.
     const namespace = parsed.succeeds === undefined ? 'holdfast' : `holdfast-${name}`;
     const storePin = site.storePin ?? parsed.storePin;
     return {

@@ -1,4 +1,7 @@
-/** Writes every file that follows from a deployment file and its ceremonies. It can run any number of times. */
+/**
+ * Generates all files for hosts, clients and custodians from a deployment file and its ceremonies. It is safe to
+ * repeat.
+ */
 import {
   cpSync,
   existsSync,
@@ -59,16 +62,16 @@ import { snapshotJobFiles } from './snapshots/job.ts';
 import { requireReleaseForSecrets } from './snapshots/secrets.ts';
 
 export interface GenerationOptions {
-  /** For a plan that is only shown. It needs neither the release's signature nor the operator's secrets. */
+  /** Whether the plan is only shown. A preview needs neither the release's signature nor the operator's secrets. */
   readonly isPreview?: boolean | undefined;
   readonly hidesAccounts?: boolean | undefined;
 }
 
 type Source = Folder & { readonly release: Release };
 
-/** All files, and how they differ from the last ones. Making it changes nothing. */
+/** All generated files, and a plan of how they differ from the last ones. Nothing is written before `write`. */
 export class Generation {
-  /** By their paths from the deployment's folder. */
+  /** The files, by their paths relative to the deployment's folder. */
   readonly files: Files;
   readonly plan: Plan;
   readonly #own: Member;
@@ -76,7 +79,11 @@ export class Generation {
   readonly #before: GenerationRecord | undefined;
   readonly #after: GenerationRecord;
 
-  /** @throws `configuration` if the file contradicts the fleet entry or hides accounts, or its release is not signed */
+  /**
+   * Generates the files in memory.
+   * @throws `configuration` if the deployment file contradicts the fleet entry or hides accounts, or its release is
+   * not signed
+   */
   constructor(source: Source, { isPreview = false, hidesAccounts = false }: GenerationOptions = {}) {
     const { deployment, ceremonies, release } = source;
     requireSameFleet(deployment, ceremonies);
@@ -121,7 +128,7 @@ export class Generation {
     if (own.state === 'retired') rmSync(at(HOSTS), { recursive: true, force: true });
     for (const site of runningSites(own)) clearHost(own, site);
     const spares = globSync(`${HOSTS}/*-spare-+([0-9])`, { cwd: at('.') });
-    // An earlier run may have left a token there that opens with old cards.
+    // Clear the publisher's folder too, because an earlier run may have left a token there that opens with old cards.
     const cwd = publisherOf(own.deployment).at(PUBLISHER);
     const publisher = own.state === 'planned' ? [] : globSync(['etc', 'tokens-*'], { cwd });
     for (const path of [
@@ -135,16 +142,23 @@ export class Generation {
     for (const [path, content] of Object.entries(this.files)) write(at(path), content);
   }
 
-  /** Call it last. A run that fails before has told nobody its steps, so the next must find the same. */
+  /**
+   * Saves the record of this run. Call it last: a run that fails earlier has not shown its steps, so the next run
+   * must find the same changes.
+   */
   finish(): void {
     const { deployment } = this.#own;
-    // A file that was left in place this time is removed by a later run.
+    // Keep the paths of old files that still exist in the record, so that a later run removes them.
     const left = this.#before?.paths.filter((path) => existsSync(deployment.at(path))) ?? [];
     saveRecord(deployment, { ...this.#after, paths: [...new Set([...this.#after.paths, ...left])] });
   }
 }
 
-/** For commands that name their own next steps, and certify nothing. @throws as `Generation` */
+/**
+ * Writes all files and prints the changes. It issues no certificates, and leaves the next steps to the calling
+ * command.
+ * @throws as `Generation`
+ */
 export function generate(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): void {
   const generation = new Generation({ deployment, ceremonies, release });
   generation.write();
@@ -160,8 +174,8 @@ function fleetFiles(lineage: FleetLineage, release: SignedRelease): Files {
   const { deployment, ceremonies } = own;
   const sites = runningSites(own);
   const tokens = sites.flatMap(({ name }) => {
-    const { inForce, spare } = ceremonies.tokensOf(name);
-    return spare === undefined ? [inForce] : [inForce, spare];
+    const { active, spare } = ceremonies.tokensOf(name);
+    return spare === undefined ? [active] : [active, spare];
   });
   const logged = proposedRoots(ceremonies).length > 0 ? Object.values(LOGGED_ROLES).flat() : [];
   const custody = [ceremonies.signingToken, ...tokens, ...logged].map((token) => ceremonies.custodyOf(token));
@@ -181,7 +195,10 @@ function fleetFiles(lineage: FleetLineage, release: SignedRelease): Files {
   );
 }
 
-/** By their absolute paths. Each folder has the same files for clients, so nobody hands out those of a fleet that users leave. */
+/**
+ * Generates operator.json and the clients' files, by absolute path. Every fleet's folder gets the same files for
+ * clients, so that nobody hands out those of a fleet that users are leaving.
+ */
 function sharedFiles(lineage: FleetLineage): Files {
   const clients = clientFiles(lineage);
   const folders = lineage.all
@@ -197,7 +214,7 @@ function clientFiles(lineage: FleetLineage): Files {
   const inUse = lineage.all.filter(({ state }) => state === 'active' || state === 'retiring');
   const { at, tls, login } = deployment;
   const isSimulated = entry.fleets.some(({ nodes }) => nodes.some(({ token }) => token.simulated));
-  // An HSM that counts as simulated by mistake must not make clients accept simulated ones.
+  // Only a deliberate trial lets clients accept simulated tokens, and not an HSM that counts as simulated by mistake.
   const isTrial =
     inUse
       .flatMap((member) => member.deployment.sites)
@@ -217,7 +234,10 @@ function clientFiles(lineage: FleetLineage): Files {
   };
 }
 
-/** @throws `configuration` naming what changed in the file, although the fleet entry has it for good */
+/**
+ * Refuses changes to the keys of the deployment file that the fleet entry has fixed for good.
+ * @throws `configuration` naming the key
+ */
 export function requireSameFleet(
   { file, name, sites, runtime }: Deployment,
   ceremonies: CeremonyHistory,
@@ -241,7 +261,7 @@ export function requireSameFleet(
       ]),
     ),
     ...sites.flatMap((site, i) =>
-      ceremonies.tpmCustodyOf(ceremonies.tokensOf(site.name).inForce)
+      ceremonies.tpmCustodyOf(ceremonies.tokensOf(site.name).active)
         ? [[`sites.${i}.custody`, site.custody, 'tpm']]
         : [],
     ),
@@ -251,7 +271,7 @@ export function requireSameFleet(
     fail('configuration', `${file}: ${key}: the fleet was made with "${made}", and that cannot change`);
 }
 
-/** Removes what earlier runs wrote, and sets a certificate aside that the node must not get any more. */
+/** Removes the generated files from a host folder, and renames an obsolete certificate to tls.pem.old. */
 function clearHost(own: Member, site: Site): void {
   const folder = own.deployment.at(`${HOSTS}/${site.name}`);
   for (const name of ['etc', 'units', 'softhsm', DELIVERED_FILES, 'launcher'])
@@ -266,10 +286,10 @@ function write(file: string, content: Files[string]): void {
   rmSync(file, { force: true });
   if (typeof content === 'string') return writeFileSync(file, content);
   try {
-    // A release is large, and every host gets it.
+    // Hard-link the release, because it is large and every host gets it.
     if (file.endsWith('.tar')) return linkSync(content.copyOf, file);
   } catch {
-    // It is on another file system.
+    // The release is on another file system, so copy it.
   }
   cpSync(content.copyOf, file, { recursive: true, dereference: true });
 }

@@ -1,63 +1,69 @@
-/** Where things are: beside the deployment file, and on a node's host. */
+/**
+ * Names the files and folders beside the deployment file and on a node's host, and provides helpers for their
+ * paths.
+ */
 import { join, relative } from 'node:path';
 import { withLockFile } from '#platform/deployment';
 import { readConfiguredFile, readText } from '#platform/system';
 import { fail } from '#protocol/base';
 
 export const CEREMONIES = 'ceremonies';
-/** Paths in a ceremony's parameters are relative to its folder, and all such folders are side by side. */
+/**
+ * A stand-in for any ceremony's folder. Paths in a ceremony's parameters are relative to its folder, and all these
+ * folders are siblings.
+ */
 export const ANY_CEREMONY = `${CEREMONIES}/any`;
 export const HOSTS = 'hosts';
-/** For each appliance, the operator's own files that its settings name. */
+/** The folder with the operator's own files for each appliance, which its settings refer to. */
 export const SETTINGS = 'settings';
 export const CLIENTS = 'clients';
 export const SHEETS = 'sheets';
-/** Of a logged deployment. */
+/** Only a logged deployment has these two folders. */
 export const ROOTS = 'roots';
 export const OPERATOR = 'operator';
-/** For the machine that stays online. */
+/** The folder for the publisher, the machine that stays online. */
 export const PUBLISHER = 'publisher';
-/** If the operator runs the log: its keys, and the folder for its host. */
+/** If the operator runs the log: the folder with the log's keys, and the folder for its host. */
 export const LOG_KEYS = 'log-keys';
 export const LOG_HOST = 'log-host';
 export const ATTESTATIONS = 'attestations';
 export const REQUEST_FILE = 'request.json';
 export const OPERATOR_CONFIG = `${OPERATOR}/operator.json`;
-/** The changes that wait for hosts in TPM custody. */
+/** The file with the proposed changes to hosts in TPM custody, which the witness must approve. */
 export const PROPOSALS_FILE = 'proposals.json';
 export const EXTRA_STARTS_FILE = 'extra-starts.json';
 export const SNAPSHOT_SECRET = 'snapshot.secret';
 export const SNAPSHOT_SECRETS = 'snapshot-secrets';
 export const SNAPSHOT_JOB = 'snapshot-job';
 export const SNAPSHOT_JOB_CONFIG = `${SNAPSHOT_JOB}/etc/snapshots.json`;
-/** The restore that the witness is to approve. */
+/** The file with the restore that the witness must approve. */
 export const RESTORE_FILE = 'restore.json';
 export const APPROVE = `Send ${PROPOSALS_FILE} to the witness, who runs "holdfast witness approve".`;
 export const GIVE_TO_PUBLISH = `holdfast custodian give --socket ${OPERATOR}/desk/custodians --shares ${CEREMONIES}`;
-/** Where custodians give their cards for a release that is signed without a meeting. */
+/** The socket at which custodians enter their cards when a release is signed remotely. */
 export const SIGNING_SOCKET = 'desk/custodians';
 export const RELEASE_KEYS = 'release-keys';
-/** The authority of the OpenID provider, beside node.json and the profile. */
+/** The CA certificate of the OpenID provider. It lies beside node.json and the profile. */
 export const LOGIN_CA = 'login-ca.pem';
 
 export const CUSTODIANS_SOCKET = '/run/holdfast/custodians';
 
-/** The checkout, package or release of this program, which has deploy/ and the launcher. */
+/** The root of this program's checkout, package or release, which has deploy/ and the launcher. */
 export const PROJECT = join(import.meta.dirname, '../../..');
 
-/** For messages: from the working directory. */
+/** Formats a deployment's path for messages, relative to the working directory. */
 export const shownPath = ({ at }: { readonly at: (path: string) => string }, path: string): string =>
   relative('.', at(path)) || '.';
 
 export const deployFile = (name: string): string => readText(join(PROJECT, 'deploy', name));
 
-/** Generated files by their relative paths: a text, or a file or folder to copy. */
+/** Generated files by their relative paths. Each is a string, or a file or folder to copy. */
 export type Files = Readonly<Record<string, string | { readonly copyOf: string }>>;
 
 export const within = (folder: string, files: Files): Files =>
   Object.fromEntries(Object.entries(files).map(([name, content]) => [`${folder}/${name}`, content]));
 
-/** The reverse of `within`, which leaves all other files out. */
+/** Selects the files inside a folder, and strips the folder from their paths. It is the reverse of `within`. */
 export const inside = (folder: string, files: Files): Files =>
   Object.fromEntries(
     Object.entries(files)
@@ -65,13 +71,20 @@ export const inside = (folder: string, files: Files): Files =>
       .map(([path, content]) => [path.slice(folder.length + 1), content]),
   );
 
-/** Two commands at once could each make a key of the operator's, or mix their files. @throws `overloaded` */
+/**
+ * Runs an action under the deployment's lock. Two commands at once could each make an operator key, or mix their
+ * files.
+ * @throws `overloaded` if another command holds the lock
+ */
 export const withDeploymentLock = <T>(
   { file }: { readonly file: string },
   run: () => Promise<T>,
 ): Promise<T> => withLockFile(`${file}.lock`, run);
 
-/** Reads certificates that others get. @throws `configuration`, also if the file has a private key */
+/**
+ * Reads CA certificates that will be handed to hosts or users.
+ * @throws `configuration`, also if the file has a private key
+ */
 export function readAuthority(file: string, key: string): string {
   const text = readConfiguredFile(file, key);
   if (text.includes('PRIVATE KEY'))

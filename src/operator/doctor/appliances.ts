@@ -26,8 +26,8 @@ export async function checkAppliances(
 ): Promise<void> {
   for (const site of deployment.sites) await checkSite(report, deployment, ceremonies, site);
   const hosts = deployment.sites.map(({ name }) => {
-    const { inForce, spare } = ceremonies.tokensOf(name);
-    return (spare ? [inForce, spare] : [inForce]).map((token) => ceremonies.tpmCustodyOf(token));
+    const { active, spare } = ceremonies.tokensOf(name);
+    return (spare ? [active, spare] : [active]).map((token) => ceremonies.tpmCustodyOf(token));
   });
   for (const what of sharedFates(hosts, ceremonies.records.firmwares))
     report.add(
@@ -44,8 +44,8 @@ async function checkSite(
   ceremonies: CeremonyHistory,
   { name, agent }: Site,
 ): Promise<void> {
-  const { inForce, spare = '' } = ceremonies.tokensOf(name);
-  const [held, spareHeld] = [inForce, spare].map((token) => ceremonies.tpmCustodyOf(token));
+  const { active, spare = '' } = ceremonies.tokensOf(name);
+  const [held, spareHeld] = [active, spare].map((token) => ceremonies.tpmCustodyOf(token));
   const url = held?.appliance.url ?? agent;
   const subject = `host of ${name}`;
   const spareSubject = `spare of ${name}`;

@@ -97,7 +97,7 @@ function isWritten(
     const file = deployment.at(`${HOSTS}/${name}/${path}`);
     return text !== undefined && existsSync(file) && readText(file).includes(text);
   };
-  if (ceremonies.tokensOf(name).inForce !== token) return false;
+  if (ceremonies.tokensOf(name).active !== token) return false;
   if (!has('tls.csr', requestOf({ deployment, ceremonies }, name))) return false;
   if (!isPinned(deployment)) return true;
   const { fleets } = pinnedEntryOf(deployment, ceremonies);

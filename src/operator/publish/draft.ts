@@ -227,10 +227,10 @@ function absentSuccessors(
 ): Pick<FleetInput, 'successions'> {
   const isAbsent = (succession: PublishedSuccession): boolean => {
     const { node } = succession;
-    const inForce = incarnationInForce(succession);
+    const active = incarnationInForce(succession);
     const before = lastFleet?.successions?.map(withTakeover).find((succession) => succession.node === node);
-    const wasAbsent = before?.absent === true && incarnationInForce(before) === inForce;
-    return inForce > 0 && !counting.includes(node as Id) && (wasAbsent || without.includes(node as Id));
+    const wasAbsent = before?.absent === true && incarnationInForce(before) === active;
+    return active > 0 && !counting.includes(node as Id) && (wasAbsent || without.includes(node as Id));
   };
   return successions
     ? {

@@ -122,12 +122,12 @@ function tokenChanges(name: string, old: EntryFleet, now: EntryFleet, node: Entr
   const [before = [], after = []] = [old, now].map((fleet) =>
     successionOf(fleet, node)?.destroyed?.map(({ incarnation }) => incarnation),
   );
-  const inForce = replacementsOf(now, node);
+  const active = replacementsOf(now, node);
   return [
     ...withdrawn.map(
       (spare) => `- ${name}: the spare with the sealing key ${toHex(spare.sealingKey)} is withdrawn`,
     ),
-    ...(inForce === replacementsOf(old, node) ? [] : [`  ${name}: token ${inForce} has taken over`]),
+    ...(active === replacementsOf(old, node) ? [] : [`  ${name}: token ${active} has taken over`]),
     ...tokensOf(now, node)
       .slice(known)
       .flatMap((token, i) => [

@@ -8,9 +8,9 @@ import { GUESSES_LEFT } from '#protocol/votes';
 /** `now` and `ever` are for one success, and `ever` includes the tokens that are destroyed. */
 export function guessBound(fleet: EntryFleet): { now: number; ever: number; monthly: number } {
   // A site that names no spare may have certified one that waited.
-  const inForceAndSpare = 2;
+  const activeAndSpare = 2;
   const tokens = fleet.nodes.reduce(
-    (sum, node) => sum + replacementsOf(fleet, node) + possibleWithdrawalsOf(fleet, node) + inForceAndSpare,
+    (sum, node) => sum + replacementsOf(fleet, node) + possibleWithdrawalsOf(fleet, node) + activeAndSpare,
     0,
   );
   const left = tokens - (fleet.successions ?? []).flatMap(({ destroyed = [] }) => destroyed).length;

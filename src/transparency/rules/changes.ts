@@ -78,9 +78,9 @@ function whyNoSpare(
 ): string | undefined {
   // Attack: a spare that is switched off, and so gives no quotes, gets a spare that no entry names.
   const site = fleet.nodes.find((node) => {
-    const [inForce, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
+    const [active, spare] = tokensOf(fleet, node).slice(replacementsOf(fleet, node));
     const present = spare && toBase64url(spare.sealingKey);
-    return inForce && toBase64url(inForce.identityKey) === change.certifier && present === change.replaces;
+    return active && toBase64url(active.identityKey) === change.certifier && present === change.replaces;
   });
   if (site === undefined) return 'a spare waits for a token that is not in force, or has one';
   // The bound on guesses counts this list.

@@ -1,10 +1,10 @@
-/** Generates deployment files that a running fleet may change between, as changes to that of paper.ts. */
+/** Generates random edits to the deployment file of paper.ts, of the kinds that a running fleet allows. */
 import fc from 'fast-check';
 
 const atFirstSite = (keys: object) => ({ sites: [keys] });
 const ACME = { email: 'ops@example.org' };
 
-/** In each group, a file has at most one change. */
+/** The possible edits, in groups. A generated file has at most one edit from each group. */
 const GROUPS: readonly (readonly object[])[] = [
   [
     { tls: { caFile: 'other-ca.pem', caKeyFile: 'other-ca-key.pem' } },

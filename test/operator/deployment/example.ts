@@ -1,4 +1,4 @@
-/** Deployment files for tests: what `holdfast init` writes, filled in. */
+/** Provides deployment files for tests: the template of `holdfast init`, filled in. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
@@ -7,7 +7,7 @@ import { toBase64url } from '../../../src/protocol/base/bytes.ts';
 
 const someKey = (name: string): string => toBase64url(new Uint8Array(32).fill(name.charCodeAt(0)));
 
-/** Three sites on SoftHSM, each with its own operator and custodians. */
+/** Returns a deployment file with three sites on SoftHSM, each with its own operator and custodians. */
 export function example(keyOf = someKey) {
   const file = parse(template({ sites: 3, softhsm: true, release: 'release.tar' }));
   const signer = (name: string) => ({ name, key: keyOf(name) });
@@ -25,7 +25,7 @@ export function example(keyOf = someKey) {
   };
 }
 
-/** @returns the file's path */
+/** Writes holdfast.yaml into a folder, and returns its path. */
 export function save(folder: string, content: object | string): string {
   const file = join(folder, 'holdfast.yaml');
   writeFileSync(file, typeof content === 'string' ? content : stringify(content));

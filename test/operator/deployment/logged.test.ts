@@ -1,6 +1,6 @@
 /**
- * The mistakes on the way to the logged level, without nodes. test/docs/production-guide.test.ts goes the
- * whole way.
+ * Tests mistakes on the way to `level: logged`, without nodes. test/docs/production-guide.test.ts runs the full
+ * procedure.
  */
 import {
   cpSync,
@@ -53,7 +53,7 @@ const file = example((name) => prompter.keyOf(name));
 const logged = { witness: 'witness/offer.json', cosigners: ['third/offer.json'] };
 const LONG = { timeout: 900_000 };
 
-/** In a process of its own, because each has its own SoftHSM. */
+/** Runs `holdfast witness` in a process of its own, because each witness has its own SoftHSM. */
 const witness = (name: string, ...words: string[]) =>
   ran('env', [
     '-u',
@@ -77,7 +77,7 @@ async function load(changes: object = {}) {
   };
 }
 
-/** As `holdfast deploy root` does. @returns the kind of the ceremony that it held */
+/** Signs a root as `holdfast deploy root` does, and returns the kind of ceremony that it held. */
 async function signRoot(changes: object = {}): Promise<string | undefined> {
   const context = await load(changes);
   const wanted = await rootCeremony(context, false, Date.now());
@@ -103,9 +103,11 @@ beforeAll(async () => {
 }, LONG.timeout);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('a shape that no log admits is named before the first ceremony', async () => {
+test('a fleet with a majority in one region or at one operator is reported before the first ceremony', async () => {
   const sites = file.sites.map((site: object) => ({ ...site, region: 'Paris' }));
-  await expect(load({ sites })).rejects.toThrow(/level: a logged fleet has no majority in one region.*Paris/);
+  await expect(load({ sites })).rejects.toThrow(
+    /level: a logged fleet may not have a majority .* in one region.*Paris/,
+  );
   const pinned = await load({ sites, level: 'pinned' });
   expect(warningsOf(kindOf('deployment'), firstParameters(pinned.deployment, pinned.release, 0))).toEqual([
     expect.stringContaining('no log admits it'),
@@ -129,13 +131,13 @@ test.each([
   [{ logged: { ...logged, witness: 'third/offer.json' } }, /is the offer of a cosigner/],
   [{ logged: { ...logged, cosigners: ['witness/offer.json'] } }, /two offers are from witness.example/],
   [{ logged: { ...logged, witness: 'witness/witness.json' } }, /witness.json is not the offer/],
-])('%j begins no ceremony', async (changes, message) => {
+])('no root ceremony begins with the invalid settings %j', async (changes, message) => {
   await expect(signRoot(changes)).rejects.toThrow(message);
   expect(readdirSync(at('ceremonies'))).toEqual(['1-deployment']);
 });
 
 test(
-  'the witness refuses a root with another key on its side, and the operator signs again',
+  'the witness refuses a root with a wrong witness key, and the operator can sign a corrected one',
   LONG,
   async () => {
     const offer = JSON.parse(read('witness/offer.json'));
@@ -150,23 +152,27 @@ test(
   },
 );
 
-test('the witness signs only what the operator signed, and one root of each version', LONG, async () => {
-  writeFileSync(at('changed.json'), read('request.json').replace(/(expires\\":\\")2/, '$13'));
-  expect((await joined('witness', 'changed.json')).err).toContain('a signature of a root does not verify');
-  expect(readConfig(at('witness/witness.json')).log?.operator.clients).toEqual([]);
-  writeFileSync(at('mailed.json'), `\ufeff${read('request.json').replaceAll('\n', '\r\n')}`);
-  for (const name of ['witness', 'third'])
-    expect(await joined(name, 'mailed.json')).toMatchObject({ code: 0 });
-  const [root] = readRoots(at('witness/roots'), 'roots');
-  expect(root.spread).toBe('regions-and-operators');
-  expect(readConfig(at('third/witness.json')).witnessed).toEqual([{ vkey: root.log.text }]);
-  expect(readConfig(at('witness/witness.json')).log?.witnesses).toEqual([
-    { vkey: root.cosigners?.[0]?.text, url: 'https://third.example' },
-  ]);
-  expect((await joined('witness', 'changed.json')).err).toContain('this witness signs only root 2');
-});
+test(
+  'the witness signs only a root that the operator has signed, and only one of each version',
+  LONG,
+  async () => {
+    writeFileSync(at('changed.json'), read('request.json').replace(/(expires\\":\\")2/, '$13'));
+    expect((await joined('witness', 'changed.json')).err).toContain('a signature of a root does not verify');
+    expect(readConfig(at('witness/witness.json')).log?.operator.clients).toEqual([]);
+    writeFileSync(at('mailed.json'), `\ufeff${read('request.json').replaceAll('\n', '\r\n')}`);
+    for (const name of ['witness', 'third'])
+      expect(await joined(name, 'mailed.json')).toMatchObject({ code: 0 });
+    const [root] = readRoots(at('witness/roots'), 'roots');
+    expect(root.spread).toBe('regions-and-operators');
+    expect(readConfig(at('third/witness.json')).witnessed).toEqual([{ vkey: root.log.text }]);
+    expect(readConfig(at('witness/witness.json')).log?.witnesses).toEqual([
+      { vkey: root.cosigners?.[0]?.text, url: 'https://third.example' },
+    ]);
+    expect((await joined('witness', 'changed.json')).err).toContain('this witness signs only root 2');
+  },
+);
 
-test("the operator's configuration has the spare and each attestation", async () => {
+test('operator.json lists the spare and each attestation', async () => {
   const [fleet] = (await load()).ceremonies.entry.fleets;
   mkdirSync(at('attestations/maker'), { recursive: true });
   writeFileSync(at('attestations/maker/node 2.der'), spkiOf(fleet!.nodes[1]!.sealingKey));
@@ -184,7 +190,7 @@ test("the operator's configuration has the spare and each attestation", async ()
   ]);
 });
 
-test("new custody of the role publishing also renews the timer's PIN", LONG, async () => {
+test('a change of custody for the role "publishing" also renews the refresh timer\'s PIN', LONG, async () => {
   rmSync(at('attestations'), { recursive: true });
   const [context, before] = [await load(), read('operator/credentials/holdfast-operator')];
   const parameters = custodyParameters(context, 'publishing', {
@@ -210,9 +216,9 @@ test("the publisher's folder has only the tokens and shares for publishing", asy
   expect(readdirSync(at('publisher/etc/shares'))).toEqual([expect.stringContaining('entries-1')]);
 });
 
-test("a publisher's folder without its tokens does not replace the installed ones", async () => {
+test("the publisher's installer refuses a folder that lacks its tokens", async () => {
   const install = () => {
-    // This one changes nothing on the machine.
+    // Stub the program's installer, so that the test changes nothing on this machine.
     const stub = 'refuse() { echo "$*" >&2; exit 1; }\ninstall_program() { echo installs; exit; }\n';
     writeFileSync(at('publisher/install-program.sh'), stub);
     return ran('sh', [at('publisher/install.sh')]);

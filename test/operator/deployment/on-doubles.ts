@@ -1,4 +1,4 @@
-/** A first ceremony with some of its tokens behind the doubles of test/hsm. The others are on SoftHSM. */
+/** Runs a first ceremony with some tokens on the HSM test doubles of test/hsm, and the others on SoftHSM. */
 import { execFileSync } from 'node:child_process';
 import {
   createWriteStream,
@@ -34,7 +34,7 @@ export class OnDoubles {
   readonly prompter = new ScriptedPrompter();
   readonly file = { ...example((name) => this.prompter.keyOf(name)), modules: {} };
 
-  /** It lasts for the running test. */
+  /** Creates a deployment that is removed when the running test ends. */
   static async create() {
     const made = new OnDoubles();
     onTestFinished(() => rmSync(made.folder, { recursive: true }));
@@ -55,7 +55,7 @@ export class OnDoubles {
     return readFileSync(this.at(path), 'utf8');
   }
 
-  /** Adds a module to the file. Called again, it changes the HSM's rules, and keeps its tokens. */
+  /** Adds a module to the deployment file. A second call changes the HSM's rules, and keeps its tokens. */
   addHsm(module: string, kind: keyof typeof HSMS, rules: Rules = {}) {
     mkdirSync(this.at(`${module}/tokens`), { recursive: true });
     writeFileSync(this.at(`${module}/conf`), `directories.tokendir = ${this.at(`${module}/tokens`)}\n`);
@@ -64,7 +64,7 @@ export class OnDoubles {
     return this.file.modules[module];
   }
 
-  /** Makes a token as a vendor's tool would. @returns its keys in the file */
+  /** Initialises a token as a vendor's tool would, and returns its settings for the deployment file. */
   addToken(module: string, label: string) {
     const pins = ['--pin', FIRST_PIN, '--so-pin', 'officer-pin'];
     this.tool(module, 'softhsm2-util', '--init-token', '--free', '--label', label, ...pins);
@@ -78,12 +78,12 @@ export class OnDoubles {
     return execFileSync(program, args, { env, encoding: 'utf8', stdio: 'pipe' });
   }
 
-  /** The objects in all tokens of all doubles. */
+  /** Lists the object files in all tokens of all doubles. */
   objects() {
     return globSync('*/tokens/*/*-*.object', { cwd: this.folder });
   }
 
-  /** What the doubles were asked to do with PINs. */
+  /** Returns the doubles' log of calls that involve a PIN. */
   audit() {
     return this.read('audit.log').split('\n').slice(0, -1);
   }

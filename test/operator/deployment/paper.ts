@@ -1,4 +1,4 @@
-/** A deployment after its first ceremony, which is real. Its release is a stand-in, and no node runs. */
+/** Provides a deployment after a real first ceremony, for tests. Its release is a stand-in, and no node runs. */
 import { createHash } from 'node:crypto';
 import {
   cpSync,
@@ -40,7 +40,10 @@ export class PaperDeployment {
   /** What the first ceremony has printed. */
   firstScreen = '';
 
-  /** Only node-1 has a spare. @param runtime a script that takes the place of the release's Node.js */
+  /**
+   * Creates the deployment, in which only node-1 has a spare.
+   * @param runtime a script that replaces the release's Node.js
+   */
   static async create(runtime?: string): Promise<PaperDeployment> {
     const made = new PaperDeployment();
     mkdirSync(made.folder);
@@ -77,24 +80,24 @@ export class PaperDeployment {
     return readFileSync(this.at(path), 'utf8');
   }
 
-  /** Goes on with a copy of the folder as the ceremony left it, under this name. */
+  /** Resets the deployment to the state after its first ceremony, in a folder with this name. */
   startOver(name = 'vault'): void {
     rmSync(this.folder, { recursive: true, force: true });
     this.folder = join(this.root, name);
     cpSync(join(this.root, 'first'), this.folder, { recursive: true });
   }
 
-  /** Saves the first file with these changes, in which `null` removes a key. @returns its path */
+  /** Saves the original deployment file with these changes, and returns its path. `null` removes a key. */
   edit(...changes: readonly object[]): string {
     return save(this.folder, changes.reduce<unknown>(merged, this.#first) as object);
   }
 
-  /** `holdfast deploy generate`. @returns the screen */
+  /** Runs `holdfast deploy generate`, and returns its output. */
   generate(options: { dryRun?: true; hideAccounts?: true } = {}): Promise<string> {
     return printedBy(() => generateFiles({ file: this.file, ...options }));
   }
 
-  /** `holdfast deploy custody node-1`. @returns the screen */
+  /** Runs `holdfast deploy custody node-1`, and returns its output. */
   async changeCustody(): Promise<string> {
     const softhsm = new Map([['node-1', this.at('ceremonies/1-deployment/node-1')]]);
     const context = await load({ file: this.file, softhsm });
@@ -103,7 +106,7 @@ export class PaperDeployment {
     );
   }
 
-  /** The digests of the files that match, by their paths. */
+  /** Returns the digests of the files that match a pattern, by their paths. */
   contents(pattern = '**'): Record<string, string> {
     const paths = globSync(pattern, { cwd: this.folder }).filter((path) => statSync(this.at(path)).isFile());
     return Object.fromEntries(

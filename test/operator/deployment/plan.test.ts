@@ -1,4 +1,7 @@
-/** Every change of the deployment file is planned. test/docs/install.test.ts follows such plans on a host with systemd. */
+/**
+ * Tests the plan that `deploy generate` makes for each change of the deployment file. test/docs/install.test.ts
+ * follows such plans on a host with systemd.
+ */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -35,7 +38,7 @@ beforeAll(async () => {
 beforeEach(() => paper.startOver());
 afterAll(() => paper.remove());
 
-/** Without verifying the transcript each time. */
+/** Applies edits to the deployment file. It reuses the first context, to avoid verifying the transcript each time. */
 const contextWith = (...edits: object[]): Context => ({
   ...first,
   deployment: readDeployment(paper.edit(...edits)),
@@ -63,7 +66,7 @@ function expectWithinTable({ changes, hosts, parts }: Plan): void {
   if (parts.includes('clients')) expect(effects).toContain('clients');
 }
 
-/** What a device and the nodes must agree on. */
+/** Checks that the hosts and the clients' profile agree on the login and the certificates. */
 function expectHostsFitClients(): void {
   const { tenant, accounts, caFile } = JSON.parse(paper.read('clients/profile.json'));
   const { nodes } = JSON.parse(paper.read('clients/fleet-entry.json')).fleets[0];
@@ -81,7 +84,7 @@ function expectHostsFitClients(): void {
   }
 }
 
-test('after any change the files fit each other, and are those of a fleet that was set up so', async () => {
+test('after any change, the generated files are consistent, and equal those of a fresh generation', async () => {
   const withoutCertificates = () =>
     Object.entries(paper.contents(GENERATED))
       .filter(([path]) => !/tls\.pem/.test(path))
@@ -113,7 +116,7 @@ test('after any change the files fit each other, and are those of a fleet that w
   await fc.assert(law, { numRuns: runs(6, 200) });
 });
 
-test('no single change does more than its row in the table says', async () => {
+test('no single change has a stronger effect than its row in the table of effects', async () => {
   for (const runtime of RUNTIMES) {
     await generated(runtime);
     for (const edit of EDITS) expectWithinTable(new Generation(contextWith(runtime, edit)).plan);
@@ -149,7 +152,7 @@ test('a dry run writes nothing, and prints the plan that generate then prints', 
 });
 
 test.for([false, true])(
-  'a secret for each node is planned before it is made, and called secret (no shared one: %s)',
+  'per-node secrets appear in a dry run without being made, and are then listed as secret (shared one lost: %s)',
   async (isLost) => {
     if (isLost) rmSync(paper.at('snapshot.secret'));
     await paper.generate();
@@ -173,7 +176,7 @@ test('without a record of the last files, a plan warns of restarts', async () =>
   expect(await paper.generate()).toMatch(/may restart its core.*Bring each folder/s);
 });
 
-test('a run that fails leaves its plan to the next', async () => {
+test('after a failed run, the next run still shows the steps of the plan', async () => {
   paper.edit({ tls: { caFile: 'other-ca.pem', caKeyFile: 'lost.pem' }, login: { minWaitSeconds: 60 } });
   await expect(paper.generate()).rejects.toThrow('tls.caKeyFile');
   renameSync(paper.at('other-ca-key.pem'), paper.at('lost.pem'));
@@ -188,19 +191,19 @@ test.for([
   { login: { client: { subjectClaim: 'email' } } },
   { sites: [{}, { node: { tenants: [{ name: 'other' }] } }] },
   { profile: { tenant: 'other' } },
-])('a change that hides accounts needs a flag: %j', async (edit) => {
+])('a change that hides accounts is refused without --hide-accounts: %j', async (edit) => {
   const context = contextWith(edit);
   const report = new Report();
   checkChanges(report, context, context.release);
   expect(report.errors).toBe(1);
   expect(() => requireInputs(context, TAKE_OVER, {})).toThrow(/nothing was done.*hides every account/);
   expect(() => new Generation(context)).toThrow(/"Change the provider".*--hide-accounts/);
-  // As in a folder of release 0.6.
+  // A folder of release 0.6 has no record, and must be protected too.
   rmSync(paper.at('ceremonies/generated.json'));
   expect(() => new Generation(context)).toThrow('--hide-accounts');
 });
 
-test("the command's provider may change while the nodes keep their issuer", async () => {
+test("changing only the CLI's login provider affects only the clients' folder", async () => {
   const plan = await generated({ login: { client: { issuer: 'https://other.example' } } });
   expect(plan.parts).toEqual(['clients']);
 });
@@ -211,14 +214,17 @@ test.for([
   [{}, ['https://login.example']],
   [{ node: SIGNER }, [SIGNER.jwksUrl]],
   [{ node: SIGNER, client: { issuer: 'https://other.example' } }, [SIGNER.jwksUrl, 'https://other.example']],
-] as const)('doctor asks a signer only for its keys: %j', async ([login, expected]) => {
-  await generated({ login });
-  const { findings } = await examine(paper.file, { metrics: new Map(), parts: [], release: '' });
-  const asked = findings.filter(({ subject }) => subject === 'login provider');
-  expect(asked.map(({ message }) => message.split(' ')[0])).toEqual(expected);
-});
+] as const)(
+  "doctor contacts an app's own token signer only at its jwksUrl: %j",
+  async ([login, expected]) => {
+    await generated({ login });
+    const { findings } = await examine(paper.file, { metrics: new Map(), parts: [], release: '' });
+    const asked = findings.filter(({ subject }) => subject === 'login provider');
+    expect(asked.map(({ message }) => message.split(' ')[0])).toEqual(expected);
+  },
+);
 
-test('the flag allows it, a further tenant needs none, and the ceremonies alone guard a file that was typed again', async () => {
+test('adding a tenant needs no flag, but renaming one needs --hide-accounts even if the generated files are gone', async () => {
   const further = { name: 'second', accountServices: [{ issuer: 'https://second.example', audience: 'a' }] };
   const { deployment, ceremonies, release } = contextWith({ node: { tenants: [{}, further] } });
   const report = new Report();
@@ -235,7 +241,7 @@ test('the flag allows it, a further tenant needs none, and the ceremonies alone 
   expect(() => new Generation(contextWith({ login: { tenant: 'other' } }))).not.toThrow();
 });
 
-test('the commands say what to copy, also from outside the folder, and what is secret', async () => {
+test('commands list what to back up, including files outside the folder, and which of them are secret', async () => {
   expect(paper.firstScreen).toMatch(/Keep copies of the whole folder \S+vault in two places\. /);
   const [, secrets = ''] = /these are secret: (.*)/.exec(paper.firstScreen) ?? [];
   for (const name of ['/ca-key.pem', '/snapshot', 'SoftHSM tokens']) expect(secrets).toContain(name);
@@ -248,7 +254,7 @@ test('the commands say what to copy, also from outside the folder, and what is s
   );
 });
 
-test('whichever file is lost, a ceremony says so first, or the files can be written after it', async () => {
+test('if any one file is lost, either the check before a ceremony reports it, or generation still works', async () => {
   const context = contextWith({ login: { caFile: 'other-ca.pem' } });
   const refused: string[] = [];
   for (const path of Object.keys(paper.contents('{*,ceremonies/*,ceremonies/*/*.json}'))) {
@@ -264,7 +270,7 @@ test('whichever file is lost, a ceremony says so first, or the files can be writ
   expect(refused).toEqual(expect.arrayContaining(['ca.pem', 'ca-key.pem', 'other-ca.pem', ...shares]));
 });
 
-test('a copy of the folder in another place replaces a token, and asks nobody while it lacks a key', async () => {
+test('a moved copy of the folder can replace a token, and stops before any question if the CA key is missing', async () => {
   paper.startOver('new-laptop');
   expect(await paper.generate()).toContain('Nothing changes for hosts');
   const replace = () =>
@@ -277,6 +283,6 @@ test('a copy of the folder in another place replaces a token, and asks nobody wh
   expect(paper.prompter.asked).toHaveLength(asked);
   renameSync(paper.at('kept.pem'), paper.at('ca-key.pem'));
   expect(await replace()).toContain('sh node-1/install.sh --unlock');
-  expect(new CeremonyHistory(readDeployment(paper.file)).tokensOf('node-1').inForce).toBe('node-1-spare-1');
+  expect(new CeremonyHistory(readDeployment(paper.file)).tokensOf('node-1').active).toBe('node-1-spare-1');
   expectHostsFitClients();
 });

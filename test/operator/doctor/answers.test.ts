@@ -76,7 +76,7 @@ test('a spare counts as switched off only if nothing answers, and a lost one is 
   const held = { appliance: { url }, published: { sealingKey: 'key', host: { firmware: '' } } };
   const ceremonies = {
     records: { firmwares: [] },
-    tokensOf: () => ({ inForce: 'node-1', spare: 'spare' }),
+    tokensOf: () => ({ active: 'node-1', spare: 'spare' }),
     tpmCustodyOf: (token: string) => (token === 'spare' ? held : undefined),
   };
   const sites = [{ name: 'node-1', agent: 'https://node-1.example' }];

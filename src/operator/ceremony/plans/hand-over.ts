@@ -48,8 +48,8 @@ const parse = parametersParser(
 function stepsOf(params: v.Output<typeof shape>, token: v.Output<typeof handed>): Step<CeremonyWorkspace>[] {
   const { name, appliance, securityOfficer } = token;
   const entry = parseEntry(params.entry);
-  const { inForce, spare } = tokensIn(entry, { name: params.node, succession: params.succession });
-  const keys = token.isSpare ? (spare as Incarnation) : inForce;
+  const { active, spare } = tokensIn(entry, { name: params.node, succession: params.succession });
+  const keys = token.isSpare ? (spare as Incarnation) : active;
   const pins: PinId['pin'][] = securityOfficer === 'cards' ? ['user', 'security officer'] : ['user'];
   const agentIn = (workspace: CeremonyWorkspace) => workspace.onAppliance(name, token.token, appliance);
   return [

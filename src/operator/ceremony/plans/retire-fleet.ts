@@ -179,7 +179,7 @@ function tokensOf({ entry, nodes }: RetireFleet) {
   return nodes.flatMap(({ spare, ...token }) => {
     const keys = tokensIn(parseEntry(entry), token);
     return [
-      { ...token, keys: keys.inForce, hasSpare: spare !== undefined, isSpare: false },
+      { ...token, keys: keys.active, hasSpare: spare !== undefined, isSpare: false },
       ...(spare && keys.spare ? [{ ...spare, keys: keys.spare, hasSpare: false, isSpare: true }] : []),
     ];
   });

@@ -85,12 +85,12 @@ function tlsRenewal(value: unknown): Plan<CeremonyWorkspace> {
 
 function renewalSteps(token: TlsRenewal['nodes'][number], { entry }: TlsRenewal): Step<CeremonyWorkspace>[] {
   const { name } = token;
-  const { node, inForce } = tokensIn(parseEntry(entry), token);
+  const { node, active } = tokensIn(parseEntry(entry), token);
   const destroyStepId = `${name}/tls-gone`;
   const create = createKeyStep(keyStepId(name, 'tls'), name, NODE_KEYS.tls, 'for TLS', [destroyStepId]);
   return [
     identifyTokenStep(name),
-    identifyNodeStep(name, inForce),
+    identifyNodeStep(name, active),
     destroyKeyStep({
       id: destroyStepId,
       token: name,

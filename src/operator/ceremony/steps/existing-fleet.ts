@@ -73,11 +73,11 @@ type Keys = Pick<EntryNode, 'identityKey' | 'sealingKey'> & { readonly incarnati
 export function tokensIn(
   entry: FleetEntry,
   { name, succession: text }: { readonly name: string; readonly succession?: string | undefined },
-): { node: EntryNode; inForce: Keys; spare?: Keys } {
-  if (text === undefined) return { node: nodeIn(entry, name), inForce: nodeIn(entry, name) };
+): { node: EntryNode; active: Keys; spare?: Keys } {
+  if (text === undefined) return { node: nodeIn(entry, name), active: nodeIn(entry, name) };
   const { node, succession } = successionIn(entry, text);
-  const [inForce, spare] = succession.incarnations.slice(-2) as [Incarnation, Incarnation];
-  return { node, inForce, spare };
+  const [active, spare] = succession.incarnations.slice(-2) as [Incarnation, Incarnation];
+  return { node, active, spare };
 }
 
 /**

@@ -55,9 +55,9 @@ function deletableCopies(deployment: Deployment, node: string): string[] {
   const folder = { deployment, ceremonies: new CeremonyHistory(deployment) };
   const { ceremonies } = folder;
   const site = siteNamed(folder, node);
-  const { inForce } = ceremonies.tokensOf(site.name);
-  if (!('softhsm' in ceremonies.locationOf(inForce)) || ceremonies.tpmCustodyOf(inForce))
-    fail('not-allowed', `${inForce} is not a SoftHSM with cards: delete any copy of its files by hand`);
+  const { active } = ceremonies.tokensOf(site.name);
+  if (!('softhsm' in ceremonies.locationOf(active)) || ceremonies.tpmCustodyOf(active))
+    fail('not-allowed', `${active} is not a SoftHSM with cards: delete any copy of its files by hand`);
   if (ceremonies.unfinished)
     fail('not-allowed', `finish the ceremony in ${ceremonies.unfinished.folder} first`);
   const copies = nodeCopies(folder, site);

@@ -78,7 +78,7 @@ export class RestoreRun {
       .sort((a, b) => (a.name < b.name ? -1 : 1))
       .map(({ id, name }) => {
         const named = restore.tokens.find(({ node }) => node === id);
-        const token = named ? ceremonies.nameOf(name, named.incarnation) : ceremonies.tokensOf(name).inForce;
+        const token = named ? ceremonies.nameOf(name, named.incarnation) : ceremonies.tokensOf(name).active;
         return { name, token, imports: named !== undefined };
       });
   }

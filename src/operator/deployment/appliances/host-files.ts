@@ -1,4 +1,7 @@
-/** What a deployment of appliances has besides the files of every host (docs/operate/appliance.md). */
+/**
+ * Provides the ceremony parameters and the extra host files of a deployment of appliances
+ * (docs/operate/appliance.md).
+ */
 
 import { readVendorCertificates, type VendorCertificates } from '#appliance/operator-client';
 import { APPLIANCE_FILE, type ApplianceFile } from '#appliance/settings';
@@ -18,16 +21,17 @@ import { type Files, RELEASE_KEYS } from '../layout.ts';
 import { readPartners } from '../logged/partners.ts';
 import { type Release, releaseKeyOf } from '../release/release.ts';
 
-const applianceOf = ({ appliance }: Deployment) => appliance ?? fail('alarm', 'appliances without vendors');
+const applianceOf = ({ appliance }: Deployment) =>
+  appliance ?? fail('alarm', 'appliance.vendors is missing from the deployment file');
 
 export function vendorsOf(deployment: Deployment): VendorCertificates {
   const appliance = applianceOf(deployment);
   const key = appliance.makers === undefined ? 'vendors' : 'makers';
-  const path = appliance[key] ?? fail('alarm', 'appliances without vendors');
+  const path = appliance[key] ?? fail('alarm', 'appliance.vendors is missing from the deployment file');
   return readVendorCertificates(deployment.at(path), `appliance.${key}`);
 }
 
-/** For the ceremony that enrols the site's host. */
+/** Describes a site's host for the ceremony that enrols it. */
 export function hostOf(
   deployment: Deployment,
   { agent, endorsement }: HostKeys & { agent: string },
@@ -41,12 +45,15 @@ export function hostOf(
   return { url: agent, image, makers: vendors, ...given, ...(firmwarePrograms && { firmwarePrograms }) };
 }
 
-/** The images that ceremonies have signed, and the one in the file. Hosts run an older one while that waits. */
+/**
+ * Lists the images that ceremonies have signed, and the one in the deployment file. Hosts still run an older image
+ * while that one waits in the log.
+ */
 export const signedImages = (ceremonies: CeremonyHistory, { measurement }: Release): string[] => [
   ...new Set([measurement, ...ceremonies.files(NOTE_FILE).flatMap((note) => /^\w{64}$/m.exec(note) ?? [])]),
 ];
 
-/** The policy that the file asks for, as a first one. */
+/** Builds the custody policy that the deployment file asks for, as version 1. */
 export function policyInFile(deployment: Deployment): NonNullable<ApplianceLocation['policy']> {
   const { witness, standby, cosigners } = readPartners(deployment);
   const { cosignerThreshold, releaseKey } = applianceOf(deployment);
@@ -72,7 +79,8 @@ function policyFor(
 }
 
 /**
- * Where a token of a site with `custody: tpm` goes. All tokens of a deployment have the fixed policy of the first.
+ * Describes the appliance that keeps a token of a site with `custody: tpm`. All tokens of a deployment share the
+ * fixed policy of the first token.
  * @param ceremonies undefined for the first ceremony
  */
 export function applianceFor(
@@ -104,12 +112,15 @@ export function applianceFor(
   };
 }
 
-/** The token on its appliance, if the site has `custody: tpm`. */
+/** Adds the appliance to a token's location, if the site has `custody: tpm`. */
 export function withCustody(site: Site, named: NamedToken, appliance: () => ApplianceLocation): NamedToken {
   return site.custody === 'tpm' ? { ...named, token: { ...named.token, appliance: appliance() } } : named;
 }
 
-/** @param held if the TPM of a host has the token's PIN */
+/**
+ * Generates the files that only an appliance's host folder has.
+ * @param held the token's TPM custody, if the host's TPM keeps the PIN
+ */
 export function applianceFiles(
   deployment: Deployment,
   { agent, sealPin }: Site,
@@ -122,7 +133,8 @@ export function applianceFiles(
   const appliance: ApplianceFile = {
     url: held?.appliance.url ?? agent,
     ...(held && { custody: { host: held.published.host, isSpare } }),
-    // Custodians need this file anyway, and only its plain digest is published.
+    // The ticket is derived from the share file: custodians need that file anyway, and only its plain digest is
+    // published.
     ticket: hash(utf8(`ticket ${jsonText(custody)}`)),
     sealPin,
     replaced,

@@ -1,4 +1,7 @@
-/** Brings settings or an image to all appliances of a deployment. The hosts' answers show how far an earlier run got. */
+/**
+ * Installs settings or a new image on all appliances of a deployment. An interrupted rollout can be repeated,
+ * because it asks each host for its state.
+ */
 import { cpSync, existsSync } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fetchStatus, isSwitchedOff } from '#appliance/operator-client';
@@ -21,19 +24,20 @@ import type { Context } from '../ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../deployment.ts';
 import { HOSTS, OPERATOR_CONFIG, readAuthority, SETTINGS } from '../layout.ts';
 
-/** A host gives up a new image after 20 minutes. */
+/** How long to wait for an upgraded host. The host itself abandons a new image after 20 minutes. */
 const READY_MS = 25 * 60_000;
 const POLL_MS = 1_000;
 
-/** Adds the operator's own files to the settings of a host. They replace files of the same name. */
+/** Copies the operator's own settings files into a host's folder, replacing files of the same name. */
 export function copySettings(at: Deployment['at'], node: string): void {
   const own = at(`${SETTINGS}/${node}`);
   if (existsSync(own)) cpSync(own, at(`${HOSTS}/${node}/etc`), { recursive: true, dereference: true });
 }
 
 /**
- * A spare that is left out is lost, so only silence may suggest that.
- * @param agents the addresses of spares, by name
+ * Checks that all spares answer, and returns advice that names those that are switched off. A spare that is left
+ * out of an upgrade is lost, so the advice to leave one out is given only if it does not answer at all.
+ * @param agents the addresses of the spares' agents, by name
  * @throws the error of a spare that fails in another way, with its name
  */
 export async function sparesObstacle(agents: ReadonlyMap<string, string>): Promise<string | undefined> {
@@ -67,7 +71,7 @@ export class Rollout {
     return this.sites.flatMap((name) => this.#context.ceremonies.tokensOf(name).spare ?? []);
   }
 
-  /** Resolves when all nodes vote. */
+  /** Installs the settings on every site, and resolves when all nodes vote. */
   async install(): Promise<void> {
     const { at } = this.#context.deployment;
     const idle: string[] = [];
@@ -80,18 +84,21 @@ export class Rollout {
       const host = this.#host(name);
       this.#say(describeStatus(host, await install(host, await asOperator(host, this.#signer))));
     };
-    // No node of a new fleet votes before the others run.
+    // Start all idle nodes first, because no node of a new fleet votes before the others run.
     for (const name of idle) await installAt(name);
     await this.#oneAtATime(async (name) => {
       if (!idle.includes(name)) await installAt(name);
     });
   }
 
-  /** The images that the sites' TPMs attest. @throws `configuration` unless all are in TPM custody */
+  /**
+   * Returns the image that each site's TPM attests.
+   * @throws `configuration` unless all sites are in TPM custody
+   */
   async runningImages(): Promise<string[]> {
     const { ceremonies } = this.#context;
     const reached = this.sites.map((name) => {
-      const held = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce);
+      const held = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).active);
       return (
         held?.published.host ??
         fail('configuration', `${name} is not in TPM custody: use "holdfast appliance upgrade"`)
@@ -100,7 +107,10 @@ export class Rollout {
     return Promise.all(reached.map(async (host) => (await reachHost(host, this.#signer)).image));
   }
 
-  /** Asks a host's gate. @returns why the image must wait longer, if it must */
+  /**
+   * Asks the first site's host whether the new image has waited long enough in the log.
+   * @returns why the image must wait longer, if it must
+   */
   async gateObstacle(): Promise<string | undefined> {
     const images = await this.runningImages();
     if (images.includes(this.#context.release.measurement)) return undefined;
@@ -116,13 +126,19 @@ export class Rollout {
     }
   }
 
-  /** @returns what keeps the spares from an upgrade, if anything */
+  /**
+   * Checks that the spares can be upgraded, except those in `without`.
+   * @returns what to do first, if anything
+   */
   sparesObstacle(without: readonly string[]): Promise<string | undefined> {
     const wanted = this.spares.filter((name) => !without.includes(name));
     return sparesObstacle(new Map(wanted.map((name) => [name, this.#host(name).settings.url])));
   }
 
-  /** Spares come last: they run no node, and so would keep an image whose node does not start. */
+  /**
+   * Upgrades the sites one at a time, and then the spares. Spares come last because they run no node, and so would
+   * keep an image whose node does not start.
+   */
   async upgrade(without: readonly string[]): Promise<void> {
     await this.#oneAtATime((name) => this.#upgradeHost(name));
     for (const name of this.spares) if (!without.includes(name)) await this.#upgradeHost(name);
@@ -155,7 +171,7 @@ export class Rollout {
 
   async #oneAtATime(change: (name: string) => Promise<void>): Promise<void> {
     const { at, tls } = this.#context.deployment;
-    const [fleet = fail('alarm', 'an entry without a fleet')] = this.#context.ceremonies.entry.fleets;
+    const [fleet = fail('alarm', 'the fleet entry lists no fleet')] = this.#context.ceremonies.entry.fleets;
     const client = probeClient(tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile'));
     try {
       await rollingRestart(fleet, { only: this.sites, client, change, waitMs: READY_MS, say: this.#say });

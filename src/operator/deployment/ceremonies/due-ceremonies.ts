@@ -1,4 +1,4 @@
-/** What the deployment file asks for, and only a ceremony can do. It is listed until that has been held. */
+/** Lists the ceremonies that are still needed to carry out changes in the deployment file. */
 import { tryVerify } from '#protocol/statements';
 import { cardGroups, formerCustodians } from '../custodians/former-custodians.ts';
 import type { Site } from '../deployment.ts';
@@ -9,7 +9,7 @@ export function dueCeremonies(folder: Folder): string[] {
   const { deployment, ceremonies } = folder;
   const former = formerCustodians(deployment, ceremonies);
   const custody = (role: string): string => `"holdfast deploy custody ${role}`;
-  // `deploy root` names the cause if the partners' offers do not fit.
+  // Errors are ignored here: if the partners' offers are invalid, `deploy root` names the cause.
   const needsRoot = tryVerify(() => isRootOutdated(folder)) === true;
   return [
     ...former,
@@ -44,10 +44,10 @@ function rolesWithOtherCards({ deployment, ceremonies }: Folder): string[] {
 
 function siteCeremonies({ ceremonies }: Folder, site: Site): string[] {
   const { name } = site;
-  const { inForce, spare, replaced } = ceremonies.tokensOf(name);
-  if (site.custody === 'tpm' && !ceremonies.tpmCustodyOf(inForce))
+  const { active, spare, replaced } = ceremonies.tokensOf(name);
+  if (site.custody === 'tpm' && !ceremonies.tpmCustodyOf(active))
     return [`Custodians still keep the PIN of ${name}: run "holdfast deploy handover ${name}".`];
-  // After a takeover, `spare` may still name the token that is in force now.
+  // A site whose spare has taken over is skipped, because `spare` in the file may still name that now active token.
   const lacksSpare = site.spare && spare === undefined && replaced === 0 && !ceremonies.proposedSpareOf(site);
   return lacksSpare ? [`The spare of ${name} is not made yet: run "holdfast deploy spare ${name}".`] : [];
 }

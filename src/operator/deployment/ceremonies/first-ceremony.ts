@@ -1,4 +1,4 @@
-/** The parameters of a deployment's first ceremony, and what all its ceremonies have in common. */
+/** Builds the parameters of a deployment's first ceremony, and the parts that all its ceremonies share. */
 
 import { ACCOUNTS_DEFAULT, PAGES_DEFAULT } from '#hsm/provisioning';
 import { isoSeconds } from '#protocol/base';
@@ -20,10 +20,10 @@ import { firstCeremonyName } from '../fleet-lineage/lineage.ts';
 import type { Release } from '../release/release.ts';
 import type { CeremonyHistory } from './history.ts';
 
-/** Clients that pin the entry keep it for as long as the fleet lives. */
+/** How long the first fleet entry is valid. Clients that pin it keep it for as long as the fleet lives. */
 const VALID_MS = 10 * 365 * 86_400_000;
 
-/** Tokens with the same custodians. */
+/** A group of tokens whose cards the same custodians hold. */
 export interface Holding {
   readonly role: string;
   readonly tokens: readonly string[];
@@ -53,14 +53,18 @@ export function attendedOf(
   };
 }
 
-/** A page holds far fewer accounts in an HSM than in SoftHSM, so only SoftHSM and appliances go by pages. */
+/**
+ * Decides how much room new tokens get for guess counters: a number of pages, or of accounts. By default only
+ * SoftHSM and appliances get a number of pages, because a page holds far fewer accounts in an HSM than in SoftHSM.
+ */
 export function counterRoom(
   { pages, accounts, sites }: Deployment,
   ceremonies?: CeremonyHistory,
 ): CounterRoom {
   if (pages !== undefined) return { pages };
   if (accounts !== undefined) return { accounts };
-  // A fleet that began with its counters in the tokens may rely on that, as a standby host does.
+  // A fleet that began with a number of pages keeps its counters in the tokens, because a standby host may rely on
+  // that.
   if (ceremonies?.all[0]?.parameters['pages'] !== undefined) return { pages: PAGES_DEFAULT };
   const hasHsm = sites.some(({ token, spare = token }) => 'module' in token.token || 'module' in spare.token);
   const isInReach = sites.every(({ custody }) => custody === 'cards');
@@ -72,7 +76,10 @@ export const keyNameOf = ({ name }: Deployment): string => `${name}/holdfast-cod
 export const loggedHoldings = ({ people: { custodians } }: Deployment): Holding[] =>
   Object.entries(LOGGED_ROLES).map(([role, tokens]) => ({ role, tokens, custodians }));
 
-/** @param root if the same sitting is to sign it */
+/**
+ * Builds the parameters of the first ceremony.
+ * @param root the first root, if the same ceremony is to sign it
+ */
 export function firstParameters(
   deployment: Deployment,
   release: Release,

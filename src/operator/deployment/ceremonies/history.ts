@@ -1,6 +1,6 @@
 /**
- * What the ceremonies of a deployment have made. The file says what is wanted; their transcripts say what
- * there is.
+ * Reads the transcripts of a deployment's ceremonies, to tell which tokens, spares, cards and keys exist. The
+ * deployment file only says what the operator wants.
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -39,14 +39,14 @@ export interface Ceremony {
   readonly folder: string;
   readonly plan: string;
   readonly parameters: Facts;
-  /** Of the files with shares that it wrote, by token. */
+  /** The digests of the share files that the ceremony wrote, by token. */
   readonly shareDigests: Facts;
   readonly lines: readonly Line[];
-  /** Absent while it is unfinished. */
+  /** The verified transcript. It is absent while the ceremony is unfinished. */
   readonly verified?: VerifiedTranscript;
 }
 
-/** Spares are numbered in the order in which they were made. */
+/** Returns the name of a node's token. Spares are numbered in the order in which they were made. */
 const tokenName = (node: string, number: number): string => (number === 0 ? node : `${node}-spare-${number}`);
 
 const numberOf = (incarnation: number, withdrawn: Succession['withdrawn'] = []): number =>
@@ -54,11 +54,14 @@ const numberOf = (incarnation: number, withdrawn: Succession['withdrawn'] = []):
 
 export class CeremonyHistory {
   readonly records: CustodyRecords;
-  /** Oldest first. */
+  /** All ceremonies, oldest first. */
   readonly all: readonly Ceremony[];
   readonly folder: string;
 
-  /** @throws errors of `verifyTranscript` */
+  /**
+   * Reads all transcripts, and verifies the finished ones.
+   * @throws errors of `verifyTranscript`
+   */
   constructor({ at }: Pick<Deployment, 'at'>) {
     this.records = new CustodyRecords(at);
     this.folder = at(CEREMONIES);
@@ -73,17 +76,20 @@ export class CeremonyHistory {
     return this.all.find(({ verified }) => verified === undefined);
   }
 
-  /** Newest first. */
+  /** The finished ceremonies, newest first. */
   get #finished(): Ceremony[] {
     return this.all.filter(({ verified }) => verified !== undefined).reverse();
   }
 
-  /** The number of the ceremony that is next, or unfinished. */
+  /** The number of the unfinished ceremony, or else of the next one. */
   get nextNumber(): number {
     return this.#finished.length + 1;
   }
 
-  /** @throws `missing` before the first ceremony */
+  /**
+   * The newest fleet entry that a ceremony has made.
+   * @throws `missing` before the first ceremony
+   */
   get entry(): FleetEntry {
     return (
       this.#finished.find(({ verified }) => verified?.entry)?.verified?.entry ??
@@ -91,33 +97,33 @@ export class CeremonyHistory {
     );
   }
 
-  /** Of the first ceremony, once that has begun. */
+  /** The name of the first ceremony, once that has begun. */
   get name(): string | undefined {
     return this.all[0]?.parameters['ceremony']?.toString();
   }
 
-  /** The ceremony that has destroyed the fleet's keys. */
+  /** The ceremony that has destroyed the fleet's keys, if the fleet is retired. */
   get retirement(): Ceremony | undefined {
     return this.#finished.find(({ plan }) => plan === RETIREMENT);
   }
 
   get fleetId(): Id {
-    return this.entry.fleets[0]?.fleet.id ?? fail('alarm', 'an entry without a fleet');
+    return this.entry.fleets[0]?.fleet.id ?? fail('alarm', 'the fleet entry lists no fleet');
   }
 
-  /** The public keys for releases, newest first: those of `deploy sign --new-key`, and that of the first ceremony. */
+  /** The public release keys, newest first: those from `deploy sign --new-key`, and that from the first ceremony. */
   get releaseKeys(): string[] {
     return this.#finished
       .filter((ceremony) => ceremony.plan === DEPLOYMENT || makesKeyFor(ceremony, 'code'))
       .flatMap(({ verified }) => verified?.files['keys.vkey']?.trim() ?? []);
   }
 
-  /** The name of the token with the newest of them. */
+  /** The name of the token that holds the newest release key. */
   get signingToken(): string {
     return signingTokenName(Math.max(1, this.releaseKeys.length));
   }
 
-  /** The last ceremony of `deploy root --new-keys`. Its tokens have the names of those that they replace. */
+  /** The last ceremony of `deploy root --new-keys`. Its tokens reuse the names of the tokens that they replace. */
   get newPublishingKeys(): Ceremony | undefined {
     return this.#finished.find((ceremony) => makesKeyFor(ceremony, 'entries'));
   }
@@ -126,28 +132,28 @@ export class CeremonyHistory {
     return changeId(this.fleetId, change);
   }
 
-  /** The texts that ceremonies derived under this name, newest first. */
+  /** Returns every version of a file that ceremonies have produced, newest first. */
   files(name: string): string[] {
     return this.#finished.flatMap(({ verified }) => verified?.files[name] ?? []);
   }
 
-  /** @returns the names of a node's token in force and of its spare, and how often it was replaced */
-  tokensOf(node: string): { inForce: string; spare?: string; succession?: string; replaced: number } {
+  /** Returns the names of a node's active token and of its spare, and how often its token was replaced. */
+  tokensOf(node: string): { active: string; spare?: string; succession?: string; replaced: number } {
     const [succession] = this.files(successionFileName(node));
-    if (succession === undefined) return { inForce: node, replaced: 0 };
+    if (succession === undefined) return { active: node, replaced: 0 };
     const { node: id, steps, withdrawn } = successionIn(this.entry, succession).succession;
     const last = steps.length;
     if (this.#takeover(id, last) !== undefined)
-      return { inForce: tokenName(node, numberOf(last, withdrawn)), succession, replaced: last };
+      return { active: tokenName(node, numberOf(last, withdrawn)), succession, replaced: last };
     return {
-      inForce: tokenName(node, numberOf(last - 1, withdrawn)),
+      active: tokenName(node, numberOf(last - 1, withdrawn)),
       spare: tokenName(node, numberOf(last, withdrawn)),
       succession,
       replaced: last - 1,
     };
   }
 
-  /** The ceremony that put the node's present token in force; undefined for its first. */
+  /** Returns the ceremony that made the node's current token active, or undefined if it still has its first. */
   lastTakeoverOf(node: string): VerifiedTranscript | undefined {
     const { replaced } = this.tokensOf(node);
     return replaced === 0 ? undefined : this.#takeover(this.successionOf(node)?.node, replaced);
@@ -161,7 +167,7 @@ export class CeremonyHistory {
     )?.verified;
   }
 
-  /** @returns undefined if the node never had a spare */
+  /** Returns the node's chain of tokens, or undefined if the node never had a spare. */
   successionOf(node: string): Succession | undefined {
     const [text] = this.files(successionFileName(node));
     return text === undefined ? undefined : successionIn(this.entry, text).succession;
@@ -177,21 +183,24 @@ export class CeremonyHistory {
     );
   }
 
-  /** The name of the node's next new token. */
+  /** Returns the name that the node's next new token will get. */
   nextSpareOf(node: string): string {
     return this.nameOf(node, (this.successionOf(node)?.steps.length ?? 0) + 1);
   }
 
-  /** The token that waits to become the site's spare. Naming another host in the file withdraws it. */
+  /**
+   * Returns the token that waits in the log to become the site's spare. Naming another host for the spare in the
+   * deployment file withdraws the proposal.
+   */
   proposedSpareOf({ name, spareHost }: Site): ProposedSpare | undefined {
     const all = this.#finished.flatMap(({ verified }) => verified?.proposedSpare ?? []);
     const newest = all.find((spare) => spare.name === this.nextSpareOf(name));
     if (newest === undefined || newest.appliance.url !== spareHost.agent) return undefined;
-    // The spare that it was to replace may have taken over since.
+    // The proposal is obsolete if the spare that it was to replace has taken over since.
     return Boolean(newest.change.replaces) === Boolean(this.tokensOf(name).spare) ? newest : undefined;
   }
 
-  /** What the hosts in TPM custody have sealed. Those of release 0.4 have none. */
+  /** The policy that the hosts in TPM custody have sealed. Hosts of release 0.4 have none. */
   get policy(): CustodyPolicy | undefined {
     const [first] = this.tpmCustody;
     return this.records.policy ?? (first && bindingFor(first.appliance, { entry: this.entry }).policy);
@@ -206,11 +215,14 @@ export class CeremonyHistory {
     return this.tpmCustody.find((custody) => custody.token === token);
   }
 
-  /** Where the ceremony that made a token found it. @throws `missing` */
+  /**
+   * Returns a token's location, as recorded by the ceremony that made it.
+   * @throws `missing`
+   */
   locationOf(token: string): TokenLocation {
     const ceremonies = [this.newPublishingKeys ?? [], this.#finished.reverse()].flat();
     for (const { folder, plan, parameters, verified } of ceremonies) {
-      // Another token may have been certified under that name.
+      // Skip proposals, because another token may have been certified under the proposed name.
       if (verified?.proposedSpare) continue;
       const found = kindOf(plan).attended?.locations(parameters)[token];
       if (found === undefined) continue;
@@ -224,7 +236,7 @@ export class CeremonyHistory {
     return this.#finished.some(({ shareDigests }) => Object.hasOwn(shareDigests, token));
   }
 
-  /** The cards from the last change of custody in this token's role, if they do not open it yet. */
+  /** Returns the cards from the last change of custody in this token's role, if they do not open this token yet. */
   newerCards(token: string): ShareFile['shares'] | undefined {
     const own = this.custodyOf(token);
     const newest = this.#finished
@@ -235,7 +247,10 @@ export class CeremonyHistory {
     return own.shares.some(({ recipient }) => recipient === newest?.[0]?.recipient) ? undefined : newest;
   }
 
-  /** The newest shares of a token's PINs, which also say who holds them. @throws `missing` */
+  /**
+   * Returns a token's newest share file, which also names its custodians.
+   * @throws `missing`
+   */
   custodyOf(token: string): ShareFile {
     const made =
       this.#finished.find(({ shareDigests }) => Object.hasOwn(shareDigests, token)) ??

@@ -1,4 +1,4 @@
-/** Finds what is missing for the files that follow a ceremony, before anybody has come for it. */
+/** Checks before a ceremony that the host files can be generated after it, so that nobody attends in vain. */
 import { basename } from 'node:path';
 import { say } from '#platform/output';
 import { fail, HoldfastError, propertiesOf } from '#protocol/base';
@@ -15,10 +15,14 @@ import { requireSameAccounts } from '../plan/accounts.ts';
 import { lacksSharedSecret } from '../snapshots/secrets.ts';
 import type { Context } from './later-ceremonies.ts';
 
-/** They put a token with another TLS key in force. */
+/** The ceremonies that activate a token with another TLS key, so that its node needs a new certificate. */
 const NEW_CERTIFICATE = [TAKE_OVER, 'replace-node'];
 
-/** @param wanted the ceremony's parameters @throws the error that writing the files would end with */
+/**
+ * Refuses a ceremony if an input for the generated files is missing or invalid.
+ * @param wanted the ceremony's parameters
+ * @throws the error that writing the files would end with
+ */
 export function requireInputs(context: Context, kind: string, wanted: object): void {
   try {
     checkInputs(context, kind, wanted);
@@ -52,13 +56,13 @@ function checkInputs(context: Context, kind: string, wanted: object): void {
     say(`warning: ${SNAPSHOT_SECRET} is missing, so nodes with the new files give no snapshots: put it back`);
 }
 
-/** A new key may take the place of one whose shares are lost. */
+/** Whether the share file of a signing token is lost. That must not block the ceremony that replaces the key. */
 const lacksSigningShares = ({ ceremonies }: Context): boolean =>
   [ceremonies.signingToken, ...LOGGED_ROLES.publishing].some(
     (token) => ceremonies.hasCards(token) && tryVerify(() => ceremonies.custodyOf(token)) === undefined,
   );
 
-/** Without them, a published fleet would get the files of a pinned one. */
+/** Requires the signed roots of a published fleet. Without them it would get the files of a pinned fleet. */
 function requireRoots({ deployment }: Context): void {
   if (deployment.level === 'logged' && isPublished(deployment) && signedRoots(deployment).length === 0)
     fail(

@@ -1,4 +1,4 @@
-/** The parameters of the ceremonies on a deployment that exists: from its file, and from its earlier ceremonies. */
+/** Builds the parameters of all ceremonies after the first, from the deployment file and the earlier ceremonies. */
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -18,7 +18,10 @@ export interface Context {
   readonly deployment: Deployment;
   readonly ceremonies: CeremonyHistory;
   readonly release: Release;
-  /** For a node whose token is files on its host, by its name: the state folder of its core. */
+  /**
+   * The state folder of each node's core, by node name. It is needed if the node's token consists of files on its
+   * host.
+   */
   readonly softHsms: ReadonlyMap<string, string>;
 }
 
@@ -27,18 +30,21 @@ export const ceremonyName = ({ deployment, ceremonies }: Context): string =>
 
 export function siteNamed({ deployment: { sites } }: Pick<Context, 'deployment'>, name: string): Site {
   const known = sites.map((site) => site.name).join(', ');
-  return sites.find((site) => site.name === name) ?? fail('configuration', `${name} is none of ${known}`);
+  return (
+    sites.find((site) => site.name === name) ??
+    fail('configuration', `there is no site ${name}: expected one of ${known}`)
+  );
 }
 
-/** A token that a ceremony has made has its label, and may be in another slot. */
+/** Locates an existing token by its label, because it may have moved to another slot since its ceremony. */
 export const withLabel = (made: TokenLocation): TokenLocation =>
   'module' in made ? { ...made, slot: undefined, adopt: undefined } : made;
 
-/** A token of an earlier ceremony. */
+/** Describes a token that an earlier ceremony made, as a parameter for a new ceremony. */
 export function existing({ deployment, ceremonies, release }: Context, name: string) {
   const made = ceremonies.locationOf(name);
   const held = ceremonies.tpmCustodyOf(name)?.appliance;
-  // The host's firmware may have been updated since.
+  // Take the firmware programs from the deployment file, because the host's firmware may have been updated since.
   const { firmwarePrograms } = deployment.appliance ?? {};
   const token: TokenLocation = {
     ...withLabel(made),
@@ -53,9 +59,12 @@ export function existing({ deployment, ceremonies, release }: Context, name: str
   return { name, ceremony: ceremonies.custodyOf(name).ceremony, token };
 }
 
-/** If a token is files, its node runs on a copy. The files on the ceremony's machine are then outdated. */
-export function inForce(context: Context, node: string) {
-  const found = existing(context, context.ceremonies.tokensOf(node).inForce);
+/**
+ * Describes a node's active token for a ceremony. If the token consists of files, this locates the copy that the
+ * node runs on, because the files on the ceremony's machine are outdated.
+ */
+export function activeToken(context: Context, node: string) {
+  const found = existing(context, context.ceremonies.tokensOf(node).active);
   if (filesOf(found.token) !== undefined)
     return { ...found, token: withFilesIn(found.token, () => installedFiles(context, node, found.name)) };
   if ('module' in found.token || found.token.appliance) return found;
@@ -81,12 +90,16 @@ function installedFiles({ softHsms }: Context, node: string, token: string): str
 export function newSpare({ deployment, ceremonies, release }: Context, site: Site) {
   const name = ceremonies.nextSpareOf(site.name);
   const { token } =
-    site.spare ?? fail('configuration', `give ${site.name} a blank token as "spare" in the file`);
+    site.spare ??
+    fail('configuration', `${site.name} has no "spare" in the deployment file: name a blank token there`);
   const spare = { name, token: inFolderNamed(token, name) };
   return withCustody(site, spare, () => applianceFor(deployment, site.spareHost, release, ceremonies));
 }
 
-/** The people who hold the first of these tokens now. They keep their cards, also for a new token. */
+/**
+ * Builds the attendance of a ceremony from the current custodians of the first of `tokens`. They keep their cards,
+ * which then also open a new token.
+ */
 export function attendedByHolders(
   context: Context,
   tokens: readonly [string, ...string[]],
@@ -104,15 +117,15 @@ export function attendedByHolders(
 export function requireNoSpare(ceremonies: CeremonyHistory, name: string): void {
   const { spare } = ceremonies.tokensOf(name);
   if (spare !== undefined)
-    fail('not-allowed', `${name} has a spare. If that is dead or lost, give --replace ${spare}`);
+    fail('not-allowed', `${name} has a spare. If that is dead or lost, pass --replace ${spare}`);
 }
 
-/** For `prepare-spare`, or after a takeover for `next-spare`. */
+/** Builds the parameters of `prepare-spare`, or after a takeover of `next-spare`. */
 export function spareParameters(context: Context, name: string): object {
   const site = siteNamed(context, name);
   requireNoSpare(context.ceremonies, name);
   const spare = newSpare(context, site);
-  const certifier = inForce(context, name);
+  const certifier = activeToken(context, name);
   const { succession } = context.ceremonies.tokensOf(name);
   return {
     ...attendedByHolders(context, [certifier.name, spare.name]),
@@ -123,17 +136,20 @@ export function spareParameters(context: Context, name: string): object {
   };
 }
 
-/** The spare that is to take over, and its succession file. */
+/** Returns the spare that is to take over a site, and the site's succession file. */
 function successorOf({ ceremonies }: Context, name: string) {
-  const { inForce: token, spare, succession } = ceremonies.tokensOf(name);
+  const { active: token, spare, succession } = ceremonies.tokensOf(name);
   if (spare !== undefined) return { successor: spare, succession };
   const cause = token === name ? '' : `${token} has taken over already, and `;
   return fail('not-allowed', `${cause}${name} has no spare: "holdfast deploy spare" makes one`);
 }
 
-/** @param names sites whose spares open with the same cards */
+/**
+ * Builds the parameters of a takeover by spares.
+ * @param names sites whose spares open with the same cards
+ */
 export function takeOverParameters(context: Context, names: readonly string[]): object {
-  const [first = fail('alarm', 'a takeover without a site'), ...others] = names.map((name) => {
+  const [first = fail('alarm', 'no site was named for the takeover'), ...others] = names.map((name) => {
     const { successor, succession } = successorOf(context, name);
     return { succession, successor: existing(context, successor) };
   });
@@ -146,7 +162,10 @@ export function takeOverParameters(context: Context, names: readonly string[]): 
   };
 }
 
-/** @param isDead whether the token in force is gone */
+/**
+ * Builds the parameters of `replace-node`.
+ * @param isDead whether the active token is lost, so that the ceremony cannot destroy it
+ */
 export function replaceParameters(context: Context, name: string, isDead: boolean): object {
   const site = siteNamed(context, name);
   const { successor, succession } = successorOf(context, name);
@@ -154,9 +173,9 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
   if (!isDead && context.ceremonies.tpmCustodyOf(successor))
     fail(
       'not-allowed',
-      `no ceremony can destroy a token on an appliance: switch the host off, and give --dead`,
+      `no ceremony can destroy a token on an appliance: switch the host off, and pass --dead`,
     );
-  const old = isDead ? undefined : inForce(context, name);
+  const old = isDead ? undefined : activeToken(context, name);
   return {
     ...attendedByHolders(context, [successor, spare.name, ...(old ? [old.name] : [])]),
     entry: addressedEntry(context).line,
@@ -170,15 +189,16 @@ export function replaceParameters(context: Context, name: string, isDead: boolea
 
 export function enrolParameters(context: Context, name: string, { measurement }: Release): object {
   const { deployment, ceremonies } = context;
-  if (deployment.runtime !== 'appliance') fail('configuration', 'only the runtime appliance enrols hosts');
-  if (ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce))
+  if (deployment.runtime !== 'appliance')
+    fail('configuration', 'hosts can be enrolled only if the deployment file has "runtime: appliance"');
+  if (ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).active))
     fail(
       'not-allowed',
-      `only the old host has the PIN of ${name}: "holdfast deploy replace" puts its spare in force`,
+      `only the old host has the PIN of ${name}: "holdfast deploy replace" activates its spare`,
     );
   const node = { name, host: hostOf(deployment, siteNamed(context, name), measurement) };
   return {
-    ...attendedByHolders(context, [ceremonies.tokensOf(name).inForce]),
+    ...attendedByHolders(context, [ceremonies.tokensOf(name).active]),
     entry: ceremonies.entry.line,
     node,
   };
@@ -187,12 +207,13 @@ export function enrolParameters(context: Context, name: string, { measurement }:
 const officerOf = (ceremonies: CeremonyHistory, token: string) =>
   adoptedPinFile(ceremonies.locationOf(token)) === undefined ? 'cards' : 'elsewhere';
 
-/** For those of the site's tokens that custodians still hold. */
+/** Builds the parameters for handing a site over to TPM custody, for the tokens that custodians still hold. */
 export function handOverParameters(context: Context, name: string): object {
   const { deployment, ceremonies, release } = context;
   const site = siteNamed(context, name);
-  if (site.custody !== 'tpm') fail('configuration', `give ${name} "custody: tpm" in the file`);
-  const { inForce: own, spare, succession } = ceremonies.tokensOf(name);
+  if (site.custody !== 'tpm')
+    fail('configuration', `set "custody: tpm" for ${name} in the deployment file first`);
+  const { active: own, spare, succession } = ceremonies.tokensOf(name);
   const [first, ...rest] = [own, ...(spare ? [spare] : [])].filter(
     (token) => !ceremonies.tpmCustodyOf(token),
   );
@@ -245,7 +266,10 @@ export function signParameters(context: Context, { version, platform, measuremen
   };
 }
 
-/** Makes the next release key, and signs with it. It needs neither the old token nor its cards. */
+/**
+ * Builds the parameters of a ceremony that makes a new release key, and signs the release with it. It needs neither
+ * the old token nor its cards.
+ */
 export function newKeyParameters(context: Context): object {
   const { deployment, ceremonies, release } = context;
   const { version, platform, measurement } = release;
@@ -261,8 +285,9 @@ export function newKeyParameters(context: Context): object {
 }
 
 /**
- * The tokens of this role get new PINs, and everybody who has it in the file a new card. A single `site` that
- * follows another gets the cards that were made there.
+ * Builds the parameters of a change of custody. The role's tokens get new PINs, and each of its custodians in the
+ * deployment file gets a new card. If sites change one at a time (`site`), later sites reuse the cards made for the
+ * first.
  */
 export function custodyParameters(
   context: Context,
@@ -278,12 +303,13 @@ export function custodyParameters(
     ...(deployment.level === 'logged' ? Object.entries(LOGGED_ROLES) : []),
   ]);
   const roles = [...new Set([...signing.keys(), ...deployment.sites.map((site) => site.role)])];
-  if (!roles.includes(role)) fail('configuration', `${role} is none of the roles ${roles.join(', ')}`);
+  if (!roles.includes(role))
+    fail('configuration', `there is no role ${role}: expected one of ${roles.join(', ')}`);
   const tokens =
     signing.get(role)?.map((name) => existing(context, name)) ??
     sites.flatMap(({ name }) => {
       const { spare } = ceremonies.tokensOf(name);
-      return [inForce(context, name), ...(spare === undefined ? [] : [existing(context, spare)])];
+      return [activeToken(context, name), ...(spare === undefined ? [] : [existing(context, spare)])];
     });
   const before = tokens.map(({ name }) => ceremonies.custodyOf(name));
   const former = before.map(({ token, role: held, shares }) => ({

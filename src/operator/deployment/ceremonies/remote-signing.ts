@@ -1,15 +1,21 @@
-/** The parameters for `holdfast deploy sign --remote`. */
+/** Builds the ceremony parameters for `holdfast deploy sign --remote`. */
 import { readConfiguration } from '#platform/system';
 import { fail } from '#protocol/base';
 import { buildAttestation } from '../../ceremony/build-attestation.ts';
 import { type Context, signParameters } from './later-ceremonies.ts';
 
-/** @param files what the observers' `holdfast ceremony attest` wrote */
+/**
+ * Checks that the observers have built the same release, and builds the ceremony's parameters.
+ * @param files the attestations that the observers wrote with `holdfast ceremony attest`
+ */
 export function remoteSignParameters(context: Context, files: readonly string[]): object {
   const { deployment, release } = context;
-  // There the release key is all that keeps the operator from the nodes' PINs.
+  // On appliances, only the release key keeps the operator from the nodes' PINs, so it is never used remotely.
   if (deployment.runtime === 'appliance')
-    fail('not-allowed', 'images of appliances are signed only in a room: leave out --remote');
+    fail(
+      'not-allowed',
+      'an appliance image can be signed only in a ceremony held in person: leave out --remote',
+    );
   const attestations = files.map((file) => {
     const { key, signature, release: built } = readConfiguration(file, buildAttestation).value;
     const { name } =

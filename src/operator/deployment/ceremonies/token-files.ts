@@ -1,13 +1,19 @@
 /**
- * Where the files of a token are, if its HSM keeps keys as encrypted files (docs/operate/nshield.md). Each token
- * has a folder of its own, so that a host can get exactly one.
+ * Locates the files of a token whose HSM keeps keys as encrypted files (docs/operate/nshield.md). Each token has a
+ * folder of its own, so that a host can be given exactly one token.
  */
 import { dirname, join } from 'node:path';
 import type { TokenLocation } from '#hsm/config';
 
-/** In the core's state folder, with a folder for each token in it. The scripts in deploy/ name it too. */
+/**
+ * The folder of installed tokens in the core's state folder, with one subfolder each. The scripts in deploy/ name
+ * it too.
+ */
 export const INSTALLED_FILES = 'token-files';
-/** The same in a folder of `hosts`. Under another name, nobody takes this copy for the one that the node uses. */
+/**
+ * The folder that delivers a token's files in `hosts/NODE`. Its name differs from INSTALLED_FILES, so that nobody
+ * mistakes this copy for the one that the node uses.
+ */
 export const DELIVERED_FILES = 'new-token';
 
 export const filesOf = (token: TokenLocation): string | undefined =>
@@ -18,6 +24,6 @@ export function withFilesIn(token: TokenLocation, move: (folder: string) => stri
   return { ...token, tokenFiles: { ...token.tokenFiles, folder: move(token.tokenFiles.folder) } };
 }
 
-/** The same settings, for a token whose folder has another name. */
+/** Returns the same token settings with another name for the token's folder. */
 export const inFolderNamed = (token: TokenLocation, name: string): TokenLocation =>
   'softhsm' in token ? { softhsm: name } : withFilesIn(token, (folder) => join(dirname(folder), name));

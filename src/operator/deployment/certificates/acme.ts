@@ -1,22 +1,28 @@
-/** What follows from `tls.acme` in a deployment file (docs/operate/certificates.md). */
+/**
+ * Generates the settings and files for `tls.acme`, with which hosts renew their certificates
+ * (docs/operate/certificates.md).
+ */
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files, readAuthority } from '../layout.ts';
 
-/** Where Compose has the volume with the certificate. deploy/renew-certificate.sh names it too. */
+/** Where Compose mounts the volume with the certificate. deploy/renew-certificate.sh has the same path. */
 export const TLS_VOLUME = '/var/lib/holdfast-tls';
 
-/** For node.json. cert-manager cannot renew a certificate for a key that it does not have. */
+/**
+ * The keys that ACME adds to node.json, by runtime. On Kubernetes the TLS key is a file, because cert-manager
+ * cannot renew a certificate for a key that it does not have.
+ */
 export const ACME_SETTINGS: Readonly<Partial<Record<Deployment['runtime'], object>>> = {
   compose: { public: { tlsCertificateFile: `${TLS_VOLUME}/tls.pem` } },
   kubernetes: { public: { tlsKeyFile: '/etc/holdfast-tls/tls.key' } },
 };
 
-/** @returns the certificates by which to trust a private ACME server */
+/** Returns the CA certificates by which to trust a private ACME server, if there is one. */
 export function acmeAuthority({ tls: { acme, caFile }, at }: Deployment): string | undefined {
   return acme?.server && caFile && readAuthority(at(caFile), 'tls.caFile');
 }
 
-/** What lego needs, under systemd and in Compose. */
+/** Generates the files that the ACME client lego needs, under systemd and in Compose. */
 export function legoFiles(deployment: Deployment, request: string): Files {
   const { acme } = deployment.tls;
   if (acme === undefined) return {};

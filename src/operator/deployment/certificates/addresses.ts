@@ -1,4 +1,4 @@
-/** The addresses of sites, which may differ from those that the ceremony gave them (docs/operate/nodes.md). */
+/** Tracks the URLs of sites, which may have changed since the first ceremony (docs/operate/nodes.md). */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
@@ -14,7 +14,7 @@ import type { Folder } from '../fleet-lineage/lineage.ts';
 import { publisherOf } from '../fleet-lineage/links.ts';
 import { CEREMONIES, OPERATOR } from '../layout.ts';
 
-/** For each site, the urls that it has had since its ceremony. Users may have a profile with any of them. */
+/** The file with every URL that a site has had since its ceremony. Users may have a profile with any of them. */
 const ADDRESSES = `${CEREMONIES}/addresses.json`;
 const addressesSchema = v.array(v.strictObject({ name: v.string(), url: v.string() }));
 type Address = Pick<Site, 'name' | 'url'>;
@@ -29,7 +29,7 @@ const laterAddresses = ({ deployment: { at } }: Folder): readonly Address[] =>
 
 const allAddresses = (folder: Folder): Address[] => [...firstAddresses(folder), ...laterAddresses(folder)];
 
-/** The sites whose url has changed since files were last generated. */
+/** Returns the sites whose URL has changed since files were last generated. */
 export const newlyMoved = (folder: Folder): Site[] =>
   folder.deployment.sites.filter((site) => !isAmong(allAddresses(folder), site));
 
@@ -40,22 +40,25 @@ export function recordAddresses(folder: Folder): void {
   writeAtomically(folder.deployment.at(ADDRESSES), text, { isPublic: true });
 }
 
-/** The urls that differ from the ceremony's, by site. */
+/** Returns the URLs that differ from those of the first ceremony, by site. */
 export const changedUrls = (folder: Folder): Record<string, string> =>
   byName(folder.deployment.sites.filter((site) => !isAmong(firstAddresses(folder), site)));
 
-/** Newest first. */
+/** Returns a site's earlier URLs, newest first. */
 export function formerUrls(folder: Folder, site: Site): string[] {
   const former = allAddresses(folder).filter(({ name, url }) => name === site.name && url !== site.url);
   return [...new Set(former.map(({ url }) => url).reverse())];
 }
 
-/** The names for a site's certificate, with that of its url first. */
+/** Returns the host names for a site's certificate, with that of its URL first. */
 export const hostsOf = (folder: Folder, site: Site): string[] => [
   ...new Set([hostOf(site.url), ...(site.aliases ?? formerUrls(folder, site).map(hostOf))]),
 ];
 
-/** Otherwise the ceremony's request is right, and its certificate is the operator's own business. */
+/**
+ * Whether a site has aliases or former host names. If not, the ceremony's certificate request still fits, and the
+ * names in the certificate are not checked.
+ */
 export const hasOtherHosts = (folder: Folder, site: Site): boolean =>
   site.aliases !== undefined || hostsOf(folder, site).length > 1;
 
@@ -66,7 +69,10 @@ function publishedFleet({ deployment, ceremonies }: Folder): EntryFleet | undefi
   return fleets.find(({ fleet }) => fleet.id === ceremonies.fleetId);
 }
 
-/** The entry for a takeover, in which the spare asks for a certificate for its site's address. */
+/**
+ * Returns the fleet entry with the sites' current URLs. In a takeover, the spare requests a certificate for that
+ * URL.
+ */
 export function addressedEntry(folder: Folder): FleetEntry {
   const { entry } = folder.ceremonies;
   const urls = byName(publishedFleet(folder)?.nodes ?? folder.deployment.sites);
@@ -76,7 +82,11 @@ export function addressedEntry(folder: Folder): FleetEntry {
   );
 }
 
-/** Witnesses and auditors accept nothing new about a node that its first token has not signed. @throws `configuration` */
+/**
+ * Refuses a new URL for a published site whose token was replaced. Witnesses and auditors accept no change to a
+ * node that its first token has not signed.
+ * @throws `configuration`
+ */
 export function requirePublishableUrls(folder: Folder): void {
   const { deployment, ceremonies } = folder;
   for (const [i, site] of deployment.sites.entries()) {

@@ -1,4 +1,4 @@
-/** The certificates in the hosts' folders. `deploy` issues them itself, if the file names the key of its authority. */
+/** Checks the TLS certificates in the host folders, and issues them if the deployment file has `tls.caKeyFile`. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
@@ -16,13 +16,17 @@ import { requestOf } from './requests.ts';
 
 const RENEW_DAYS = 90;
 
-/** It begins a day ago, because other clocks may be behind. */
+/** Returns a validity period that begins a day ago, because other clocks may be behind. */
 export const validFor = (days: number) => ({
   notBefore: new Date(Date.now() - DAY_MS),
   notAfter: new Date(Date.now() + days * DAY_MS),
 });
 
-/** @returns undefined if the file names no key @throws `configuration` */
+/**
+ * Loads the deployment's own certificate authority.
+ * @returns undefined if the deployment file has no `tls.caKeyFile`
+ * @throws `configuration`
+ */
 export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Authority | undefined {
   if (caFile === undefined || caKeyFile === undefined) return undefined;
   const refuse = (cause?: unknown) =>
@@ -46,19 +50,25 @@ export function ownAuthority({ tls: { caFile, caKeyFile }, at }: Deployment): Au
   return { certificate: own.toString(), key };
 }
 
-/** What a host's folder needs: no other tls.pem, one that `deploy` issues, or one that the operator must obtain. */
+/** Whether a host folder needs a new tls.pem: no, one that `deploy` issues, or one that the operator must obtain. */
 export type CertificateNeed = 'none' | 'issue' | 'obtain';
 
 const hostFile = ({ at }: Deployment, { name }: Site, file: string): string => at(`${HOSTS}/${name}/${file}`);
 
-/** Whether the folder's tls.pem was for another key or name, or ACME takes its place. Ask before tls.csr is written. */
+/**
+ * Whether a host folder's tls.pem was issued for another key or name, or ACME replaces it. Call this before tls.csr
+ * is rewritten, because it compares the old request with the new one.
+ */
 export function isCertificateObsolete(folder: Folder, site: Site): boolean {
   const request = hostFile(folder.deployment, site, 'tls.csr');
   if (folder.deployment.tls.acme !== undefined) return true;
   return existsSync(request) && readText(request) !== requestOf(folder, site.name);
 }
 
-/** @returns the chain in the host's folder, if it has a readable one that clients accept */
+/**
+ * Returns the certificate chain in the host folder, or an empty list if it is unreadable or clients would refuse
+ * it.
+ */
 function trustedChain(folder: Folder, site: Site): readonly X509Certificate[] {
   const { at, tls } = folder.deployment;
   const file = hostFile(folder.deployment, site, 'tls.pem');
@@ -87,8 +97,8 @@ export function certificateNeed(folder: Folder, site: Site): CertificateNeed {
 }
 
 /**
- * Writes each tls.pem that is missing, ends soon, is from an authority that clients no longer trust, or has other names
- * than a moved site. Only then does it need the key.
+ * Issues each tls.pem that is missing, expires soon, is from an authority that clients no longer trust, or lacks
+ * the names of a moved site. The authority's key is read only if a certificate is due.
  */
 export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (deployment.tls.caKeyFile === undefined) return;
@@ -96,7 +106,8 @@ export async function certifyHosts(deployment: Deployment): Promise<void> {
   if (folder.ceremonies.retirement !== undefined) return;
   for (const site of deployment.sites) {
     if (certificateNeed(folder, site) !== 'issue') continue;
-    const authority = ownAuthority(deployment) ?? fail('alarm', 'a key without its authority');
+    const authority =
+      ownAuthority(deployment) ?? fail('alarm', 'tls.caKeyFile is set, but tls.caFile is missing');
     const publicKey = keyOfRequest(requestOf(folder, site.name));
     const node = { name: site.name, publicKey, hosts: hostsOf(folder, site) };
     const certificate = await certify(authority, node, validFor(730));

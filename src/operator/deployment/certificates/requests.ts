@@ -1,4 +1,4 @@
-/** A site with a new host name needs a new request for its certificate, which its running node signs. */
+/** Keeps the sites' certificate requests. A site with a new host name needs a new one, which its running node signs. */
 import { existsSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { parseCertificateRequest } from '#hsm/provisioning';
@@ -11,15 +11,15 @@ import type { Folder } from '../fleet-lineage/lineage.ts';
 import { CEREMONIES } from '../layout.ts';
 import { formerUrls, hasOtherHosts, hostsOf } from './addresses.ts';
 
-/** By token, because a spare has another TLS key. */
+/** Returns the path of a site's renewed request. It is named after the token, because a spare has another TLS key. */
 const keptFile = ({ deployment, ceremonies }: Folder, site: string): string =>
-  deployment.at(`${CEREMONIES}/requests/${ceremonies.tokensOf(site).inForce}.csr`);
+  deployment.at(`${CEREMONIES}/requests/${ceremonies.tokensOf(site).active}.csr`);
 
-/** The newest request of a site's token in force. */
+/** Returns the newest certificate request of a site's active token. */
 export function requestOf(folder: Folder, site: string): string {
   const { ceremonies } = folder;
   if (existsSync(keptFile(folder, site))) return readText(keptFile(folder, site));
-  return ceremonies.files(`${ceremonies.tokensOf(site).inForce}/tls.csr`)[0] ?? '';
+  return ceremonies.files(`${ceremonies.tokensOf(site).active}/tls.csr`)[0] ?? '';
 }
 
 export function requestedHosts(pem: string): string[] {
@@ -31,7 +31,10 @@ export function requestedHosts(pem: string): string[] {
   );
 }
 
-/** The deployment's own authority takes only the key from a request, and cert-manager makes its own. */
+/**
+ * Returns the sites whose certificate request has other host names than they need. No request is needed with the
+ * deployment's own authority, which takes only the key from it, or with cert-manager, which makes its own.
+ */
 export function sitesWithOutdatedRequest(folder: Folder): Site[] {
   const { sites, tls, runtime } = folder.deployment;
   const needsNone = tls.caKeyFile !== undefined || (runtime === 'kubernetes' && tls.acme !== undefined);
@@ -42,15 +45,20 @@ export function sitesWithOutdatedRequest(folder: Folder): Site[] {
 }
 
 /**
- * A node stays at a former address until its folder is installed. But a name that its certificate has dropped may
- * belong to a stranger by now, who must not get the snapshot secret.
+ * Returns the URLs at which a site's node may answer. A node stays at a former URL until its new folder is
+ * installed. Names that its certificate has dropped are left out: they may belong to a stranger by now, who must
+ * not get the snapshot secret.
  */
 export function possibleUrls(folder: Folder, site: Site): string[] {
   const kept = [...hostsOf(folder, site), ...requestedHosts(requestOf(folder, site.name))];
   return [site.url, ...formerUrls(folder, site).filter((url) => kept.includes(hostOf(url)))];
 }
 
-/** @param listeners where the node may be @throws `unreachable` with the cause for each; `configuration` */
+/**
+ * Asks a running node for a certificate request with its current host names, checks it, and saves it.
+ * @param listeners the addresses at which the node may answer
+ * @throws `unreachable` with the cause for each address; `configuration`
+ */
 export async function renewRequest(
   folder: Folder,
   site: Site,
@@ -61,7 +69,7 @@ export async function renewRequest(
   if (address !== undefined)
     fail(
       'configuration',
-      `a running node requests no IPv6 address: leave ${address} out of "url" and "aliases"`,
+      `a running node cannot request a certificate for an IPv6 address: leave ${address} out of "url" and "aliases"`,
     );
   const { publicKey } = await parseCertificateRequest(requestOf(folder, site.name));
   const ask = async ({ url, call }: SnapshotNode): Promise<string> => {
@@ -69,7 +77,9 @@ export async function renewRequest(
     const made = await parseCertificateRequest(pem);
     const isRight =
       made.verifies && made.publicKey === publicKey && requestedHosts(pem).join() === hosts.join();
-    return isRight ? pem : fail('untrusted-answer', `${url} signs for another key or name`);
+    return isRight
+      ? pem
+      : fail('untrusted-answer', `${url} returned a certificate request for another key or name`);
   };
   const pem = await Promise.any(listeners.map(ask)).catch(({ errors }: AggregateError) =>
     fail('unreachable', errors.map(({ message }) => message).join('; ')),

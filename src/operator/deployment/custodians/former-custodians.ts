@@ -1,23 +1,26 @@
-/** Taking somebody out of the file takes no card from them. This finds the cards that still open a token. */
+/**
+ * Finds outdated cards that still open a token. Removing a custodian from the deployment file does not revoke their
+ * card.
+ */
 
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { type Deployment, LOGGED_ROLES, RELEASE_ROLE } from '../deployment.ts';
 
-/** The tokens that have cards, with the role and the custodians that the file gives them. */
+/** Groups the tokens that have cards, each with its role and custodians according to the deployment file. */
 export function cardGroups({ people, sites }: Deployment, ceremonies: CeremonyHistory) {
   const central = Object.entries({ [RELEASE_ROLE]: [ceremonies.signingToken], ...LOGGED_ROLES });
   return [
     ...central.map(([role, tokens]) => ({ role, tokens, custodians: people.custodians })),
     ...sites.map(({ name, role, custodians }) => {
-      const { inForce, spare } = ceremonies.tokensOf(name);
-      return { role, custodians, tokens: spare === undefined ? [inForce] : [inForce, spare] };
+      const { active, spare } = ceremonies.tokensOf(name);
+      return { role, custodians, tokens: spare === undefined ? [active] : [active, spare] };
     }),
   ].map((group) => ({ ...group, tokens: group.tokens.filter((token) => ceremonies.hasCards(token)) }));
 }
 
 /**
- * @returns for each role that somebody has left, and each site that a change of custody has not reached, a
- *   sentence with the command that ends the old cards
+ * Returns advice for each role that a custodian has left, and for each site that a change of custody has not
+ * reached yet. Each sentence names the command that revokes the old cards.
  */
 export function formerCustodians(deployment: Deployment, ceremonies: CeremonyHistory): string[] {
   const cards = cardGroups(deployment, ceremonies).flatMap(({ role, tokens, custodians }) =>
@@ -35,7 +38,7 @@ export function formerCustodians(deployment: Deployment, ceremonies: CeremonyHis
     return `Cards of ${listed(who)}, whom the file no longer names, still open ${listed(what)}: run "holdfast deploy custody ${role}".`;
   });
   const behind = deployment.sites
-    .filter(({ name }) => ceremonies.newerCards(ceremonies.tokensOf(name).inForce) !== undefined)
+    .filter(({ name }) => ceremonies.newerCards(ceremonies.tokensOf(name).active) !== undefined)
     .map(
       ({ name, role }) =>
         `The old cards still open ${name}: run "holdfast deploy custody ${role} --site ${name}".`,

@@ -1,6 +1,6 @@
 /**
  * Finds the copies of tokens that earlier cards still open. A change of custody changes the PIN of the token that a
- * node runs on. If that token is files, the copy from which the node was installed keeps the old PIN.
+ * node runs on. If that token consists of files, the copy from which the node was installed keeps the old PIN.
  */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -12,24 +12,27 @@ import type { Site } from '../deployment.ts';
 import type { Folder } from '../fleet-lineage/lineage.ts';
 import { HOSTS, shownPath } from '../layout.ts';
 
-/** @param folder of the ceremony that names the location @returns undefined unless the token is files */
+/**
+ * Returns the folder with a token's files, or undefined if the token does not consist of files.
+ * @param folder the folder of the ceremony that names the location
+ */
 function folderOf(location: TokenLocation | undefined, folder: string): string | undefined {
   const path = location && ('softhsm' in location ? join(location.softhsm, 'tokens') : filesOf(location));
   return path && resolve(folder, path);
 }
 
-/** Where a ceremony left the files of a token, whether or not they are still there. */
+/** Returns the folder in which a ceremony left a token's files, whether or not they are still there. */
 export const madeFolderOf = (ceremonies: CeremonyHistory, token: string): string | undefined =>
   folderOf(ceremonies.locationOf(token), ceremonies.folder);
 
-/** The existing copies of the token that a node runs on, in the deployment's folder. */
+/** Lists the copies of a node's active token that exist in the deployment's folder. */
 export function nodeCopies({ deployment, ceremonies }: Folder, { name }: Site): string[] {
-  const made = madeFolderOf(ceremonies, ceremonies.tokensOf(name).inForce);
+  const made = madeFolderOf(ceremonies, ceremonies.tokensOf(name).active);
   const delivered = ['softhsm', DELIVERED_FILES].map((folder) => deployment.at(`${HOSTS}/${name}/${folder}`));
   return [made ?? [], delivered].flat().filter((path) => existsSync(path));
 }
 
-/** Whether the token's last change of custody was made on another copy than the ceremony's. */
+/** Whether the token's last change of custody changed another copy than the one in the ceremony's folder. */
 function wasChangedElsewhere(ceremonies: CeremonyHistory, token: string): boolean {
   const last = ceremonies.all.findLast(
     ({ plan, verified, shareDigests }) =>
@@ -40,7 +43,7 @@ function wasChangedElsewhere(ceremonies: CeremonyHistory, token: string): boolea
   return changed !== undefined && changed !== madeFolderOf(ceremonies, token);
 }
 
-/** The site's replaced tokens and withdrawn spares whose files are still here, and did not get the newest cards. */
+/** Lists the folders of a site's replaced tokens and withdrawn spares that still exist, and that old cards open. */
 function leftBehind(ceremonies: CeremonyHistory, { name }: Site): string[] {
   const replaced = Array.from({ length: ceremonies.tokensOf(name).replaced }, (_, i) =>
     ceremonies.nameOf(name, i),
@@ -52,19 +55,19 @@ function leftBehind(ceremonies: CeremonyHistory, { name }: Site): string[] {
     .filter((path) => existsSync(path));
 }
 
-/** @returns a sentence for each site that has such copies here */
+/** Returns advice for each site that has token copies in the deployment's folder which old cards open. */
 export function oldCopySteps(folder: Folder): string[] {
   const { deployment, ceremonies } = folder;
   const listed = (paths: readonly string[]): string =>
     paths.map((path) => shownPath(deployment, path)).join(', ');
   return deployment.sites.flatMap((site) => {
-    const { inForce } = ceremonies.tokensOf(site.name);
-    const own = wasChangedElsewhere(ceremonies, inForce) ? nodeCopies(folder, site) : [];
+    const { active } = ceremonies.tokensOf(site.name);
+    const own = wasChangedElsewhere(ceremonies, active) ? nodeCopies(folder, site) : [];
     const former = leftBehind(ceremonies, site);
     return [
       ...(own.length > 0
         ? [
-            `The old cards still open the copies of ${inForce} in ${listed(own)}. Drill its spare, and run: holdfast deploy delete-copy ${site.name}`,
+            `The old cards still open the copies of ${active} in ${listed(own)}. Drill its spare, and run: holdfast deploy delete-copy ${site.name}`,
           ]
         : []),
       ...(former.length > 0
@@ -74,7 +77,7 @@ export function oldCopySteps(folder: Folder): string[] {
   });
 }
 
-/** @returns what to say of the copies that no command can see, if any of these tokens is files */
+/** Returns a warning about copies outside the deployment's folder, if any of these tokens consists of files. */
 export function copiesElsewhere(ceremonies: CeremonyHistory, tokens: readonly string[]): string | undefined {
   const names = tokens.filter((token) => madeFolderOf(ceremonies, token) !== undefined).join(', ');
   return names

@@ -1,4 +1,4 @@
-/** One sheet for each custodian: which cards they keep, and what to do with them. It holds no secret. */
+/** Generates a sheet for each custodian, which lists their cards and what to do with them. It holds no secret. */
 import type { ShareFile } from '../../ceremony/cards/share-files.ts';
 import { type Deployment, RELEASE_ROLE, type Site } from '../deployment.ts';
 import { STORAGE_NOTICES } from '../hosts/pin-store.ts';
@@ -25,7 +25,10 @@ const USES = new Map([
   ],
 ]);
 
-/** @param custody of all tokens that are in force or spare */
+/**
+ * Generates the sheets of all custodians.
+ * @param custody the share files of all active tokens and spares
+ */
 export function sheets(deployment: Deployment, custody: readonly ShareFile[]): Files {
   const names = new Set(custody.flatMap(({ shares }) => shares.map(({ custodian }) => custodian)));
   const files = new Map<string, string>();
@@ -40,7 +43,7 @@ export function sheets(deployment: Deployment, custody: readonly ShareFile[]): F
   return Object.fromEntries(files);
 }
 
-/** When and where a card for these sites is typed. */
+/** Says when and where a custodian types the card for these sites. */
 function occasion(runtime: Deployment['runtime'], sites: readonly Site[]): string {
   if (runtime === 'appliance')
     return 'When a node waits for it, go to your own copy of the folder that has "hosts", and run';
@@ -64,7 +67,7 @@ function sheet(
   name: string,
   own: readonly ShareFile[],
 ): string {
-  // While a role changes site by site, a custodian has two cards for it.
+  // Group by card, because a custodian has two cards for a role while its custody changes site by site.
   const cardOf = ({ shares }: ShareFile) => shares.find(({ custodian }) => custodian === name)?.recipient;
   const cards = [...Map.groupBy(own, cardOf).values()].map((files) => {
     const { role, threshold, shares } = files[0] as ShareFile;

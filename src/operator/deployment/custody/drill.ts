@@ -1,4 +1,4 @@
-/** `holdfast appliance drill`: sends a fleet snapshot to the host of a spare, whose agent drills it. */
+/** Implements `holdfast appliance drill`: sends a fleet snapshot to a spare's host, whose agent tests that it opens. */
 import { fetchStatus } from '#appliance/operator-client';
 import type { SnapshotDrill } from '#hsm/provisioning';
 import { fail } from '#protocol/base';
@@ -16,8 +16,8 @@ export async function drillHost(
 ): Promise<SnapshotDrill> {
   const host =
     ceremonies.tpmCustodyOf(spare)?.published.host ??
-    fail('not-allowed', `${spare} is no token in TPM custody. For others, use "holdfast deploy drill"`);
-  // A damaged file must not look like a damaged spare.
+    fail('not-allowed', `${spare} is not in TPM custody. To drill it, use "holdfast deploy drill"`);
+  // Verify the snapshot first, so that a damaged file does not look like a damaged spare.
   await scanSnapshot(path);
   const { access, image } = await reachHost(host, signer);
   let isFirst = true;
@@ -30,14 +30,18 @@ export async function drillHost(
   return result;
 }
 
-/** A receipt ends the alert that an upgrade has raised. @throws `not-allowed`; `unreachable` */
+/**
+ * Refuses a drill receipt for a spare that runs an older image than its site, because the receipt would clear the
+ * alert that the upgrade has raised.
+ * @throws `not-allowed`; `unreachable`
+ */
 export async function requireUpgraded(
   { sites }: Deployment,
   ceremonies: CeremonyHistory,
   spare: string,
 ): Promise<void> {
   const site = sites.map(({ name }) => ceremonies.tokensOf(name)).find((tokens) => tokens.spare === spare);
-  const [own, serving] = [spare, site?.inForce ?? ''].map(
+  const [own, serving] = [spare, site?.active ?? ''].map(
     (token) => ceremonies.tpmCustodyOf(token)?.appliance.url,
   );
   if (own && serving && (await fetchStatus(own)).serial < (await fetchStatus(serving)).serial)

@@ -1,6 +1,6 @@
 /**
- * `holdfast appliance firmware`: takes the next step of one host's firmware update. It may be cut short and repeated,
- * because it asks the host how far that is.
+ * Implements `holdfast appliance firmware`: takes the next step of one host's firmware update. It can be
+ * interrupted and repeated, because it asks the host how far the update has got.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { describeDifference } from '#appliance/firmware';
@@ -26,7 +26,7 @@ import { OPERATOR_CONFIG } from '../layout.ts';
 
 export interface FirmwareOptions {
   readonly signer: Signer;
-  /** The agent of a host without secrets that has the new firmware. */
+  /** The agent's URL of a sample host, which already has the new firmware and holds no secrets. */
   readonly like?: string;
   readonly cancel?: true;
   readonly withoutSpare?: true;
@@ -42,7 +42,7 @@ interface Update extends FirmwareOptions {
   readonly host: ReachedHost;
 }
 
-/** A server may take ten minutes before it boots anything. */
+/** How long to wait for a host's restart. A server may take ten minutes before it boots anything. */
 const RESTART_MS = 30 * 60_000;
 const POLL_MS = 2_000;
 
@@ -56,7 +56,7 @@ export async function advanceFirmware(
     ceremonies.tpmCustodyOf(token) ??
     fail(
       'configuration',
-      `no TPM has the token ${token}. For a host with custodians, run "holdfast deploy enrol"`,
+      `the token ${token} is not in TPM custody. For a host with custodians, run "holdfast deploy enrol"`,
     );
   const host = await reachHost(custody.published.host, options.signer);
   const { gate } =
@@ -82,7 +82,7 @@ export async function advanceFirmware(
   }
   if (options.like !== undefined) {
     if (isSealed || isUpdated)
-      fail('not-allowed', 'an update is unfinished: run this without --like, or with --cancel');
+      fail('not-allowed', 'a firmware update is unfinished: run this without --like, or with --cancel');
     records.saveNextFirmware(token, await measure(update, options.like));
     return 'proposed';
   }
@@ -92,12 +92,13 @@ export async function advanceFirmware(
       `no firmware is proposed for ${token}: name a host that has it, with --like`,
     );
   if (!isUpdated) {
-    // Any call has the host make good a write that has failed, so that its quote is true of its disk.
+    // If the host has sealed already, call it anyway: any call makes it retry a failed write, so that its quote matches
+    // its disk.
     await (isSealed ? askHost(host.access, 'nonce') : sealFor(update, change));
     return 'sealed';
   }
   if (isSealed) await settle(update, running);
-  records.putNextFirmwareInForce(token);
+  records.activateNextFirmware(token);
   return 'updated';
 }
 
@@ -108,7 +109,8 @@ async function measure(
   const sample = await enrol(url);
   await requireApprovedPrograms(url, sample, deployment.appliance?.firmwarePrograms);
   const { firmware, image } = await reachHost({ ...sample, url }, signer);
-  // Otherwise the firmware may be what changes the image's PCRs, and the seal would never open.
+  // Require the same image. Otherwise a firmware that changes the image's PCRs would go unnoticed, and the new seal
+  // would never open.
   if (image !== host.image) fail('not-allowed', `the host at ${url} must run the image of ${custody.token}`);
   if (firmwareId(firmware) === firmwareId(host.firmware))
     fail('configuration', `the host at ${url} has the same firmware as that of ${custody.token}`);
@@ -132,18 +134,21 @@ async function sealFor(update: Update, change: FirmwareChange): Promise<void> {
 const isSteady = ({ settled, custody }: AgentStatus): boolean =>
   settled && custody?.gate?.firmwares === undefined;
 
-/** An update can clear the TPM, or measure otherwise than on the sample host. The fleet must survive that. */
+/**
+ * Refuses the update unless the fleet would survive the loss of this host's token. An update can clear the TPM, or
+ * give other measurements than on the sample host.
+ */
 async function requireRedundancy({ deployment, ceremonies, custody, withoutSpare }: Update): Promise<void> {
   for (const { name } of deployment.sites) {
-    const { inForce, spare } = ceremonies.tokensOf(name);
-    if (inForce === custody.token && spare === undefined && !withoutSpare)
+    const { active, spare } = ceremonies.tokensOf(name);
+    if (active === custody.token && spare === undefined && !withoutSpare)
       fail(
         'not-allowed',
-        `${name} has no spare, and a failed update ends its token: add one, or give --without-spare`,
+        `${name} has no spare, and a failed update would destroy its token: add a spare, or pass --without-spare`,
       );
     const ownSpare =
-      inForce === custody.token && !withoutSpare ? ceremonies.tpmCustodyOf(spare ?? '') : undefined;
-    // A spare is usually switched off.
+      active === custody.token && !withoutSpare ? ceremonies.tpmCustodyOf(spare ?? '') : undefined;
+    // A spare that does not answer is accepted, because spares are usually switched off.
     const spareStatus =
       ownSpare &&
       (await fetchStatus(ownSpare.appliance.url).catch((error) =>
@@ -151,14 +156,17 @@ async function requireRedundancy({ deployment, ceremonies, custody, withoutSpare
       ));
     if (spareStatus && !isSteady(spareStatus))
       fail('not-allowed', `${spare} cannot open its token, or is in an update itself: run "holdfast doctor"`);
-    const other = inForce === custody.token ? undefined : ceremonies.tpmCustodyOf(inForce);
+    const other = active === custody.token ? undefined : ceremonies.tpmCustodyOf(active);
     const status = other && (await fetchStatus(other.appliance.url));
     if (status && !isSteady(status))
       fail('not-allowed', `${name} is not ready, or in an update itself: update one host at a time`);
   }
 }
 
-/** A firmware's first boot may measure otherwise than all later ones. So the old seal ends after a second. */
+/**
+ * Restarts the host once more, and then removes the seal for the old firmware. A firmware's first boot may give
+ * other measurements than all later ones, so only a second boot proves that the new seal works.
+ */
 async function settle({ custody, host, signer, say }: Update, firmware: Id): Promise<void> {
   say('Restarting the host, to see that the new firmware opens the token again.');
   await callAgent(host.access, '/v1/restart', v.unknown(), {});

@@ -1,7 +1,7 @@
 /**
- * `holdfast appliance policy`: takes the next step that brings the hosts' sealed policy to what the deployment file
- * says. It adopts tokens of release 0.4, shows the hosts that the standby has replaced the witness, proposes a new
- * policy, or shows the hosts one that has waited.
+ * Implements `holdfast appliance policy`: takes the next step that brings the hosts' sealed policy in line with the
+ * deployment file. A step adopts tokens of release 0.4, tells the hosts that the standby has replaced the witness,
+ * proposes a new policy, or installs one that has waited in the log.
  */
 import { adoptedPolicy, requireUsable } from '#appliance/custody';
 import type { AgentAccess } from '#appliance/operator-client';
@@ -23,7 +23,7 @@ import { releaseKeyOf } from '../release/release.ts';
 
 export interface PolicyOptions {
   readonly signer: Signer;
-  /** The names of tokens whose hosts are left out. */
+  /** The tokens whose hosts are skipped. */
   readonly without: readonly string[];
 }
 
@@ -36,7 +36,7 @@ interface Reached {
   readonly witness: Id | undefined;
 }
 
-/** It may be cut short and repeated, because it asks each host what that has sealed. */
+/** Takes the next step. It can be interrupted and repeated, because it asks each host which policy it has sealed. */
 export async function advancePolicy(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -47,7 +47,7 @@ export async function advancePolicy(
     ceremonies.tpmCustody;
   const binding = bindingFor(first.appliance, { entry: ceremonies.entry });
   const root =
-    signedRoots(deployment).at(-1) ?? fail('missing', 'there is no signed root: holdfast deploy root');
+    signedRoots(deployment).at(-1) ?? fail('missing', 'there is no signed root: run "holdfast deploy root"');
   const adopted = adoptedPolicy(binding, root);
   const hosts = await adopt(await reachAll(deployment, ceremonies, options), root, policyDigest(adopted));
   const { policy } = ceremonies;
@@ -61,7 +61,7 @@ export async function advancePolicy(
   const newest = next ?? policy;
   const wanted = wantedPolicy(deployment, ceremonies, newest, root);
   const behind = hosts.filter((host) => host.policy !== policyDigest(newest));
-  // A host that was left out needs a change that waits anew.
+  // Propose a new version also if a host was skipped earlier, because that host needs a change that waits anew.
   if (policyDigest(wanted) !== policyDigest(newest) || (next === undefined && behind.length > 0)) {
     records.saveNextPolicy({ ...wanted, version: newest.version + 1 });
     return 'proposed';
@@ -74,11 +74,14 @@ export async function advancePolicy(
     await naming(token, async () =>
       askHost(access, 'changePolicy', { policy: next, proof: await waitProofFor(access, log, change) }),
     );
-  records.putNextPolicyInForce();
+  records.activateNextPolicy();
   return 'changed';
 }
 
-/** @returns whether a host or a record still had the earlier witness */
+/**
+ * Updates the hosts and the saved policies after the standby has replaced the witness.
+ * @returns whether a host or a saved policy still had the earlier witness
+ */
 async function followTakeover(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -98,9 +101,10 @@ async function followTakeover(
   }
 
   const { records } = ceremonies;
-  // The witness was lost while the hosts were sealing the policy that names this standby.
+  // Activate the pending policy if the witness was lost while the hosts were sealing the policy that names this
+  // standby.
   if (ceremonies.policy?.standby !== successor && records.nextPolicy?.standby === successor)
-    records.putNextPolicyInForce();
+    records.activateNextPolicy();
   const { policy } = ceremonies;
   if (policy?.standby !== successor) return behind.length > 0;
   if (records.nextPolicy) records.saveNextPolicy(withSuccessor(records.nextPolicy, successor));
@@ -130,7 +134,7 @@ function wantedPolicy(
       'the newest root has another standby or threshold than the file: run "holdfast deploy root" first',
     );
   const named = cosignersOf(root).map(({ text }) => text);
-  // The hosts could never accept a change again if these did not cosign.
+  // Every cosigner must be in the root. If they did not cosign the log, the hosts could never accept a change again.
   if (!cosigners.every((cosigner) => named.includes(cosigner)))
     fail(
       'configuration',
@@ -139,19 +143,20 @@ function wantedPolicy(
   return wanted;
 }
 
-/** Before any of them is changed. */
+/** Connects to all hosts before any of them is changed. */
 function reachAll(
   { sites }: Deployment,
   ceremonies: CeremonyHistory,
   { signer, without }: PolicyOptions,
 ): Promise<Reached[]> {
   const tokens = sites.flatMap(({ name }) => {
-    const { inForce, spare = '' } = ceremonies.tokensOf(name);
-    return [inForce, spare].flatMap((token) => ceremonies.tpmCustodyOf(token) ?? []);
+    const { active, spare = '' } = ceremonies.tokensOf(name);
+    return [active, spare].flatMap((token) => ceremonies.tpmCustodyOf(token) ?? []);
   });
   const names = tokens.map(({ token }) => token);
   const unknown = without.find((name) => !names.includes(name));
-  if (unknown !== undefined) fail('configuration', `--without: ${unknown} is none of ${names.join(', ')}`);
+  if (unknown !== undefined)
+    fail('configuration', `--without: ${unknown} is not in TPM custody: expected one of ${names.join(', ')}`);
   const reach = async ({ token, published }: TpmCustody): Promise<Reached> => {
     const { access, held = fail('missing', 'its host cannot open the token') } = await reachHost(
       published.host,
@@ -179,7 +184,7 @@ async function naming<T>(token: string, work: () => Promise<T>): Promise<T> {
     return await work();
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    const advice = error.code === 'unreachable' ? `. Switch it on, or give --without ${token}` : '';
+    const advice = error.code === 'unreachable' ? `. Switch it on, or pass --without ${token}` : '';
     return fail(error.code, `${token}: ${error.message}${advice}`, error.evidence, error);
   }
 }

@@ -1,4 +1,7 @@
-/** `holdfast appliance readmit`: gets hosts that have used their allowance of starts one more from the witness. */
+/**
+ * Implements `holdfast appliance readmit`: asks the witness for an extra start for hosts that have used up their
+ * starts.
+ */
 
 import { fetchStatus } from '#appliance/operator-client';
 import { writeAtomically } from '#platform/system';
@@ -18,9 +21,9 @@ type ExtraStart = Extract<Change, { kind: 'extra-start' }>;
 export interface Readmitted {
   /** The tokens that may start now. */
   readonly started: readonly string[];
-  /** Those for which the witness has yet to approve it. */
+  /** The tokens whose extra start the witness has yet to approve. */
   readonly proposed: readonly string[];
-  /** The cause at each host that may still not vote afterwards. */
+  /** For each host that an extra start cannot help, its name and the cause. */
   readonly leftOut: readonly string[];
 }
 
@@ -32,7 +35,7 @@ export async function readmitHosts(
   const leftOut: string[] = [];
   const waiting = new Map<TpmCustody, ExtraStart>();
   for (const { name } of deployment.sites) {
-    const custody = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).inForce);
+    const custody = ceremonies.tpmCustodyOf(ceremonies.tokensOf(name).active);
     const change =
       custody &&
       (await extraStartFor(custody).catch((error: Error) => {
@@ -41,7 +44,7 @@ export async function readmitHosts(
     if (change) waiting.set(custody, change);
   }
   if (waiting.size === 0)
-    fail('not-allowed', ['an extra start helps no host now: run "holdfast doctor"', ...leftOut].join('; '));
+    fail('not-allowed', ['no host can use an extra start now: run "holdfast doctor"', ...leftOut].join('; '));
   const proposals = [...waiting.values()].map((change): Proposal => ({ fleet: ceremonies.fleetId, change }));
   writeAtomically(deployment.at(EXTRA_STARTS_FILE), jsonText(proposals), { isPublic: true });
 
@@ -60,7 +63,11 @@ export async function readmitHosts(
   return { started, proposed, leftOut };
 }
 
-/** @returns undefined if the host waits for nothing @throws if it is unreachable, or needs other help */
+/**
+ * Builds the proposal of an extra start for one host.
+ * @returns undefined if the host needs none
+ * @throws if the host is unreachable, or needs other help
+ */
 async function extraStartFor({ published }: TpmCustody): Promise<ExtraStart | undefined> {
   const { allowances = [], custody } = await fetchStatus(published.host.url);
   if (custody === undefined) return fail('missing', 'its host cannot open the token');

@@ -1,13 +1,13 @@
 /**
- * What has happened to a deployment in TPM custody outside of ceremonies. All of it is public.
+ * Stores the changes to a deployment in TPM custody that happen outside of ceremonies. All these files are public.
  *
  *   custody/policy.json                  the sealed policy, if it is not that of the first ceremony
- *   custody/next-policy.json             one that waits in the log
+ *   custody/next-policy.json             a policy that waits in the log
  *   custody/left-out.json                the spares that did not get the last upgrade
- *   custody/<token>.firmware.json        the firmware of its host, if it is not the enrolled one
- *   custody/<token>.next-firmware.json   one that waits in the log
+ *   custody/<token>.firmware.json        the firmware of the token's host, if it is not the enrolled one
+ *   custody/<token>.next-firmware.json   a firmware that waits in the log
  *   custody/<token>.drilled.json         the image with which a spare was last drilled
- *   custody/<token>.destroyed.json       the proof of a host that has retired
+ *   custody/<token>.destroyed.json       a retired host's proof that it destroyed its keys
  */
 import { existsSync, globSync, renameSync, rmSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
@@ -28,7 +28,7 @@ const destroyedFile = (token: string): string => `custody/${token}.destroyed.jso
 export class CustodyRecords {
   readonly #at: (path: string) => string;
 
-  /** @param at makes a path of the deployment absolute */
+  /** @param at resolves a path relative to the deployment's folder */
   constructor(at: (path: string) => string) {
     this.#at = at;
   }
@@ -61,7 +61,7 @@ export class CustodyRecords {
     rmSync(this.#at(nextFirmwareFile(token)), { force: true });
   }
 
-  putNextFirmwareInForce(token: string): void {
+  activateNextFirmware(token: string): void {
     renameSync(this.#at(nextFirmwareFile(token)), this.#at(firmwareFile(token)));
   }
 
@@ -73,7 +73,10 @@ export class CustodyRecords {
     this.#write(drilledFile(token), { image });
   }
 
-  /** @param spares the present ones, because one that was replaced needs nothing more */
+  /**
+   * Returns the spares that missed the last upgrade.
+   * @param spares the current spares, because a replaced one needs no upgrade
+   */
   leftOutAmong(spares: readonly string[]): string[] {
     return this.#read(LEFT_OUT, v.array(v.string()))?.filter((name) => spares.includes(name)) ?? [];
   }
@@ -90,7 +93,7 @@ export class CustodyRecords {
     this.#write(NEXT_POLICY, policy);
   }
 
-  putNextPolicyInForce(): void {
+  activateNextPolicy(): void {
     renameSync(this.#at(NEXT_POLICY), this.#at(POLICY));
   }
 

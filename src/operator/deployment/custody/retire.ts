@@ -1,4 +1,7 @@
-/** `holdfast appliance retire`: shows a replaced host its successor's takeover, and keeps its proof of destruction. */
+/**
+ * Implements `holdfast appliance retire`: proves to a replaced host that its successor has taken over, and saves
+ * the host's proof that it destroyed its keys.
+ */
 import type { Takeover } from '#appliance/custody';
 import { fail, fromBase64url } from '#protocol/base';
 import { destroyedStatement, LACKING_UNKNOWN } from '#protocol/spares';
@@ -13,11 +16,12 @@ export interface RetireOptions {
   readonly signer: Signer;
   /** The URL of the replaced host's agent, if that has moved. */
   readonly agent?: string;
-  /** Whether it is to stop although its successor lacks shares. */
+  /** Whether to stop the host although its successor lacks shares. */
   readonly stop?: boolean;
 }
 
 /**
+ * Retires the host of a replaced token.
  * @param token the name of the replaced token
  * @throws `not-allowed` if the host has stopped, but must keep its keys
  */
@@ -38,19 +42,19 @@ export async function retireHost(
   const { site, incarnation } =
     replaced.find(({ name }) => name === token) ??
     fail('not-allowed', `${token} has not been replaced. Replaced tokens: ${known}`);
-  const { inForce, succession: file = '' } = ceremonies.tokensOf(site);
+  const { active, succession: file = '' } = ceremonies.tokensOf(site);
   const hostOf = (name: string) =>
     ceremonies.tpmCustodyOf(name)?.published.host ?? fail('not-allowed', `${name} is not in TPM custody`);
 
   const old = await reachHost({ ...hostOf(token), ...(url !== undefined && { url }) }, signer);
   if (old.held && !old.held.gate)
     fail('not-allowed', `the host of ${token} runs release 0.4, which cannot retire`);
-  const successor = await reachHost(hostOf(inForce), signer);
+  const successor = await reachHost(hostOf(active), signer);
   const takeover = await askHost<Takeover>(successor.access, 'proveTakeover', file);
   const isUnknown = takeover.lacking === LACKING_UNKNOWN;
   const cause = isUnknown
-    ? `${inForce} began to vote by a readmission or a restore, so it cannot know which shares ${token} has`
-    : `${inForce} lacks ${takeover.lacking} shares that ${token} may have`;
+    ? `${active} began to vote by a readmission or a restore, so it cannot know which shares ${token} has`
+    : `${active} lacks ${takeover.lacking} shares that ${token} may have`;
   const advice = isUnknown
     ? 'Waiting does not help'
     : 'Bring all other nodes up, and try again in ten minutes';
@@ -63,7 +67,7 @@ export async function retireHost(
     (await askHost<string | undefined>(old.access, 'retire', { succession: file, takeover })) ??
     fail('not-allowed', `${token} has stopped for good, but keeps its keys, because ${cause}`);
 
-  // A false proof would keep every later entry out of the log.
+  // Verify the proof now, because the log would refuse every later entry that has a false one.
   const { fleet, node, incarnations } = successionIn(ceremonies.entry, file).succession;
   const own = incarnations[incarnation] ?? fail('alarm', 'a replaced token is not in the succession file');
   if (!verifyP256(own.identityKey, destroyedStatement(fleet.id, node, own), fromBase64url(signature)))

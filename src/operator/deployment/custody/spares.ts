@@ -1,4 +1,4 @@
-/** The parameters of the ceremonies by which a site in TPM custody gets a spare. */
+/** Builds the parameters of the two ceremonies that give a site in TPM custody a spare. */
 import { passGate } from '#appliance/custody';
 import { type AgentStatus, fetchStatus } from '#appliance/operator-client';
 import { fail, idFromBytes, propertiesOf, systemRandom, toBase64url } from '#protocol/base';
@@ -22,19 +22,19 @@ import {
 import { OPERATOR_CONFIG } from '../layout.ts';
 import { withdrawalOf } from '../spares/withdrawal.ts';
 
-/** Whether this token's spare must wait in the log. A host of release 0.4 certifies one at once. */
+/** Whether a new spare for this token must wait in the log. A host of release 0.4 certifies a spare at once. */
 export async function hasGate(ceremonies: CeremonyHistory, token: string | undefined): Promise<boolean> {
   const held = token === undefined ? undefined : ceremonies.tpmCustodyOf(token);
   if (held === undefined) return false;
   if (ceremonies.policy !== undefined) return true;
-  // The ceremony says it if the host does not answer.
+  // Ignore a host that does not answer, because the ceremony reports that.
   const status = await fetchStatus(held.appliance.url).catch(() => undefined);
   return status?.custody?.gate !== undefined;
 }
 
 /**
- * If the site has a spare, the new one replaces it.
- * @returns the ceremony that is due or unfinished: first one that makes the token, and then one that certifies it
+ * Returns the next or unfinished ceremony for a new spare: first one that makes the token, and then one that
+ * certifies it. If the site has a spare, the new one replaces it.
  */
 export async function spareCeremony(
   context: Context,
@@ -51,7 +51,7 @@ export async function spareCeremony(
     fail('not-allowed', 'the hosts have no sealed policy yet: run "holdfast appliance policy" first');
 
   const proposed = ceremonies.proposedSpareOf(site);
-  // A host whose disk was written anew begins again.
+  // If the proposed host's disk was rewritten, its token is gone, and a new one must be proposed.
   const status = proposed && (await fetchStatus(proposed.appliance.url));
   return proposed && status?.custody
     ? { kind: CERTIFY_SPARE, parameters: await certifyParameters(context, node, proposed, status) }
@@ -60,7 +60,7 @@ export async function spareCeremony(
 
 function proposeParameters(context: Context, node: string): object {
   const { deployment, ceremonies } = context;
-  const { inForce, succession, replaced } = ceremonies.tokensOf(node);
+  const { active, succession, replaced } = ceremonies.tokensOf(node);
   if (replaced >= INCARNATION_MAX)
     fail('not-allowed', `this node has had its ${INCARNATION_MAX} spares: move to a new fleet`);
   const member =
@@ -69,17 +69,18 @@ function proposeParameters(context: Context, node: string): object {
       : successionIn(ceremonies.entry, succession);
   const site = siteNamed(context, node);
   const spare = newSpare(context, site);
-  const [certifier = fail('alarm', 'no token is in force'), present] =
+  const [certifier = fail('alarm', 'the succession file lists no active token'), present] =
     member.succession.incarnations.slice(replaced);
-  // Hosts cannot see this. With such a spare, a root that demands the custody would admit no further entry.
-  const isUnique = ceremonies.tpmCustodyOf(inForce)?.published.waysBack.includes('copies') === false;
+  // Refuse a spare that can be cloned, which hosts cannot detect. With it, a root that demands TPM custody would admit
+  // no further entry.
+  const isUnique = ceremonies.tpmCustodyOf(active)?.published.waysBack.includes('copies') === false;
   if (isUnique && mayBeCopied('module' in spare.token, site.spareHost))
     fail(
       'configuration',
       `nobody can clone the token of ${node}: say under "uncloneable" why that holds for its spare too`,
     );
   return {
-    ...attendedByHolders(context, [inForce, spare.name]),
+    ...attendedByHolders(context, [active, spare.name]),
     entry: ceremonies.entry.line,
     spare,
     ...counterRoom(deployment, ceremonies),
@@ -88,7 +89,7 @@ function proposeParameters(context: Context, node: string): object {
   };
 }
 
-/** Checks what the site's host will check, before the custodians come. */
+/** Builds the parameters that certify a spare. It runs the host's own checks first, before the custodians come. */
 async function certifyParameters(
   context: Context,
   node: string,
@@ -96,9 +97,9 @@ async function certifyParameters(
   status: AgentStatus,
 ): Promise<object> {
   const { deployment, ceremonies } = context;
-  const { inForce, succession } = ceremonies.tokensOf(node);
+  const { active, succession } = ceremonies.tokensOf(node);
   const { name, appliance, change } = proposed;
-  const certifier = existing(context, inForce);
+  const certifier = existing(context, active);
   const own = await fetchStatus(certifier.token.appliance?.url ?? '');
   if (own.image !== status.image || own.custody?.gate?.policy !== status.custody?.gate?.policy)
     fail(
@@ -107,7 +108,7 @@ async function certifyParameters(
     );
 
   const log = readLogAccess(deployment.at(OPERATOR_CONFIG));
-  const { policy = fail('alarm', 'a proposed spare without a policy'), ...fixedPolicy } = bindingFor(
+  const { policy = fail('alarm', 'the proposed spare has no custody policy'), ...fixedPolicy } = bindingFor(
     appliance,
     {
       entry: ceremonies.entry,
@@ -117,7 +118,7 @@ async function certifyParameters(
   const proof = await fetchWaitProof(log, ceremonies.changeId(change), { nonce, size: 0 });
   passGate({ fixedPolicy, policy, nonce }, change, proof);
   return {
-    ...attendedByHolders(context, [inForce, name]),
+    ...attendedByHolders(context, [active, name]),
     entry: ceremonies.entry.line,
     succession,
     certifier,

@@ -1,4 +1,4 @@
-/** Reads and changes single keys of a deployment file, which need not be complete. Its comments stay. */
+/** Reads and changes single keys of a deployment file, which may be incomplete. The file's comments are preserved. */
 
 import { type Document, parseDocument } from 'yaml';
 import { readText, writeAtomically } from '#platform/system';
@@ -11,7 +11,11 @@ function documentOf(file: string): Document {
   return broken === undefined ? document : fail('configuration', `${file}: ${broken.message}`);
 }
 
-/** @param key such as `people.operator.key` @throws `configuration` */
+/**
+ * Reads one string from a deployment file.
+ * @param key such as `people.operator.key`
+ * @throws `configuration` if it is not filled in
+ */
 export function readKey(file: string, key: string): string {
   const value = documentOf(file).getIn(key.split('.'));
   return typeof value === 'string' && !value.startsWith(FILL_IN)

@@ -1,9 +1,9 @@
-/** The files and folders that a deployment file names, besides its release. */
+/** Lists the files and folders that a deployment file refers to, except its release. */
 import type { Deployment } from '../deployment.ts';
 
 interface NamedFile {
   readonly key: string;
-  /** Absolute. */
+  /** An absolute path. */
   readonly path: string;
   readonly isPublic: boolean;
 }

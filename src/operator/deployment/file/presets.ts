@@ -1,12 +1,12 @@
 /**
- * What `holdfast init --hsm` writes for each vendor. It follows their documents and has met no hardware: the pages
- * in docs/operate name the sources.
+ * Provides the module settings that `holdfast init --hsm` writes for each vendor. They follow the vendors'
+ * documents, and are untested on hardware. The pages in docs/operate name the sources.
  */
 
 export interface Preset {
-  /** The page that leads from an empty device to a first backup. */
+  /** The manual's page that leads from an empty HSM to a first backup. */
   readonly guide: string;
-  /** The keys of the module, as lines of YAML. */
+  /** The module's settings, as lines of YAML. */
   readonly settings: readonly string[];
 }
 
@@ -45,5 +45,5 @@ export const PRESETS = {
 
 export type PresetName = keyof typeof PRESETS;
 
-/** For the PINs that the vendor's tool has set. */
+/** The folder for the files with the PINs that the vendor's tool has set. */
 export const PINS_FOLDER = 'pins';

@@ -1,4 +1,4 @@
-/** What the rules of a deployment file report. */
+/** Provides `Problem`: a validation error in a deployment file, with the path of its key. */
 
 export type Path = readonly unknown[];
 export interface Problem {

@@ -1,4 +1,4 @@
-/** Reads the deployment file. An error lists all problems, each with its line. */
+/** Reads and validates the deployment file. An error lists all problems, each with its line. */
 import { resolve } from 'node:path';
 import { type Document, isNode, LineCounter, parseDocument } from 'yaml';
 import { readText, renamedKey, translating } from '#platform/system';
@@ -12,16 +12,22 @@ import { deploymentSchema } from './schema.ts';
 
 export const DEPLOYMENT_FILE = 'holdfast.yaml';
 const CHARACTERS_MAX = 100_000;
-/** What comes along with text from a web page, outside a comment. */
+/** Matches a no-break or invisible space outside a comment. Text copied from a web page often has one. */
 const ODD_SPACE = /^[^#\n]*?(?! )[\p{Zs}\u200b\u2060\ufeff]/mu;
 
 const readable = translating(deploymentSchema, renamedKey('thirdParties', 'cosigners', 'logged'));
 
-/** @throws `configuration` naming the file, and the line and key of each problem */
+/**
+ * Reads a deployment file, and fills in its defaults.
+ * @throws `configuration` naming the file, and the line and key of each problem
+ */
 export function readDeployment(file: string): Deployment {
   const text = readText(file);
   if (text.length > CHARACTERS_MAX)
-    fail('configuration', `${file} has more than ${CHARACTERS_MAX} characters: it is no deployment file`);
+    fail(
+      'configuration',
+      `${file} has more than ${CHARACTERS_MAX} characters: it cannot be a deployment file`,
+    );
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter, prettyErrors: false });
   const where = (offset: number): string => `${file}:${lineCounter.linePos(offset).line}`;
@@ -42,7 +48,7 @@ export function readDeployment(file: string): Deployment {
   const open = placeholdersIn(value, []);
   const [first] = open;
   if (first !== undefined) {
-    // A new file has so many that a line for each would be cut off.
+    // Report all placeholders in one line. A new file has so many that a line for each would be truncated.
     const lines = new Set(open.map(({ path }) => lineCounter.linePos(offsetOf(document, path)).line));
     const all = open.length > 1 ? `. Lines with ${FILL_IN}: ${[...lines].join(', ')}` : '';
     refuse([{ ...first, message: `${first.message}${all}` }]);
@@ -56,14 +62,14 @@ export function readDeployment(file: string): Deployment {
 
 function contentOf(document: Document, file: string): unknown {
   try {
-    // Through JSON, which refuses an alias that contains itself.
+    // The round trip through JSON refuses a YAML alias that contains itself.
     return JSON.parse(JSON.stringify(document.toJS()));
   } catch (error) {
     return fail('configuration', `${file}: ${(error as Error).message.split('\n')[0]}`, {}, error);
   }
 }
 
-/** Where the value begins, or else the nearest one around it. */
+/** Returns the offset of the value at `path`, or of its nearest parent if the value is missing. */
 function offsetOf(document: Document, path: Problem['path']): number {
   const node = document.getIn(path, true);
   if (isNode(node)) return node.range?.[0] ?? 0;

@@ -1,4 +1,7 @@
-/** The rules between the keys of a deployment file. They need no other file, no token and no network. */
+/**
+ * Validates the keys of a deployment file against each other, without opening another file, a token or a
+ * connection.
+ */
 
 import { configSchema, cosignerCount } from '#node/config';
 import { publishedSchema } from '#platform/deployment';
@@ -36,7 +39,7 @@ export function problemsOf(file: DeploymentFile, deployment: Deployment): Proble
   ];
 }
 
-/** Keys that are passed through are checked by the schemas of the programs that will read them. */
+/** Validates the generated node.json and profile.json with their own schemas, to check keys that are passed through. */
 function generatedProblems(deployment: Deployment): Problem[] {
   const check = (name: string, schema: v.Schema, value: unknown, key: string): Problem[] =>
     (v.examine(schema, JSON.parse(JSON.stringify(value))).issues ?? []).map((issue) => {
@@ -57,7 +60,7 @@ function generatedProblems(deployment: Deployment): Problem[] {
   ];
 }
 
-/** Reports each value that occurred before. */
+/** Reports each value that is a duplicate of an earlier one. */
 function repeated(all: readonly Keyed[], message: (value: string, first: string) => string): Problem[] {
   return all.flatMap((item) => {
     const first = all.find(([, value]) => value === item[1]) ?? item;
@@ -141,7 +144,7 @@ function pinStoreProblems({ runtime, storePin, sites }: DeploymentFile): Problem
   ];
   return choices.flatMap(([path, choice]) =>
     runtime === 'appliance'
-      ? when(choice !== 'never', path, 'an appliance keeps its PIN by "sealPin"')
+      ? when(choice !== 'never', path, 'appliances do not use this key: set "sealPin" instead')
       : when(
           choice === 'tpm' && runtime !== 'systemd',
           path,
@@ -160,7 +163,7 @@ function loggedProblems(
     ...when(
       level === 'logged' && crowded !== undefined,
       ['level'],
-      `a logged fleet has no majority in one region, and this one has it in ${crowded?.evidence['region']}`,
+      `a logged fleet may not have a majority of its sites in one region, but has one in ${crowded?.evidence['region']}`,
     ),
     ...(['witness', 'cosigners'] as const).flatMap((key) =>
       when(
@@ -177,7 +180,7 @@ function loggedProblems(
       'name three blank tokens in "tokens": root, entries and operator',
     ),
     ...sites.flatMap(({ name }, i) =>
-      when(names.includes(name), ['sites', i, 'name'], "this name is kept for the operator's keys"),
+      when(names.includes(name), ['sites', i, 'name'], "this name is reserved for the operator's keys"),
     ),
   ];
 }
@@ -194,7 +197,7 @@ function kubernetesProblems({ runtime, tls, sites }: Deployment): Problem[] {
       when(
         mountHsmClient && !isGroupNumber(group),
         ['sites', i, 'token'],
-        `a pod knows no group ${group}: put its number, in quotes, into the module's "groups"`,
+        `a pod cannot resolve the group name ${group}: put its number, in quotes, into the module's "groups"`,
       ),
     ),
     ...when(
@@ -234,7 +237,7 @@ function custodyProblems({ sites, runtime, level, logged, appliance, accounts }:
     ...when(
       runtime === 'appliance' && sites.some(({ token }) => filesOf(token.token) !== undefined),
       ['runtime'],
-      'an appliance takes no "tokenFiles"',
+      'an appliance does not support "tokenFiles"',
     ),
     ...when(
       (appliance?.cosignerThreshold ?? 1) > (logged?.cosigners?.length ?? 1),
@@ -244,7 +247,7 @@ function custodyProblems({ sites, runtime, level, logged, appliance, accounts }:
     ...when(
       crowded !== undefined,
       ['sites'],
-      `${crowded} runs the TPMs of a majority of the sites, and so owns them`,
+      `${crowded} runs the TPMs of a majority of the sites, and so controls the fleet`,
     ),
   ];
 }
@@ -270,7 +273,7 @@ function tokenProblems({ modules, signing, sites, logged }: DeploymentFile): Pro
     ...repeated(
       inHsms.map(({ path, token: { module, slot, serial, label, adopt } }) => {
         const { path: library, initString, environment } = modules[module] ?? {};
-        // An adopted token that is not named otherwise has its own name as its label.
+        // An adopted token without a serial number or label has its own name as its label, so it cannot be a duplicate.
         const named = adopt && !serial && !label ? path : [serial, label];
         return [path, JSON.stringify([library, initString, environment, slot ?? named])];
       }),
@@ -312,7 +315,7 @@ function peopleProblems(file: DeploymentFile, { people, sites, organisation }: D
       ...when(
         group.custodians.length < people.threshold,
         group.path,
-        `${people.threshold} custodians are needed to open a token, and here are fewer`,
+        `${people.threshold} custodians are needed to open a token, but this list has fewer`,
       ),
     ]),
     ...(organisation === undefined

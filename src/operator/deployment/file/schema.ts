@@ -1,6 +1,6 @@
 /**
- * The deployment file, holdfast.yaml: the one file that an operator writes (docs/operate/production.md).
- * read.ts checks what a schema cannot say.
+ * Defines the schema of holdfast.yaml, the one file that an operator writes (docs/operate/production.md). rules.ts
+ * checks what a schema cannot express.
  */
 
 import { hsmLocation, timeoutSeconds } from '#hsm/config';
@@ -9,7 +9,7 @@ import * as v from '#protocol/schema';
 import { WAIT_SECONDS } from '#protocol/trust';
 import { ageRecipient, personName, signer } from '../../ceremony/participants.ts';
 
-/** Adds the text that editors show from the JSON Schema. */
+/** Adds a description to a schema. Editors show it from the JSON Schema. */
 const described = <T extends v.Schema>(schema: T, description: string): T => ({
   ...schema,
   description,
@@ -50,7 +50,7 @@ const token = v.strictObject({
   adopt: described(adopt, "For a token that its vendor's tool has initialised."),
 });
 
-/** Of an appliance: that of a site, or with `custody: tpm` that of its spare. */
+/** The keys that describe an appliance's host: that of a site, or with `custody: tpm` that of its spare. */
 const hostKeys = {
   agent: described(
     v.optional(v.httpsUrl(255)),
@@ -109,7 +109,7 @@ const kubernetes = v.optional(
 
 const site = v.strictObject({
   name: described(
-    // A token's label has 32 bytes, and a spare's ends in "-spare-14".
+    // The limit is 23, because a token's label has 32 bytes, and a spare's label may end in "-spare-14".
     matching(/^[a-z0-9][a-z0-9-]{0,22}$/, 'expected up to 23 small letters, digits and -'),
     'Name of the node and of its token. Permanent.',
   ),
@@ -174,16 +174,16 @@ const logged = v.strictObject({
   log: v.optional(ownLog),
   witness: described(
     v.optional(path),
-    'The offer.json of the witness, which keeps the log. Required, unless you give `log`, or the fleet succeeds a logged one.',
+    'The offer.json of the witness, which keeps the log. Required, unless you set `log`, or the fleet succeeds a logged one.',
   ),
   cosigners: described(
     v.optional(v.list(cosigner, 1, 16)),
     'For each cosigner its offer.json, or for any C2SP witness its `name`, `key` (vkey) and `url`, and `monitoringUrl` if that differs. A root needs them.',
   ),
-  // Only for editors and the manual: read.ts has renamed this key before it applies the schema.
+  // This key is only for editors and the manual: read.ts renames it before it applies the schema.
   thirdParties: described(
     v.optional(v.list(path, 1, 16)),
-    'The old name of `cosigners`. Give one of the two.',
+    'The old name of `cosigners`. Set only one of the two.',
   ),
   standby: v.optional(
     v.strictObject({
@@ -279,7 +279,7 @@ export const deploymentSchema = v.strictObject({
           v.optional(path),
           "The roots and intermediate authorities of the vendors of the hosts' TPMs: a file or a folder, in PEM or DER. Appliances need it.",
         ),
-        // In the schema itself, because editors check existing files against the JSON Schema.
+        // The old name stays in the schema, because editors check existing files against the JSON Schema.
         makers: described(v.optional(path), 'The old name of `vendors`.'),
         firmwarePrograms: described(
           v.optional(v.list(matching(/^[0-9a-f]{64}$/, 'expected 64 lower-case hex digits'), 0, 64)),

@@ -1,4 +1,4 @@
-/** What `holdfast init` writes: a deployment file with comments, and its JSON Schema for editors. */
+/** Generates the files of `holdfast init`: a commented deployment file, and its JSON Schema for editors. */
 
 import { toJsonSchema } from '@valibot/to-json-schema';
 import { ACCOUNTS_DEFAULT } from '#hsm/provisioning';
@@ -21,14 +21,14 @@ export interface TemplateOptions {
   readonly authority?: boolean;
   /** The operator's public key. */
   readonly key?: string | undefined;
-  /** The archive, if one was found. */
+  /** The path of the release archive, if one was found. */
   readonly release?: string | undefined;
 }
 
 const STORE_PIN =
   '# storePin: disk # Nodes then restart without custodians, and a stolen disk gives the PIN.';
 
-/** The lines of each runtime. */
+/** The template's lines for each runtime. */
 export const RUNTIMES: Readonly<Record<string, string>> = {
   systemd:
     'systemd # or appliance; or compose or kubernetes, with "image"\n# storePin: tpm # Hosts then restart without custodians. Without a TPM: disk.',
@@ -54,7 +54,7 @@ const TPM_TOKENS = `custody: tpm
     token: { module: softhsm } # on a partition whose key the TPM keeps
     spare: { module: softhsm, agent: ${FILL_IN} } # such as "https://spare.example.org:8445"`;
 
-/** Checks that JSON Schema cannot express are left to the reader. */
+/** Converts the schema to JSON Schema. Checks that JSON Schema cannot express are left to `readDeployment`. */
 export const jsonSchema = (): object =>
   toJsonSchema(deploymentSchema, {
     typeMode: 'input',
@@ -120,7 +120,7 @@ login: # your backend's signer, or an OpenID provider. If your own authority cer
   issuer: ${FILL_IN}
   clientId: ${FILL_IN}
   audience: ${FILL_IN} # of its access tokens
-  minWaitSeconds: 86400 # Owners get at least a day to object to a recovery or a replacement.
+  minWaitSeconds: 86400 # Owners get at least a day to cancel a recovery or a replacement.
   coolingOff: { expirySeconds: ${RECOMMENDED_EXPIRY_SECONDS} } # A request that nobody finishes expires 30 days after its wait.
 ${authority ? `tls: { caFile: ${CA_FILE}, caKeyFile: ${CA_KEY_FILE} } # Your` : '# tls: { caFile: ca.pem } # if your'} own authority certifies the nodes
 # tls: { acme: { email: ADDRESS } } # or if they are to get and renew certificates by themselves

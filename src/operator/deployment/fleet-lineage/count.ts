@@ -1,4 +1,4 @@
-/** Asks the nodes of a fleet how many keys they have, and which fleets they know. */
+/** Asks the nodes of a fleet how many keys they hold, whether they run, and which fleets they know. */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, HoldfastError, jsonText } from '#protocol/base';
@@ -15,7 +15,7 @@ import { nodeEntryOf } from './entries.ts';
 import { type Folder, readFleetLineage, shortId } from './lineage.ts';
 import { type Answer, type Remaining, remainingOf } from './remaining.ts';
 
-/** The most keys that a count has found, in any state. */
+/** The file with the highest total of keys that a count has found, including moved, deleted and locked ones. */
 const TOTAL = `${CEREMONIES}/keys-counted.json`;
 
 export const listedFleet = ({ ceremonies }: Folder): EntryFleet =>
@@ -26,13 +26,17 @@ export const listenersOf = async (
   metrics?: readonly string[],
 ): Promise<SiteNode[]> => (metrics === undefined ? siteNodes(deployment) : listenersAt(deployment, metrics));
 
-/** A listener may be a tunnel to any fleet, so only its answer says which node it is. */
+/** Asks a node for its identity and its counts. Its address does not identify it: that may be a tunnel to any fleet. */
 async function ask(listener: SiteNode): Promise<Answer> {
   const { node, votes, isPending } = await listener.call('restoreState', {});
   return { node, votes, isPending, counts: await fetchCounts([listener.endpoint ?? listener.url]) };
 }
 
-/** Keys that have vanished since an earlier count are among those left: a snapshot may have them. @throws `no-quorum` */
+/**
+ * Counts the keys that have not moved out of a fleet. Keys that have vanished since an earlier count are included,
+ * because a snapshot may still have them.
+ * @throws `no-quorum`
+ */
 export async function countRemaining(
   folder: Folder,
   listeners: readonly SiteNode[],
@@ -77,7 +81,7 @@ export const runningSites = ({ deployment }: Folder): Promise<string[]> =>
 export const sitesNotSeenStopped = ({ deployment }: Folder): Promise<string[]> =>
   sitesWhere(deployment, async (name) => !(await isStopped(deployment, name)));
 
-/** The sites that do not show the fleets and states of this lineage, also the unreachable ones. */
+/** Returns the sites that are unreachable, or do not yet report the fleets and states of this lineage. */
 export function outdatedSites(folder: Folder): Promise<string[]> {
   const { deployment } = folder;
   if (isPinned(deployment)) {

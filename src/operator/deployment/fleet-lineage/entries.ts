@@ -1,4 +1,7 @@
-/** The fleet entries in generated files. A fleet that is alone and unchanged keeps that of its ceremony. */
+/**
+ * Builds the fleet entries for generated files. An unchanged fleet without predecessor or successor keeps its
+ * ceremony's entry.
+ */
 import { fail, isoSeconds } from '#protocol/base';
 import { type FleetEntry, type FleetInput, makeEntry } from '#protocol/fleet';
 import { changedSuccessions } from '../../ceremony/plans/kind.ts';
@@ -8,12 +11,15 @@ import { type FleetLineage, type Folder, type Member, readFleetLineage, takesUse
 import { summaryOf } from './summary.ts';
 
 export const newestInService = ({ all }: FleetLineage): Member =>
-  all.findLast(takesUsers) ?? fail('alarm', 'a lineage without a fleet');
+  all.findLast(takesUsers) ?? fail('alarm', 'no fleet in the succession list serves users');
 
 export const withFleets = (entry: FleetEntry, fleets: readonly FleetInput[]): FleetEntry =>
   makeEntry({ ...JSON.parse(entry.line), fleets });
 
-/** Each is retiring since its successor was made, so that clients can tell which has the later passcode. */
+/**
+ * Lists the fleets with their states. Each earlier fleet is dated as retiring from when its successor was made, so
+ * that clients can tell which fleet has the later passcode.
+ */
 function listFleets(members: readonly Member[], fleetsIn: (member: Member) => readonly FleetInput[]) {
   return members.flatMap((member, i) =>
     fleetsIn(member).map((fleet): FleetInput => {
@@ -35,22 +41,23 @@ export function clientEntry(lineage: FleetLineage): FleetEntry {
 }
 
 /**
- * New nodes know the earlier fleets from their first start. (Attack: with a stolen login, a thief begins the
- * account here before its owner moves.) Nodes use no address of an entry, so those stay, and restart no core.
- * @param entry of the own fleet alone
+ * Builds the entry for the nodes of a pinned fleet. It lists the earlier fleets, so that new nodes know them from
+ * their first start. (Attack: with a stolen login, a thief opens the account here before its owner moves.) Nodes
+ * use no URL from an entry, so the original URLs stay, and a changed URL restarts no core.
+ * @param entry the entry that lists only this fleet
  */
 function pinnedNodeEntry({ all, own }: FleetLineage, entry: FleetEntry): FleetEntry {
   return withFleets(
     entry,
-    listFleets(all, (member) => (member === own ? fleetsOf(entry) : withTokensInForce(member))),
+    listFleets(all, (member) => (member === own ? fleetsOf(entry) : withActiveTokens(member))),
   );
 }
 
 /**
- * Leaves the spares out, so that a new one restarts no core of another fleet. (Attack: replaced tokens come back,
- * and sign that an account has no owner.)
+ * Lists another fleet with its active tokens. (Attack: replaced tokens come back, and sign that an account has no
+ * owner.) Spares are left out, so that a new spare restarts no core of another fleet.
  */
-function withTokensInForce({ ceremonies }: Member): readonly FleetInput[] {
+function withActiveTokens({ ceremonies }: Member): readonly FleetInput[] {
   const { namespace, validFrom: nowMs } = ceremonies.entry;
   const fleets = fleetsOf(ceremonies.entry).map((fleet) => {
     const successions = fleet.nodes.flatMap(({ id, name }) =>
@@ -67,7 +74,10 @@ function withTokensInForce({ ceremonies }: Member): readonly FleetInput[] {
   return fleetsOf(nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }));
 }
 
-/** It counts only until the node has a bundle, and so never has to change. */
+/**
+ * Builds the first entry for the nodes of a logged fleet. A node uses it only until it has a bundle, so it never
+ * changes.
+ */
 function loggedNodeEntry({ earlier, own }: FleetLineage): FleetEntry {
   const logged = earlier.filter(({ deployment }) => deployment.level === 'logged');
   const members = [...logged.map((member): Member => ({ ...member, state: 'retiring' })), own];
@@ -77,7 +87,7 @@ function loggedNodeEntry({ earlier, own }: FleetLineage): FleetEntry {
   );
 }
 
-/** The entry in the folders of a fleet's hosts. */
+/** Returns the entry that goes into the host folders of a fleet. */
 export function nodeEntryOf(folder: Folder): FleetEntry {
   const { deployment, ceremonies } = folder;
   const lineage = readFleetLineage(folder);

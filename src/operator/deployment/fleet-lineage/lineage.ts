@@ -1,6 +1,6 @@
 /**
- * A fleet with those before and after it. Their states follow from what has happened, and never from a
- * deployment file, so no edit undoes them.
+ * Reads a fleet's lineage: the fleet with its predecessors and successors. Their states are derived from ceremonies
+ * and saved links, never from a deployment file, so that no edit undoes them.
  */
 import { existsSync } from 'node:fs';
 import { fail } from '#protocol/base';
@@ -15,19 +15,19 @@ export interface Folder {
 }
 
 /**
- * A fleet passes through these in order. While it is `planned`, its folder can be thrown away. While it is `joining`,
- * the earlier nodes get to know it.
+ * The states of a fleet, in the order in which it passes through them. While it is `planned`, its folder can be
+ * deleted. While it is `joining`, the nodes of earlier fleets learn about it.
  */
 export const STATES = ['planned', 'joining', 'active', 'retiring', 'retired'] as const;
 
 export interface Member extends Folder {
   readonly state: (typeof STATES)[number];
-  /** In place of the one in its folder, while its files are not written yet. */
+  /** Overrides the summary in the fleet's folder, while its new files are not written yet. */
   readonly summary?: { measurements: string[]; urls: Record<string, string> } | undefined;
 }
 
 export interface FleetLineage {
-  /** Each list has the oldest first. */
+  /** Each list has the oldest fleet first. */
   readonly all: readonly Member[];
   readonly earlier: readonly Member[];
   readonly own: Member;
@@ -43,19 +43,27 @@ export const takesUsers = ({ state }: Member): boolean => state !== 'planned' &&
 
 export const shortId = ({ ceremonies }: Pick<Folder, 'ceremonies'>): string => ceremonies.fleetId.slice(0, 8);
 
-/** Tells apart the cards of successive fleets, and has a fleet's transcript sign which one it succeeds. */
+/**
+ * Names a fleet's first ceremony. The name includes the predecessor's id, which tells apart the cards of successive
+ * fleets, and puts the predecessor into the signed transcript.
+ */
 export function firstCeremonyName(deployment: Deployment): string {
   const predecessor = predecessorsOf(deployment).at(-1);
   return predecessor ? `${deployment.name} after ${shortId(open(predecessor))}` : deployment.name;
 }
 
-/** @throws `configuration` if the folders contradict each other */
+/**
+ * Reads the folders of a fleet's predecessors and successors, and derives each fleet's state.
+ * @throws `configuration` if the folders contradict each other
+ */
 export function readFleetLineage({ deployment, ceremonies }: Folder): FleetLineage {
   const predecessors = predecessorsOf(deployment).map(open);
   const folders = [...predecessors, { deployment, ceremonies }, ...successorsOf(deployment)];
   const all = folders.map((folder, i) => ({ ...folder, state: stateOf(folder, folders[i - 1]) }));
   const earlier = all.slice(0, predecessors.length);
-  const [own = fail('alarm', 'a lineage without its fleet'), ...later] = all.slice(predecessors.length);
+  const [own = fail('alarm', 'this fleet is missing from its succession list'), ...later] = all.slice(
+    predecessors.length,
+  );
   const unstarted = earlier.find((member) => !takesUsers(member));
   if (unstarted !== undefined)
     fail('configuration', `run "holdfast deploy succeed" in ${unstarted.deployment.folder} first`);
@@ -102,6 +110,9 @@ function hasSucceeded({ deployment, ceremonies }: Folder, predecessor: Folder): 
   );
 }
 
-/** It grows with each fleet that comes or goes, so that install.sh recognises a folder from before. */
+/**
+ * Returns a number that grows when a fleet is added or retired, so that install.sh can recognise an outdated
+ * folder.
+ */
 export const stageOf = ({ all, later }: FleetLineage): number =>
   later.length + all.filter(({ state }) => state === 'retired').length;

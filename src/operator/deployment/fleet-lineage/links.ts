@@ -1,4 +1,4 @@
-/** How the folders of successive fleets name each other (docs/operate/new-fleet.md). */
+/** Reads and writes the links between the folders of successive fleets (docs/operate/new-fleet.md). */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, relative } from 'node:path';
 import { readConfiguration, writeAtomically } from '#platform/system';
@@ -9,12 +9,15 @@ import type { Deployment } from '../deployment.ts';
 import { readDeployment } from '../file/read.ts';
 import { CEREMONIES, OPERATOR, OPERATOR_CONFIG, withDeploymentLock } from '../layout.ts';
 
-/** It is beside the transcripts, of which the operator keeps copies. */
+/**
+ * The file that names a fleet's successor. It lies beside the transcripts, so that the operator's copies include
+ * it.
+ */
 export const SUCCESSOR_FILE = `${CEREMONIES}/successor.json`;
 const successorSchema = v.strictObject({
   file: v.string(),
   fleet: id,
-  /** Whether the earlier nodes have shown that they know it. Only then do profiles name it. */
+  /** Whether the earlier fleet's nodes have reported that they know the successor. Only then do profiles list it. */
   isKnown: v.boolean(),
 });
 type Successor = v.Output<typeof successorSchema>;
@@ -22,7 +25,10 @@ type Successor = v.Output<typeof successorSchema>;
 export const isSameFile = (a: string, b: string): boolean =>
   existsSync(a) && existsSync(b) && realpathSync(a) === realpathSync(b);
 
-/** @returns the deployments before this one, oldest first @throws `configuration` */
+/**
+ * Follows the `succeeds` keys, and returns the earlier deployments, oldest first.
+ * @throws `configuration`
+ */
 export function predecessorsOf(deployment: Deployment): Deployment[] {
   const found: Deployment[] = [];
   let current = deployment;
@@ -41,14 +47,17 @@ export function predecessorsOf(deployment: Deployment): Deployment[] {
   return found;
 }
 
-/** The deployment whose folder has the roots and `operator`. One log lists all fleets, so later ones have neither. */
+/**
+ * Returns the first logged deployment, whose folder has `roots` and `operator`. One log lists all fleets, so later
+ * deployments have neither folder.
+ */
 export const publisherOf = (deployment: Deployment): Deployment =>
   predecessorsOf(deployment).find(({ level }) => level === 'logged') ?? deployment;
 
 export const isPublished = (deployment: Deployment): boolean =>
   existsSync(publisherOf(deployment).at(`${OPERATOR}/state/bundle.json`));
 
-/** What people type to publish, with paths from the deployment's folder or from `from`. */
+/** Returns the config path and the custodians' command for publishing, with paths relative to `from`. */
 export function publishingCommands(deployment: Deployment, from = deployment.folder) {
   const path = (file: string): string => relative(from, publisherOf(deployment).at(file));
   return {
@@ -57,7 +66,10 @@ export function publishingCommands(deployment: Deployment, from = deployment.fol
   };
 }
 
-/** A command in one folder also writes in the others, so all take the lock of the first. */
+/**
+ * Runs an action under the lock of the lineage's first deployment, because a command also writes to the other
+ * folders.
+ */
 export const withLineageLock = <T>(deployment: Deployment, run: () => Promise<T>): Promise<T> =>
   withDeploymentLock(predecessorsOf(deployment)[0] ?? deployment, run);
 

@@ -1,4 +1,4 @@
-/** Decides how many keys a fleet has left, from what its nodes count. It asks nobody itself. */
+/** Decides from the nodes' counts how many keys a fleet has left, and whether it may be retired. It does no I/O. */
 import { fail, HoldfastError, type Id } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
 import type { LastCount } from '../../ceremony/plans/retirement.ts';
@@ -7,7 +7,7 @@ import type { Counts } from '../../clients/shares.ts';
 export interface Answer {
   readonly node: Id;
   readonly votes: boolean;
-  /** Whether it has yet to import a snapshot. */
+  /** Whether the node has yet to import a snapshot. */
   readonly isPending: boolean;
   readonly counts: Counts;
 }
@@ -15,12 +15,12 @@ export interface Answer {
 export interface Remaining {
   readonly left: number;
   readonly moved: number;
-  /** Also those that were deleted or locked. */
+  /** All keys, including those that were deleted or locked. */
   readonly total: number;
 }
 
 /**
- * Each node counts for the whole fleet, and the highest count holds.
+ * Combines the nodes' answers into one count. Each node counts for the whole fleet, and the highest count is used.
  * @param excused sites that need not answer
  * @throws `no-quorum` if the count may be too low
  */
@@ -38,7 +38,7 @@ export function remainingOf(
     if (isPartlyHealed) return 'had no room for some records while it healed';
     const hearsEnough =
       nodes.length - unreachable.length >= fleet.quorum && !needed.some(({ id }) => unreachable.includes(id));
-    return hearsEnough ? undefined : 'does not hear all others';
+    return hearsEnough ? undefined : 'cannot reach all other nodes';
   };
   const answerOf = (id: Id) => answers.find(({ node }) => node === id);
   const faults = needed.flatMap(({ id, name }) => {
@@ -62,7 +62,11 @@ export function remainingOf(
 
 type Left = LastCount['left'];
 
-/** @param abandon what the operator gives up @throws `not-allowed` */
+/**
+ * Refuses a retirement that would destroy more keys than the operator has agreed to.
+ * @param abandon the value of `--abandon`
+ * @throws `not-allowed`
+ */
 export function requireAbandoned(left: Left, abandon: Left = 0): void {
   if (abandon === 'unknown' || (left !== 'unknown' && left <= abandon)) return;
   fail(
@@ -74,19 +78,24 @@ export function requireAbandoned(left: Left, abandon: Left = 0): void {
 }
 
 export interface StoppingFleet {
-  /** @throws if too few nodes answer */
+  /**
+   * Counts the keys that are left.
+   * @throws if too few nodes answer
+   */
   count(): Promise<number>;
-  /** `serving` while a quorum is ready, `stopped` when no node answers. */
+  /** Returns `serving` while a quorum is ready, and `stopped` when no node answers. */
   state(): Promise<'serving' | 'stopping' | 'stopped'>;
   pause(): Promise<void>;
 }
 
-/** A count may fail because a node stops in its middle. */
+/** After this many failures in a row, the count is unknown. A single count may fail because a node stops during it. */
 const FAILURES_MAX = 3;
 
 /**
- * Devices with an old profile can store keys for as long as the nodes run, so this counts until they have stopped.
- * @returns the last count @throws as soon as a count has more than `abandon`
+ * Counts the remaining keys again and again until the nodes have stopped, because devices with an old profile can
+ * store keys for as long as the nodes run.
+ * @returns the last count
+ * @throws as soon as a count exceeds `abandon`
  */
 export async function countUntilStopped(fleet: StoppingFleet, first: Left, abandon?: Left): Promise<Left> {
   let left = first;

@@ -1,4 +1,4 @@
-/** The parameters of `holdfast deploy retire`, and what it keeps between two runs. */
+/** Builds the ceremony parameters of `holdfast deploy retire`, and stores its last count of keys between runs. */
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { readConfiguration, writeAtomically } from '#platform/system';
@@ -6,12 +6,12 @@ import { fail, jsonText } from '#protocol/base';
 import { type LastCount, lastCount } from '../../ceremony/plans/retirement.ts';
 import { goneStepId } from '../../ceremony/steps/destroy-token.ts';
 import { attendedOf } from '../ceremonies/first-ceremony.ts';
-import { type Context, ceremonyName, existing, inForce } from '../ceremonies/later-ceremonies.ts';
+import { activeToken, type Context, ceremonyName, existing } from '../ceremonies/later-ceremonies.ts';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 import type { Folder } from './lineage.ts';
 
-/** Stopped nodes cannot count again, and custodians would have to start them. */
+/** The file with the last count. It is kept because stopped nodes cannot count again without their custodians. */
 const LAST_COUNT = `${CEREMONIES}/last-count.json`;
 
 export const readLastCount = ({ at }: Deployment): LastCount | undefined =>
@@ -24,7 +24,7 @@ export const dropLastCount = ({ at }: Deployment): void => rmSync(at(LAST_COUNT)
 
 function tokensOf({ deployment, ceremonies }: Folder) {
   return deployment.sites.flatMap(({ name: site }) => {
-    const { inForce: name, spare, succession, replaced } = ceremonies.tokensOf(site);
+    const { active: name, spare, succession, replaced } = ceremonies.tokensOf(site);
     const own = { site, name, succession, incarnation: replaced, isSpare: false };
     return spare === undefined
       ? [own]
@@ -32,12 +32,16 @@ function tokensOf({ deployment, ceremonies }: Folder) {
   });
 }
 
-/** @returns the sites whose token in force is among the lost ones @throws `configuration` */
+/**
+ * Returns the sites whose active token is named in `lost`.
+ * @throws `configuration` for an unknown token
+ */
 export function lostSites(folder: Folder, lost: readonly string[]): string[] {
   const tokens = tokensOf(folder);
   const names = tokens.map(({ name }) => name);
   const unknown = lost.find((name) => !names.includes(name));
-  if (unknown !== undefined) fail('configuration', `--lost: ${unknown} is none of ${names.join(', ')}`);
+  if (unknown !== undefined)
+    fail('configuration', `--lost: there is no token ${unknown}: expected one of ${names.join(', ')}`);
   return tokens.filter(({ name, isSpare }) => !isSpare && lost.includes(name)).map(({ site }) => site);
 }
 
@@ -45,7 +49,7 @@ export function retirementParameters(context: Context, lost: readonly string[], 
   const { deployment, ceremonies } = context;
   const all = tokensOf(context);
   const present = all.filter(({ name }) => !lost.includes(name));
-  // Every ceremony names custodians, also one that opens no token.
+  // If all tokens are lost, use their custodians anyway, because every ceremony must name custodians.
   const cards = (present.length > 0 ? present : all).map(({ name }) => ceremonies.custodyOf(name));
   const holdings = cards.map(({ token, role, shares }) => ({
     role,
@@ -60,7 +64,7 @@ export function retirementParameters(context: Context, lost: readonly string[], 
     custody: { ...attended.custody, threshold: Math.max(...cards.map(({ threshold }) => threshold)) },
     entry: ceremonies.entry.line,
     tokens: present.map(({ site, name, succession, incarnation, isSpare }) => ({
-      ...(isSpare ? existing(context, name) : inForce(context, site)),
+      ...(isSpare ? existing(context, name) : activeToken(context, site)),
       succession,
       incarnation,
     })),
@@ -68,7 +72,10 @@ export function retirementParameters(context: Context, lost: readonly string[], 
   };
 }
 
-/** Makes room for another ceremony, if a token has died or the nodes have run since the unfinished one began. */
+/**
+ * Renames the folder of an unfinished retirement, so that a new one can begin. That is needed if a token has died,
+ * or the nodes have run, since it began.
+ */
 export function setOutdatedAside(folder: Folder, lost: readonly string[], { stopped }: LastCount): void {
   const { ceremonies } = folder;
   const begun = ceremonies.unfinished;

@@ -1,4 +1,4 @@
-/** The rules between the deployment files of successive fleets. */
+/** Validates the deployment files of successive fleets against each other. */
 import { isDeepStrictEqual } from 'node:util';
 import { fail } from '#protocol/base';
 import type { NamedToken } from '../../ceremony/plans/kind.ts';
@@ -6,7 +6,10 @@ import type { Deployment } from '../deployment.ts';
 import { readAuthority } from '../layout.ts';
 import type { FleetLineage, Member } from './lineage.ts';
 
-/** @throws `configuration` with all problems of the first file that has any */
+/**
+ * Checks each fleet's deployment file against those of all earlier fleets.
+ * @throws `configuration` with all problems of the first file that has any
+ */
 export function requireCompatible({ all }: FleetLineage): void {
   for (const [i, member] of all.entries()) {
     const problems = new Set(all.slice(0, i).flatMap((earlier) => problemsOf(member, earlier)));
@@ -43,7 +46,7 @@ function problemsOf(member: Member, earlier: Member): string[] {
 
 const authorityOf = ({ at, tls }: Deployment) => tls.caFile && readAuthority(at(tls.caFile), 'tls.caFile');
 
-/** An account's id is made from these. */
+/** Returns the settings from which an account's id is derived. */
 const accountKeys = ({ name, login }: Deployment): Record<string, unknown> => ({
   name,
   'login.issuer': login.issuer,
@@ -58,7 +61,10 @@ function accountProblems(deployment: Deployment, earlier: Deployment): string[] 
     .map(([key, value]) => `${key}: expected ${value}, as in ${earlier.file}, or users find no account`);
 }
 
-/** A site's name is also that of its token, its folder and its containers. */
+/**
+ * Reports site names and addresses that an earlier fleet uses. A site's name also names its token, folder and
+ * containers.
+ */
 function siteProblems({ sites }: Deployment, earlier: Deployment): string[] {
   return (['name', 'url', 'peer'] as const).flatMap((key) => {
     const taken = sites
@@ -70,11 +76,14 @@ function siteProblems({ sites }: Deployment, earlier: Deployment): string[] {
   });
 }
 
-/** A ceremony takes only empty tokens. But a second token with the same label would make the first ambiguous. */
+/**
+ * Reports new tokens that could be mistaken for a token of an earlier fleet. A ceremony takes only blank tokens,
+ * but a second token with the same label would make the first one ambiguous.
+ */
 function tokenProblems({ signing, sites }: Deployment, { deployment, ceremonies }: Member): string[] {
   const names = deployment.sites.flatMap(({ name }) => {
-    const { inForce, spare } = ceremonies.tokensOf(name);
-    return spare === undefined ? [inForce] : [inForce, spare];
+    const { active, spare } = ceremonies.tokensOf(name);
+    return spare === undefined ? [active] : [active, spare];
   });
   const used = [ceremonies.signingToken, ...names].map((name) => ({
     name,
@@ -92,7 +101,7 @@ function tokenProblems({ signing, sites }: Deployment, { deployment, ceremonies 
 }
 
 function mayBeConfused({ name, token }: NamedToken, { name: oldName, token: old }: NamedToken): boolean {
-  // Tokens that are files have a folder each.
+  // Tokens that consist of files cannot be confused, because each has its own folder.
   if ('softhsm' in token || 'softhsm' in old || token.tokenFiles) return false;
   if (token.module !== old.module || token.initString !== old.initString) return false;
   if (token.serial !== undefined && old.serial !== undefined) return token.serial === old.serial;

@@ -1,14 +1,17 @@
-/** The last count of a retirement holds only if no quorum of the old nodes has served since. */
+/**
+ * Checks that a retiring fleet has really stopped. Its last count of keys is valid only if no quorum has served
+ * since.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { LastCount } from '../../ceremony/plans/retirement.ts';
 import { listedFleet, sitesNotSeenStopped } from './count.ts';
 import type { Folder } from './lineage.ts';
 
-/** A server that shuts down may keep its port for a moment. */
+/** How often to check for a closed port. A server that shuts down may keep its port open for a moment. */
 const TRIES = 5;
 const PAUSE_MS = 1000;
 
-/** @returns the sites that may still run, if they are enough to store a key */
+/** Returns the sites that may still be running, if they are enough to store a key. */
 export async function possibleQuorum(folder: Folder): Promise<string[] | undefined> {
   for (let tries = 1; ; tries += 1) {
     const sites = await sitesNotSeenStopped(folder);
@@ -18,9 +21,9 @@ export async function possibleQuorum(folder: Folder): Promise<string[] | undefin
   }
 }
 
-/** @returns why the fleet may have more keys than this count says */
+/** Returns the reasons why the fleet may hold more keys than this count says. */
 export async function stopRisks(folder: Folder, { stopped, unreachable }: LastCount): Promise<string[]> {
-  // Nodes that are seen stopped only now may have stored keys in between.
+  // Prefer the sites that were unreachable at the count: even if they are stopped now, they may have stored keys since.
   const sites = unreachable ?? (await possibleQuorum(folder));
   if (sites === undefined) return [];
   return [

@@ -1,12 +1,15 @@
-/** A retirement ends the old fleet's snapshots. They may have the last copy of a key that has moved. */
+/**
+ * Checks that moved keys are safe in the later fleets. A retirement makes the old fleet's snapshots unusable, and
+ * those may have the last copy of a moved key.
+ */
 import { HoldfastError } from '#protocol/base';
 import { sitesWithRecentSnapshot } from '../../fleet-snapshots/duties.ts';
 import { countRemaining, listedFleet, listenersOf } from './count.ts';
 import { type FleetLineage, type Folder, shortId, takesUsers } from './lineage.ts';
 
 /**
+ * Returns the reasons why keys may not be safe in the later fleets.
  * @param stopped when the old nodes stopped, if they have. Keys could move until then.
- * @returns why keys may not be safe in the later fleets
  */
 export async function successorRisks({ later }: FleetLineage, stopped?: string): Promise<string[]> {
   return (await Promise.all(later.filter(takesUsers).map((folder) => risksOf(folder, stopped)))).flat();
@@ -15,7 +18,7 @@ export async function successorRisks({ later }: FleetLineage, stopped?: string):
 async function risksOf(folder: Folder, stopped?: string): Promise<string[]> {
   const risks: string[] = [];
   const listeners = await listenersOf(folder);
-  // A count fails if a node is unreachable or has lost records.
+  // Count the keys as a health check: a count fails if a node is unreachable or has lost records.
   await countRemaining(folder, listeners, []).catch((error) => {
     if (!(error instanceof HoldfastError)) throw error;
     risks.push(error.message);

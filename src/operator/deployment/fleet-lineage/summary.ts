@@ -1,4 +1,4 @@
-/** What each folder of a lineage tells the others when it generates its files. */
+/** Reads and writes fleet-state.json, the summary from which the other fleets of a lineage generate their files. */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
@@ -10,7 +10,10 @@ const SUMMARY_FILE = 'fleet-state.json';
 
 const summarySchema = v.object({
   state: v.picklist(STATES),
-  /** Of its signed releases. Its deployment file may be half edited, or name an archive that is gone. */
+  /**
+   * The measurements of the fleet's signed releases. They are saved because its deployment file may be half edited,
+   * or name a deleted archive.
+   */
   measurements: v.array(v.string()),
   urls: v.dictionary(v.string(), v.string()),
 });
@@ -20,13 +23,16 @@ function readSummary({ at }: Deployment): Summary | undefined {
   return existsSync(at(SUMMARY_FILE)) ? readConfiguration(at(SUMMARY_FILE), summarySchema).value : undefined;
 }
 
-/** @throws `missing` */
+/**
+ * Returns a fleet's measurements and changed URLs.
+ * @throws `missing` if its files were never generated
+ */
 export const summaryOf = ({ deployment, summary }: Member): Omit<Summary, 'state'> =>
   summary ??
   readSummary(deployment) ??
   fail('missing', `${deployment.at(SUMMARY_FILE)} is missing: run "holdfast deploy generate" in that folder`);
 
-/** The lineage as it is once its own summary is saved. */
+/** Returns the lineage as it will be once this fleet's new summary is saved. */
 export function withSummary(lineage: FleetLineage, summary: Member['summary']): FleetLineage {
   const own = { ...lineage.own, summary };
   return { ...lineage, own, all: [...lineage.earlier, own, ...lineage.later] };
@@ -36,7 +42,11 @@ export function saveSummary({ at }: Deployment, summary: Summary): void {
   writeAtomically(at(SUMMARY_FILE), jsonText(summary), { isPublic: true });
 }
 
-/** An old copy of `ceremonies` must not send users back to a fleet that they have left. @throws `configuration` */
+/**
+ * Refuses a fleet state that is earlier than the saved one. Otherwise an old copy of `ceremonies` could send users
+ * back to a fleet that they have left.
+ * @throws `configuration`
+ */
 export function requireNoRollback({ deployment, state }: Member): void {
   const before = readSummary(deployment)?.state ?? state;
   if (STATES.indexOf(state) >= STATES.indexOf(before)) return;

@@ -1,4 +1,4 @@
-/** The files that run one node with Docker Compose (docs/operate/nodes.md). */
+/** Generates the files that run one node with Docker Compose (docs/operate/nodes.md). */
 import { fail } from '#protocol/base';
 import { TLS_VOLUME } from '../certificates/acme.ts';
 import type { Deployment } from '../deployment.ts';
@@ -15,7 +15,7 @@ const EVERY_SERVICE = {
   cap_drop: ['ALL'],
   security_opt: ['no-new-privileges:true'],
   ulimits: { core: 0 },
-  // A core remembers a refused PIN in its volume, so a restart does not try it again.
+  // Restarts are safe: a core remembers a refused PIN in its volume, and does not try it again.
   restart: 'unless-stopped',
 };
 const CERTIFICATE_SERVICE = {
@@ -29,7 +29,10 @@ const CERTIFICATE_SERVICE = {
 
 const literal = (text: string): string => text.replaceAll('$', '$$$$');
 
-/** The image does not know the host's groups, so install.sh writes their numbers into .env. */
+/**
+ * Refers to a host's group by a variable. The image does not know the host's groups, so install.sh writes their
+ * numbers into .env.
+ */
 const hostGroup = (group: string): string =>
   isGroupNumber(group) ? group : `\${HOLDFAST_GID_${group.replaceAll('-', '_')}:-${group}}`;
 
@@ -39,7 +42,7 @@ function nodeService(part: 'core' | 'server', node: ContainerNode) {
     ...EVERY_SERVICE,
     ...(!hasOldImage(node) && {
       labels: { 'holdfast.settings': settingsDigests(node.etc)[part] },
-      // Without it, Podman 4.3 kills at once, and running requests get no answer.
+      // Without a grace period, Podman 4.3 kills at once, and running requests get no answer.
       stop_grace_period: '60s',
     }),
   };
@@ -86,13 +89,16 @@ function serverService(node: ContainerNode, hasAcme: boolean) {
   };
 }
 
-/** @throws `configuration` if the image cannot do what the file asks for */
+/**
+ * Generates compose.yaml and copy-token.sh.
+ * @throws `configuration` if the image lacks a feature that the deployment file asks for
+ */
 export function composeFiles({ file, image, tls }: Deployment, node: ContainerNode): Files {
   const hasAcme = tls.acme !== undefined;
   if (hasAcme && hasOldImage(node))
     fail(
       'configuration',
-      `${file}: tls.acme: the image of release ${node.release.version} has no lego: upgrade it`,
+      `${file}: tls.acme: the image of release ${node.release.version} has no ACME client (lego): upgrade it`,
     );
   const compose = {
     name: `holdfast-${node.site.name}`,
@@ -105,7 +111,8 @@ export function composeFiles({ file, image, tls }: Deployment, node: ContainerNo
       socket: {},
       core: {},
       store: {},
-      // Not named after the site: a second site on this engine finds the first one's PIN there, and stores none.
+      // This volume is named after the fleet, not the site. A second site on this engine then finds the first site's
+      // PIN there, and stores none.
       ...(node.site.storePin && { pin: { name: `holdfast-pin-${node.fleet}` } }),
       ...(hasAcme && { acme: {}, tls: {} }),
     },

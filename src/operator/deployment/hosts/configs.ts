@@ -1,4 +1,4 @@
-/** Makes node.json and the clients' profile from a deployment. The development fleet gets its own here too. */
+/** Generates node.json and the clients' profile from a deployment, also for the development fleet. */
 
 import { SOFTHSM_MODULE } from '#hsm/config';
 import { fail } from '#protocol/base';
@@ -13,7 +13,7 @@ import { pinStoreOf } from './pin-store.ts';
 type Json = Readonly<Record<string, unknown>>;
 export type Addresses = Pick<Site, 'name' | 'url' | 'peer' | 'metrics'>;
 
-/** What configurations need of a deployment. */
+/** The parts of a deployment from which these configurations are generated. */
 export interface Fleet extends Pick<Deployment, 'runtime' | 'login' | 'tls' | 'node' | 'profile'> {
   readonly sites: readonly (Addresses &
     Pick<Site, 'node' | 'timeoutSeconds' | 'storePin'> &
@@ -35,19 +35,19 @@ export function merged(base: unknown, over: unknown): unknown {
 
 const portOf = (address: string): number => Number(address.slice(address.lastIndexOf(':') + 1));
 
-/** The ports that others reach. */
+/** Returns the ports at which others reach a node. */
 export function outerPorts({ url, peer, metrics }: Addresses) {
   return { public: Number(new URL(url).port || 443), peer: portOf(peer), metrics: portOf(metrics) };
 }
 
-/** The ports on which a node listens. In containers they are fixed. It may use none below 1024. */
+/** Returns the ports on which a node listens. They are fixed in containers, and never below 1024. */
 export function innerPorts(runtime: Fleet['runtime'], site: Addresses) {
   const ports = outerPorts(site);
   if (runtime !== 'systemd') return { public: 8443, peer: 8444, metrics: 9464 };
   return { ...ports, public: ports.public < 1024 ? 8443 : ports.public };
 }
 
-/** The block `token` of a node whose custodians have the cards of this ceremony. */
+/** Builds the `token` block of node.json, for a token whose cards were made in `ceremony`. */
 export function tokenConfig({ name, token }: NamedToken, ceremony: string, socket = CUSTODIANS_SOCKET): Json {
   const {
     module,
@@ -66,9 +66,9 @@ export function nodeConfig(
   token: Json,
   isLogged = false,
 ): unknown {
-  const site = sites.find(({ name }) => name === self) ?? fail('alarm', 'a node without a site');
+  const site = sites.find(({ name }) => name === self) ?? fail('alarm', `the deployment has no site ${self}`);
   const ports = innerPorts(runtime, site);
-  // ID tokens name the app in `aud`, and those of Apple nowhere else.
+  // ID tokens name the app in `aud`, and Apple's name it nowhere else. So `audience` then replaces the list of clients.
   const listsApps = login.node['boundByNonce'] === true && 'audience' in login.node;
   const accountService = {
     issuer: login.issuer,
@@ -117,14 +117,17 @@ const IN_RUNTIME: Readonly<Record<Fleet['runtime'], Json>> = {
   },
 };
 
-/** @param allowSimulated whether a token of the fleet protects nothing */
+/**
+ * Builds the clients' profile.json.
+ * @param allowSimulated whether clients accept simulated tokens, which protect nothing
+ */
 export function clientProfile(
   { login, tls, profile, sites }: Fleet,
   allowSimulated: boolean,
   isLogged = false,
 ): unknown {
-  // Clients compute the account id from the same claim as the nodes. Only apps take these two keys outside of
-  // `accounts`, and the profile is for the command too.
+  // Clients must compute the account id from the same claim as the nodes. These two keys move into `accounts`, because
+  // only apps accept them outside of it, and the CLI reads the profile too.
   const { subjectClaim = login.node['subjectClaim'], exchange, ...more } = profile;
   const accounts = {
     issuer: login.issuer,

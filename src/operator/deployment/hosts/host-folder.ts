@@ -1,4 +1,7 @@
-/** The folder that is brought to a node's host: its configuration, and what runs it. */
+/**
+ * Generates the folder that the operator brings to a node's host: the node's configuration, and the files that run
+ * it.
+ */
 
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -37,7 +40,10 @@ export interface SignedRelease extends Release {
   readonly note: string;
 }
 
-/** @param spare for the folder by which the operator reaches the appliance of the site's spare */
+/**
+ * Generates the files of one host.
+ * @param spare if given, the folder is for the appliance of the site's spare
+ */
 export function hostFiles(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -45,15 +51,16 @@ export function hostFiles(
   release: SignedRelease,
   spare?: TpmCustody,
 ): Files {
-  const { inForce, replaced } = ceremonies.tokensOf(site.name);
-  const made = ceremonies.locationOf(inForce);
-  const custody = ceremonies.custodyOf(inForce);
+  const { active, replaced } = ceremonies.tokensOf(site.name);
+  const made = ceremonies.locationOf(active);
+  const custody = ceremonies.custodyOf(active);
   const request = requestOf({ deployment, ceremonies }, site.name);
-  const held = ceremonies.tpmCustodyOf(inForce);
-  const token = { name: inForce, token: held ? made : site.token.token };
+  const held = ceremonies.tpmCustodyOf(active);
+  const token = { name: active, token: held ? made : site.token.token };
   const { caFile } = deployment.login;
   const roots = signedRoots(deployment);
-  // A token that was handed over after a standby witness's takeover accepts no root from before it.
+  // Use the first root that names the token's witness: a token that was handed over after a standby witness's takeover
+  // accepts no earlier root.
   const root = roots.find((root) => held && hasWitness(root, held.published.witness)) ?? roots[0];
   const etc: Files = {
     'node.json': jsonText(
@@ -64,12 +71,12 @@ export function hostFiles(
         root !== undefined,
       ),
     ),
-    // The first: bundles bring the later ones, without a restart.
+    // The node gets only its first root. Bundles bring the later ones, without a restart.
     ...(root && { [ROOT_FILE]: root.text }),
     [ENTRY_FILE]: `${nodeEntryOf({ deployment, ceremonies }).line}\n`,
-    // Not the spare's: a node could ask its custodians for those.
-    [shareFileName(inForce)]: jsonText(custody),
-    // Those of the other nodes too, so that this one refuses any other chain of theirs.
+    // The spare's shares are left out, because the node could ask its custodians to decrypt them.
+    [shareFileName(active)]: jsonText(custody),
+    // The succession files of all nodes are included, so that this node refuses any other chain of tokens for them.
     ...Object.fromEntries(
       deployment.sites
         .map(({ name }) => successionFileName(name))
@@ -82,14 +89,14 @@ export function hostFiles(
     ),
     ...(caFile !== undefined && { [LOGIN_CA]: readAuthority(deployment.at(caFile), 'login.caFile') }),
   };
-  const installed = withFilesIn(token.token, () => join(INSTALLED_FILES, inForce));
+  const installed = withFilesIn(token.token, () => join(INSTALLED_FILES, active));
   const environment = moduleEnvironment('/var/lib/holdfast', installed);
   const files = filesOf(made);
   const tokens = 'softhsm' in made && !held && join(made.softhsm, 'tokens');
   const common: Files = {
     'tls.csr': request,
     ...within('etc', etc),
-    ...(files && existsSync(files) && { [`${DELIVERED_FILES}/${inForce}`]: { copyOf: files } }),
+    ...(files && existsSync(files) && { [`${DELIVERED_FILES}/${active}`]: { copyOf: files } }),
     ...(tokens && existsSync(tokens) && { 'softhsm/tokens': { copyOf: tokens } }),
   };
   if (deployment.runtime === 'appliance')
@@ -118,7 +125,7 @@ export function hostFiles(
       ...common,
       ...legoFiles(deployment, request),
       ...composeFiles(deployment, node),
-      ...installerFiles('install-compose.sh', ceremonies, inForce, { replaced }),
+      ...installerFiles('install-compose.sh', ceremonies, active, { replaced }),
     };
   if (deployment.runtime === 'kubernetes') return { ...common, ...kubernetesFiles(deployment, node) };
   const settings = {
@@ -133,7 +140,7 @@ export function hostFiles(
   };
   return {
     ...common,
-    ...installerFiles('install.sh', ceremonies, inForce, settings),
+    ...installerFiles('install.sh', ceremonies, active, settings),
     'release.tar': { copyOf: release.file },
     [NOTE_FILE]: release.note,
     [`etc/${RELEASE_KEYS}`]: `${releaseKeyOf(ceremonies)}\n`,
@@ -148,7 +155,10 @@ export function hostFiles(
   };
 }
 
-/** What scripts/install-launcher installs. A package has that in share/, because its own sources are compiled. */
+/**
+ * Collects the launcher's files, as scripts/install-launcher installs them. An npm package has them in share/,
+ * because its own sources are compiled.
+ */
 function launcherFiles(): Files {
   const isCheckout = import.meta.filename.endsWith('.ts');
   const sourceOf = (path: string) =>
@@ -166,7 +176,10 @@ function launcherFiles(): Files {
   return within('launcher', { ...Object.fromEntries(files), 'package.json': '{"type":"module"}\n' });
 }
 
-/** install.sh leaves the host's /usr/local/bin/node alone, which only an installation by hand uses. */
+/**
+ * Points a unit at the launcher's own Node.js. install.sh leaves /usr/local/bin/node alone, which only a manual
+ * installation uses.
+ */
 const withOwnNode = (unit: string): string =>
   unit.replace('ExecStart=/usr/local/bin/node ', 'ExecStart=/usr/local/lib/holdfast-launch/node ');
 
@@ -175,7 +188,7 @@ function unitFiles(
   environment: Readonly<Record<string, string>>,
 ): Files {
   const units = ['holdfast-core.service', 'holdfast-server.service'];
-  // systemd reads the escapes of JSON, and expands %.
+  // Quote each variable as JSON, whose escapes systemd reads, and double each %, which systemd expands.
   const lines = Object.entries(environment).map(
     ([name, value]) => `Environment=${JSON.stringify(`${name}=${value}`).replaceAll('%', '%%')}\n`,
   );

@@ -1,10 +1,14 @@
-/** The install.sh of a host with systemd or Compose, and what it must know of the deployment. */
+/** Generates install.sh and its settings in install.env, for a host with systemd or Compose. */
 import { shellVariables } from '#platform/deployment';
 import { shareFileName } from '../../ceremony/cards/share-files.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import { deployFile, type Files } from '../layout.ts';
 
-/** @param token the one in force @param settings more for install.env. */
+/**
+ * Generates the installer's files.
+ * @param token the name of the active token
+ * @param settings further variables for install.env
+ */
 export function installerFiles(
   script: 'install.sh' | 'install-compose.sh',
   ceremonies: CeremonyHistory,

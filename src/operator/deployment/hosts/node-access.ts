@@ -1,4 +1,4 @@
-/** How commands beside the deployment file reach the pages that nodes have for their operator. */
+/** Finds the addresses at which commands in the deployment's folder reach the nodes' operator routes. */
 
 import { readAuthorities } from '#platform/system';
 import { hostOf, isExample } from '../../clients/https.ts';
@@ -17,9 +17,12 @@ import { hasSecretPerNode, secretFileOf, snapshotSecretsOf } from '../snapshots/
 
 export interface SiteAccess {
   readonly site: Site;
-  /** Over TLS if the node answers there. Otherwise `metrics`, which is untried. */
+  /** The node's public address, if it answers there over TLS. Otherwise `metrics`, which has not been tried. */
   readonly endpoint: Endpoint | undefined;
-  /** Undefined if sites share the address, as they do by default: it then names no node from here. */
+  /**
+   * The URL of the node's metrics. Undefined if sites share that address, as by default, so that it identifies no
+   * node.
+   */
   readonly metrics: string | undefined;
   readonly whyNoTls: string | undefined;
 }
@@ -27,7 +30,8 @@ export interface SiteAccess {
 export function reachSites(deployment: Deployment, sites = deployment.sites): Promise<SiteAccess[]> {
   return Promise.all(
     sites.map(async (site) => {
-      // A node that was not asked may listen there too, and must not get this one's secret.
+      // With a secret for each node, compare with all sites: one that was not asked may listen there too, and must not
+      // get this node's secret.
       const others = hasSecretPerNode(deployment)
         ? deployment.sites.filter(({ name }) => name !== site.name)
         : sites.filter((other) => other !== site);
@@ -43,7 +47,7 @@ export interface SiteNode extends SnapshotNode {
   readonly endpoint?: Endpoint;
 }
 
-/** @returns one for each site, in their order */
+/** Returns a client for each site's node, in the order of `sites`. */
 export async function siteNodes(deployment: Deployment, sites = deployment.sites): Promise<SiteNode[]> {
   return (await reachSites(deployment, sites)).map(({ site, endpoint, whyNoTls }) => {
     const secret = readSnapshotSecret(secretFileOf(deployment, site), 'the secret');
@@ -53,7 +57,11 @@ export async function siteNodes(deployment: Deployment, sites = deployment.sites
   });
 }
 
-/** @param given as in `--metrics`. A URL needs no name if the file gives it to exactly one site. */
+/**
+ * Returns clients for the metrics listeners that the operator has named.
+ * @param given the values of `--metrics`. A URL needs no node name if exactly one site has it in the deployment
+ * file.
+ */
 export function listenersAt(deployment: Deployment, given: readonly string[]): SnapshotNode[] {
   const metrics = given.map((text) => {
     const { node, url } = parseListener(text);
@@ -71,14 +79,14 @@ async function tryTls(
 ): Promise<{ endpoint?: TlsEndpoint; whyNoTls?: string }> {
   const { at, tls } = deployment;
   const { url } = site;
-  if (isExample(hostOf(url))) return { whyNoTls: `${url} is a name for examples` };
+  if (isExample(hostOf(url))) return { whyNoTls: `${url} is a reserved example domain` };
   try {
     const ca = tls.caFile && readAuthorities(at(tls.caFile), 'tls.caFile');
     const endpoint = { url, ca, secret: readSnapshotSecret(secretFileOf(deployment, site), 'the secret') };
     const whyNoTls = await whyUnusable(endpoint);
     return whyNoTls === undefined ? { endpoint } : { whyNoTls };
   } catch (error) {
-    // This user may have no right to read the secret, and metrics listeners do without.
+    // This user may not be allowed to read the secret. The caller can still use a metrics listener, which needs none.
     return { whyNoTls: describe(error) };
   }
 }

@@ -1,4 +1,7 @@
-/** What follows from `storePin` in a deployment file (docs/operate/nodes.md). */
+/**
+ * Generates the settings and files for `storePin`, with which a host restarts without custodians
+ * (docs/operate/nodes.md).
+ */
 import { join } from 'node:path';
 import { type PinProtection, pinProtection } from '#hsm/config';
 import { readText } from '#platform/system';
@@ -8,18 +11,21 @@ import type { Deployment, Site } from '../deployment.ts';
 import { type Files, HOSTS, PROJECT } from '../layout.ts';
 import type { Release } from '../release/release.ts';
 
-/** Custodians read this on their sheets, and before they type. */
+/** The risk of each kind of PIN storage. Custodians read it on their sheets, and before they type their cards. */
 export const STORAGE_NOTICES: Readonly<Record<PinProtection, string>> = {
   tpm: 'Whoever has the machine with its TPM can get the PIN.',
   disk: 'No TPM protects it: whoever has its disks, or copies of them, can get the PIN.',
 };
 
-/** Where a core in Compose has the volume for its PIN. */
+/** Where Compose mounts the volume in which a core stores its PIN. */
 export const PIN_VOLUME = '/var/lib/holdfast-pin';
-/** The core's ClusterRole covers this name in every namespace, and another fleet may have a site of the same name. */
+/**
+ * Names the Kubernetes Secret for a PIN after its namespace. The core's ClusterRole covers this name in every
+ * namespace, and another fleet may have a site of the same name.
+ */
 export const pinSecretOf = (namespace: string): string => `holdfast-pin-${namespace}`;
 
-/** The block `pinStore` of a node.json. */
+/** Builds the `pinStore` block of node.json. */
 export function pinStoreOf(
   runtime: Deployment['runtime'],
   protection: PinProtection,
@@ -30,7 +36,7 @@ export function pinStoreOf(
   return { protection, socket: '/run/holdfast-pin' };
 }
 
-/** For a host with systemd. */
+/** Generates the script and units that store the PIN on a host with systemd. */
 export function pinStoreFiles({ storePin }: Site): Files {
   if (storePin === undefined) return {};
   const source = (name: string): string => readText(join(PROJECT, 'deploy', name));
@@ -41,7 +47,10 @@ export function pinStoreFiles({ storePin }: Site): Files {
   };
 }
 
-/** @throws `configuration` if the nodes would refuse their configuration */
+/**
+ * Refuses `storePin` for a release whose nodes would reject it.
+ * @throws `configuration`
+ */
 export function requireReleaseForPinStore({ file, sites }: Deployment, { version }: Release): void {
   if (/^0\.[1-5]\./.test(version) && sites.some(({ storePin }) => storePin !== undefined))
     fail(
@@ -61,7 +70,10 @@ function generatedProtection({ at }: Deployment, site: Site): PinProtection | un
   }
 }
 
-/** Compares the file with the hosts' folders, so call it before they are written again. */
+/**
+ * Warns of sites that drop or change a stored PIN, which stays valid in copies of their disks. Call this before the
+ * host folders are rewritten, because it reads the old setting from them.
+ */
 export function pinStoreWarnings(deployment: Deployment): string[] {
   return deployment.sites.flatMap((site) => {
     const before = generatedProtection(deployment, site);

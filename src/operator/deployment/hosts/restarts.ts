@@ -1,4 +1,4 @@
-/** Which changes restart a node's core, and which only its server. All runtimes follow this rule. */
+/** Decides which changes restart a node's core, and which only its server. All runtimes follow this rule. */
 import { createHash } from 'node:crypto';
 import type { Files } from '../layout.ts';
 
@@ -11,17 +11,24 @@ export const SERVER_KEYS = [
   'lostSharesAccepted',
   'snapshotSecretDigest',
 ];
-/** The files that are read whenever they are needed, or that only the services for certificates and the PIN read. */
+/**
+ * Matches the files whose change needs no restart: a node rereads them, or only the certificate and PIN services
+ * use them.
+ */
 const REREAD_FILES =
   /(\.(succession|shares)\.json|tls\.csr|acme\.env|pin-store\.sh)$|certificate|holdfast-pin/;
 
-/** For install.sh, which compares a host's folder with what is installed. */
+/** The same rule as variables for install.sh, which compares a host folder with what is installed. */
 export const RESTART_RULE = { server_keys: SERVER_KEYS.join(' '), reread_files: REREAD_FILES.source };
 
 export const digestOf = (value: object): string =>
   createHash('sha256').update(JSON.stringify(value)).digest('hex');
 
-/** For containers, which are replaced when their digest changes. @param etc the files for /etc/holdfast */
+/**
+ * Computes a digest of the settings that the core reads, and one for the server. A container is replaced when its
+ * digest changes.
+ * @param etc the files for /etc/holdfast
+ */
 export function settingsDigests(etc: Files): { readonly core: string; readonly server: string } {
   const files = Object.fromEntries(Object.entries(etc).filter(([name]) => !REREAD_FILES.test(name)));
   const settings = JSON.parse(String(files['node.json']));

@@ -1,4 +1,4 @@
-/** Asks a site's node at its public address, which every deployment file has. */
+/** Queries the state of a site's node at its public URL, which every deployment file has. */
 import { HttpClient, type HttpResponse, isRefusedByServer } from '#platform/http';
 import { decodeText, nodeStatement } from '#protocol/api';
 import { type Id, systemRandom, toHex } from '#protocol/base';
@@ -25,23 +25,32 @@ async function request({ at, tls, sites }: Deployment, name: string, path: strin
   return outcome;
 }
 
-/** @returns undefined unless it answers with status 200 */
+/**
+ * Fetches a path from a site's node.
+ * @returns undefined unless the node answers with status 200
+ */
 async function ask(deployment: Deployment, name: string, path: string): Promise<string | undefined> {
   const outcome = await request(deployment, name, path);
   return typeof outcome === 'object' && outcome.status === 200 ? outcome.body.toString() : undefined;
 }
 
-/** Whether its host says that nothing listens. A node that is only out of reach may still serve others. */
+/**
+ * Whether the site's host refuses the connection. A node that is merely unreachable from here may still serve
+ * others.
+ */
 export async function isStopped(deployment: Deployment, name: string): Promise<boolean> {
   return (await request(deployment, name, '/ready')) === 'refused';
 }
 
-/** A ready node has a token that works, and a quorum in reach. Silence proves nothing. */
+/** Whether the node reports a working token and a reachable quorum. `false` does not prove that it has stopped. */
 export async function isReady(deployment: Deployment, name: string): Promise<boolean> {
   return (await ask(deployment, name, '/ready')) !== undefined;
 }
 
-/** The digest of the entry that it runs with. This finds an outdated folder, and no liar, so nothing is verified. */
+/**
+ * Returns the digest of the entry that the node runs with. No signature is verified, because this looks for an
+ * outdated folder, not for a lying node.
+ */
 export async function runningEntry(deployment: Deployment, name: string): Promise<Id | undefined> {
   const text = await ask(deployment, name, `/v1/live?nonce=${toHex(systemRandom(32))}`);
   if (text === undefined) return undefined;
@@ -49,7 +58,7 @@ export async function runningEntry(deployment: Deployment, name: string): Promis
     .entry;
 }
 
-/** The entry of the bundle that a node of a logged fleet serves, unverified as above. */
+/** Returns the entry in the bundle that a node of a logged fleet serves. As in `runningEntry`, nothing is verified. */
 export async function servedEntry(deployment: Deployment, name: string): Promise<FleetEntry | undefined> {
   const text = await ask(deployment, name, '/v1/bundle');
   return text === undefined ? undefined : parseSignedEntry(parseBundle(text).entry).entry;

@@ -1,4 +1,7 @@
-/** Has cert-manager get and renew a node's certificate (docs/operate/certificates.md). */
+/**
+ * Generates the resources with which cert-manager obtains and renews a node's certificate
+ * (docs/operate/certificates.md).
+ */
 import { isIP } from 'node:net';
 import { acmeAuthority } from '../certificates/acme.ts';
 import type { Deployment } from '../deployment.ts';
@@ -6,7 +9,10 @@ import { type ContainerNode, yamlText } from '../hosts/containers.ts';
 import { type Addition, podPatch } from './kustomize.ts';
 
 const LETS_ENCRYPT = 'https://acme-v02.api.letsencrypt.org/directory';
-/** Not `holdfast-tls`, which may still have a certificate for the key in the token. */
+/**
+ * The Secret that cert-manager fills. It differs from `holdfast-tls`, which may still hold a certificate for the
+ * token's key.
+ */
 const SECRET = 'holdfast-acme-tls';
 
 export function certManager(deployment: Deployment, { site, hosts }: ContainerNode): Addition {
@@ -33,7 +39,7 @@ export function certManager(deployment: Deployment, { site, hosts }: ContainerNo
     secretName: SECRET,
     ...Object.groupBy(hosts, (host) => (isIP(host) ? 'ipAddresses' : 'dnsNames')),
     privateKey: { algorithm: 'ECDSA', size: 256, rotationPolicy: 'Always' },
-    // Even a certificate of 45 days is then renewed before the alert, which fires with 30 days left.
+    // Renew early: even a 45-day certificate is then renewed before the alert, which fires with 30 days left.
     renewBeforePercentage: 80,
   });
   const volumes = [{ name: 'tls', secret: { secretName: SECRET } }];

@@ -1,4 +1,4 @@
-/** Gives the core the HSM vendor's client that is installed on its machine, as the module's settings describe it. */
+/** Mounts the HSM vendor's client from the pod's machine into the core, according to the module's settings. */
 
 import type { Site } from '../deployment.ts';
 import { clientMounts } from '../hosts/containers.ts';
@@ -10,7 +10,8 @@ export function hsmClient(site: Site): Addition {
   const volumeMounts = mounts.map(({ name, path, readOnly }) => ({ name, mountPath: path, readOnly }));
   const pod = {
     nodeSelector: { 'holdfast/hsm-client': site.name },
-    // Kubernetes has groups only for a whole pod. The server has none of the files that they open.
+    // The server gets these groups too, because Kubernetes sets them for a whole pod. It mounts none of the files that
+    // they open.
     securityContext: { supplementalGroups: site.groups.map(Number) },
     volumes: mounts.map(({ name, path }) => ({ name, hostPath: { path } })),
   };

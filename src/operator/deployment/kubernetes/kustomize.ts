@@ -1,4 +1,4 @@
-/** The pieces of which kustomizations are made. */
+/** Provides helpers that build kustomize patches and kustomization.yaml. */
 import { yamlText } from '../hosts/containers.ts';
 import type { Files } from '../layout.ts';
 
@@ -13,12 +13,15 @@ export interface Addition {
   readonly patches?: readonly Patch[];
 }
 
-/** Sets one field. @param path a JSON pointer */
+/**
+ * Builds a patch that sets one field.
+ * @param path a JSON pointer
+ */
 export function fieldPatch(why: string, target: Patch['target'], path: string, value: unknown): Patch {
   return { target, patch: yamlText(why, [{ op: 'add', path, value }]) };
 }
 
-/** Merges a template into that of the node's pod. */
+/** Builds a patch that merges `template` into the template of the node's pod. */
 export function podPatch(why: string, template: object): Patch {
   const target = { kind: 'StatefulSet', name: 'holdfast' };
   const patch = {
@@ -30,15 +33,18 @@ export function podPatch(why: string, template: object): Patch {
   return { target, patch: yamlText(why, patch) };
 }
 
-/** Merges keys into the core's container, and others into its pod. */
+/** Builds a patch that merges `core` into the core's container, and `pod` into its pod. */
 export function corePatch(why: string, core: object, pod: object = {}): Patch {
-  // kustomize moves the containers that a patch names to the front, and `sockets` must stay first.
+  // Name `sockets` too: it must stay first, and kustomize moves the containers that a patch names to the front.
   return podPatch(why, {
     spec: { ...pod, initContainers: [{ name: 'sockets' }, { name: 'core', ...core }] },
   });
 }
 
-/** @param keys more for kustomization.yaml @returns that file and its resources */
+/**
+ * Generates kustomization.yaml and its resources.
+ * @param keys further keys for kustomization.yaml
+ */
 export function kustomization(image: string, keys: object, additions: readonly Addition[]): Files {
   const [, newName, newTag, digest] = /^(.*?)(?::([\w.-]+))?(?:@(.+))?$/.exec(image) ?? [];
   const resources: Files = Object.assign({}, ...additions.map((addition) => addition.resources));
@@ -48,7 +54,7 @@ export function kustomization(image: string, keys: object, additions: readonly A
       apiVersion: 'kustomize.config.k8s.io/v1beta1',
       kind: 'Kustomization',
       resources: Object.keys(resources),
-      // New names would restart the pod at every change, and leave old secrets behind.
+      // Names with a hash would restart the pod at every change, and leave old secrets behind.
       generatorOptions: { disableNameSuffixHash: true },
       ...keys,
       images: [{ name: 'holdfast', newName, newTag, digest }],

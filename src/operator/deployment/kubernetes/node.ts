@@ -1,4 +1,4 @@
-/** The kustomization that runs one node (docs/operate/kubernetes.md). */
+/** Generates the kustomization that runs one node (docs/operate/kubernetes.md). */
 
 import type { Deployment } from '../deployment.ts';
 import { outerPorts } from '../hosts/configs.ts';
@@ -15,7 +15,8 @@ export function kubernetesFiles(deployment: Deployment, node: ContainerNode): Fi
   const { site, fleet, etc } = node;
   const keys = {
     namespace: site.kubernetes.namespace,
-    // This labels the namespace too, which its own administrator may not do.
+    // The label is set only with `siteGuard`, because it also goes on the namespace, which a namespace administrator
+    // may not change.
     ...(site.kubernetes.siteGuard && { labels: [{ pairs: { 'holdfast/node': `${site.name}.${fleet}` } }] }),
     configMapGenerator: [{ name: 'holdfast', files: Object.keys(etc).map((name) => `etc/${name}`) }],
     ...(!deployment.tls.acme && { secretGenerator: [{ name: 'holdfast-tls', files: ['tls.crt=tls.pem'] }] }),

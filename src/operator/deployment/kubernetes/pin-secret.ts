@@ -1,4 +1,4 @@
-/** The Secret in which a core stores its encrypted PIN, and the right to use it (docs/operate/nodes.md). */
+/** Generates the Secret in which a core stores its encrypted PIN, and the RBAC rules for it (docs/operate/nodes.md). */
 import { type ContainerNode, yamlText } from '../hosts/containers.ts';
 import { pinSecretOf } from '../hosts/pin-store.ts';
 import { type Addition, corePatch } from './kustomize.ts';
@@ -6,7 +6,10 @@ import { type Addition, corePatch } from './kustomize.ts';
 const RBAC = 'rbac.authorization.k8s.io';
 const ACCOUNT = 'holdfast-core';
 
-/** What Kubernetes would otherwise give to every container, the server's too. */
+/**
+ * The service account's credentials, mounted only into the core. By default Kubernetes gives them to the server
+ * too.
+ */
 const CREDENTIALS = [
   { serviceAccountToken: { path: 'token' } },
   { configMap: { name: 'kube-root-ca.crt', items: [{ key: 'ca.crt', path: 'ca.crt' }] } },
@@ -17,7 +20,7 @@ function objectsOf({ site, fleet }: ContainerNode): object[] {
   const name = pinSecretOf(site.kubernetes.namespace);
   const role = `holdfast-pin-${site.name}-${fleet}`;
   return [
-    // Without `data`, so that applying it again keeps what the core has written.
+    // The Secret has no `data`, so that applying it again keeps what the core has written.
     { apiVersion: 'v1', kind: 'Secret', metadata: { name } },
     { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: ACCOUNT } },
     {
@@ -26,7 +29,8 @@ function objectsOf({ site, fleet }: ContainerNode): object[] {
       metadata: { name: role },
       rules: [{ apiGroups: [''], resources: ['secrets'], resourceNames: [name], verbs: ['get', 'patch'] }],
     },
-    // A cluster has one binding for the fleet, and its roleRef is immutable. So a second site gets no right.
+    // A cluster has one binding for the fleet, and its roleRef is immutable. So a second site in that cluster cannot
+    // store its PIN.
     {
       apiVersion: `${RBAC}/v1`,
       kind: 'ClusterRoleBinding',

@@ -1,4 +1,4 @@
-/** Has the Prometheus operator scrape a node, and load the alerts of deploy/alerts.yml. */
+/** Generates the resources with which the Prometheus operator scrapes a node, and loads deploy/alerts.yml. */
 import { parse } from 'yaml';
 import type { Site } from '../deployment.ts';
 import { yamlText } from '../hosts/containers.ts';
@@ -9,7 +9,7 @@ interface RuleGroup {
   readonly rules: readonly { readonly alert: string }[];
 }
 
-/** A cluster sees one node, and would page for a dead fleet whenever that node restarts. */
+/** The alerts that are left out. A cluster sees one node, and would report a dead fleet whenever that node restarts. */
 const NEED_ALL_NODES = ['HoldfastFleetDown', 'HoldfastTokensPutBack'];
 
 export function prometheusOperator({ kubernetes }: Site): Addition {

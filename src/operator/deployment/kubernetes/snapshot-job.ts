@@ -1,18 +1,22 @@
-/** The kustomization of the CronJob that takes the daily snapshot (docs/operate/kubernetes.md). */
+/** Generates the kustomization of the CronJob that takes the daily snapshot (docs/operate/kubernetes.md). */
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files } from '../layout.ts';
 import { type Addition, fieldPatch, kustomization } from './kustomize.ts';
 
 const POD = '/spec/jobTemplate/spec/template/spec';
 
-/** @param fleet the start of its id @param etc the paths of the job's settings */
+/**
+ * Generates the CronJob's files.
+ * @param fleet the start of the fleet's id
+ * @param etc the paths of the job's settings
+ */
 export function cronJobFiles(
   { image = '', snapshots }: Deployment,
   fleet: string,
   etc: readonly string[],
 ): Files {
   const keys = {
-    // A fleet and its successor may have their jobs in one cluster.
+    // The namespace includes the fleet's id, because a fleet and its successor may run their jobs in one cluster.
     namespace: `holdfast-snapshot-${fleet}`,
     secretGenerator: [{ name: 'holdfast-snapshot', files: etc }],
   };

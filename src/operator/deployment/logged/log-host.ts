@@ -1,4 +1,4 @@
-/** The folder that is brought to the host of a log that the operator runs (docs/operate/own-log.md). It has no root key. */
+/** Generates the host folder of a log that the operator runs (docs/operate/own-log.md). The folder has no root key. */
 import { existsSync } from 'node:fs';
 import { shellVariables } from '#platform/deployment';
 import { readJson, readText } from '#platform/system';
@@ -16,11 +16,11 @@ import { operatorTlsDigest } from './operator-secrets.ts';
 import { type OwnLog, readPartners } from './partners.ts';
 import { signedRoots } from './roots.ts';
 
-/** deploy/witness/install-log.sh names these too. */
+/** The log's user and home folder. deploy/witness/install-log.sh has the same names. */
 const USER = 'holdfast-log';
 const HOME = `/var/lib/${USER}`;
 
-/** Empty unless the operator runs the log, and has signed a root for it. */
+/** Generates the log host's files, or none unless the operator runs the log and has signed a root for it. */
 export function logHostFiles({ deployment, ceremonies }: Folder, release: Release): Files {
   const log = deployment.logged?.log;
   const roots = signedRoots(deployment);
@@ -61,7 +61,10 @@ export function logHostFiles({ deployment, ceremonies }: Folder, release: Releas
   });
 }
 
-/** @param first the configuration with which the keys were made, and which has their permanent names */
+/**
+ * Generates witness.json, and the cosigners' CA files.
+ * @param first the configuration with which the log's keys were made, and which has their permanent names
+ */
 function configFiles(deployment: Deployment, { url, operatorPort, metrics }: OwnLog, first: unknown): Files {
   const { cosigners } = readPartners(deployment);
   const authorityFileOf = (vkey: string): string => `authorities/${parseVkey(vkey).keyId}.pem`;

@@ -1,4 +1,4 @@
-/** The generated files of a logged deployment: the request to the partners, and the folder `operator`. */
+/** Generates the files of a logged deployment: the request to the witness and cosigners, and the folder `operator`. */
 
 import { existsSync, globSync } from 'node:fs';
 import { basename, join, relative } from 'node:path';
@@ -34,13 +34,17 @@ import { takeoverFor } from './takeover.ts';
 
 type FleetConfig = OperatorConfig['fleets'][number];
 
-/** Empty until the operator has signed a root. */
+/**
+ * Generates the request, the proposals and the operator's support files, or none until the operator has signed a
+ * root.
+ */
 export function loggedFiles(deployment: Deployment, ceremonies: CeremonyHistory, release: Release): Files {
   const [root] = deployment.level === 'logged' ? proposedRoots(ceremonies) : [];
   if (root === undefined) return {};
   const { witness, cosigners } = readPartners(deployment);
   const takeover = takeoverFor(deployment, root);
-  // An outside witness must learn of all cosigners. Without one, only those that join read the request.
+  // An outside witness must learn of all cosigners. With the operator's own log, only cosigners that run Holdfast read
+  // the request.
   const told = cosigners.filter(({ joins }) => joins || deployment.logged?.log === undefined);
   const request = makeRequest(root, {
     client: operatorTlsDigest(deployment),
@@ -63,7 +67,10 @@ export function loggedFiles(deployment: Deployment, ceremonies: CeremonyHistory,
   };
 }
 
-/** @param path spells a path; by default it stays absolute */
+/**
+ * Builds one fleet's part of operator.json.
+ * @param path formats an absolute path for that file; by default it stays absolute
+ */
 export function fleetConfig(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -71,7 +78,7 @@ export function fleetConfig(
   path = (file: string): string => file,
 ): FleetConfig {
   const { tpmCustody, policy, records } = ceremonies;
-  // During an upgrade the file names the new image first.
+  // During an upgrade, the first measurement is the new image, which waits in the log.
   const waiting =
     tpmCustody.length > 0 && new Set(measurements).size > 1 ? measurements.slice(0, 1).map(toId) : [];
   const transcriptOf = ({ folder }: Ceremony): string => path(join(folder, TRANSCRIPT_FILE));
@@ -109,13 +116,16 @@ function proposedChanges({ sites }: Deployment, ceremonies: CeremonyHistory): Fl
   const policy = ceremonies.records.nextPolicy;
   const spares = sites.flatMap((site) => ceremonies.proposedSpareOf(site)?.change ?? []);
   const firmwares = sites.flatMap(({ name }) => {
-    const { inForce, spare = '' } = ceremonies.tokensOf(name);
-    return [inForce, spare].flatMap((token) => ceremonies.records.nextFirmwareOf(token) ?? []);
+    const { active, spare = '' } = ceremonies.tokensOf(name);
+    return [active, spare].flatMap((token) => ceremonies.records.nextFirmwareOf(token) ?? []);
   });
   return [...spares, ...firmwares, ...(policy ? [{ kind: 'policy', policy } as const] : [])];
 }
 
-/** `publish` says it if one is missing. */
+/**
+ * Lists the files from which anybody can rebuild a waiting image. Missing ones are skipped, and `publish` reports
+ * them.
+ */
 function imageSources(
   deployment: Deployment,
   image: Id,
@@ -138,7 +148,7 @@ export const measurementsOf = (deployment: Deployment, { measurement }: Release)
   ...(deployment.logged?.measurements ?? []),
 ];
 
-/** What the witness must approve before it admits the next entry. */
+/** Lists the changes that the witness must approve before it admits the next entry. */
 export function proposalsOf(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -151,15 +161,18 @@ export function proposalsOf(
   );
 }
 
-/** The fleets that the log lists. The first has the roots and the operator's keys. */
+/** Returns the fleets that the log lists. The first one's folder has the roots and the operator's keys. */
 export const publishedMembers = ({ all }: FleetLineage): Member[] =>
   all.filter(({ deployment, state }) => deployment.level === 'logged' && state !== 'planned');
 
-/** TPM custody publishes from the deployment's folder alone, because its commands need the operator's state. */
+/**
+ * Whether a publisher's folder is generated. A deployment in TPM custody has none, because its commands need the
+ * operator's state in the deployment's folder.
+ */
 export const hasPublisher = (members: readonly Member[]): boolean =>
   members.every(({ deployment }) => deployment.sites.every(({ custody }) => custody !== 'tpm'));
 
-/** operator.json with all fleets, by its absolute path. Empty until the operator has signed a root. */
+/** Generates operator.json with all fleets, by its absolute path, or nothing until the operator has signed a root. */
 export function operatorConfigFile(lineage: FleetLineage): Files {
   const members = publishedMembers(lineage);
   const [first] = members;
@@ -180,7 +193,10 @@ function memberConfig(member: Member, path: (file: string) => string): FleetConf
   };
 }
 
-/** All keys but the folders of state and roots. @param path spells the absolute path of a file that it names */
+/**
+ * Builds all keys of operator.json except `stateDir` and `rootsDir`.
+ * @param path formats the absolute path of a file that the configuration names
+ */
 export function operatorConfig(
   { deployment, ceremonies }: Member,
   members: readonly Member[],
@@ -202,11 +218,11 @@ export function operatorConfig(
     witness: { url, operatorUrl: log.operatorUrl, authorityFile: authority && 'witness-ca.pem' },
     nodesAuthorityFile: newest.tls.caFile && path(newest.at(newest.tls.caFile)),
     ...(hasPublisher(members) && { sharedLog: true }),
-    // An appliance's upgrade lists its old image by itself.
+    // Appliances do not need this, because their upgrade lists the old image by itself.
     ...(members.every((member) => member.deployment.runtime !== 'appliance') && {
       keepRunningReleases: true,
     }),
-    // Custodians come once a year.
+    // Entries get the longest validity, so that custodians need to come only once a year.
     validDays: VALID_DAYS_MAX,
     fleets: members.map((member) => memberConfig(member, path)),
   };

@@ -1,6 +1,6 @@
 /**
- * The secrets in the folder `operator`: the TLS key by which the witness knows this machine, and the PIN of
- * the token that countersigns. Neither signs an entry or a root.
+ * Writes the secrets in the folder `operator`: the TLS key by which the witness knows this machine, and the PIN of
+ * the token that countersigns. Neither can sign an entry or a root.
  */
 import { createPrivateKey, sign, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -28,7 +28,10 @@ const identityFile = ({ at }: Deployment): string => at(`${OPERATOR}/machine.key
 const identityOf = (deployment: Deployment): string =>
   readSecret(identityFile(deployment), 'the age identity');
 
-/** Ceremonies encrypt the PIN to it, so that their folders hold no secret. */
+/**
+ * Returns this machine's age recipient, and creates its identity if needed. Ceremonies encrypt the countersigning
+ * PIN to it, so that their folders hold no secret.
+ */
 export async function machineRecipient(deployment: Deployment): Promise<string> {
   const file = identityFile(deployment);
   await withDeploymentLock(deployment, async () => {
@@ -37,11 +40,14 @@ export async function machineRecipient(deployment: Deployment): Promise<string> 
   return identityToRecipient(identityOf(deployment));
 }
 
-/** By this a witness knows the operator. */
+/** Returns the digest of the operator's TLS key, by which a witness recognises the operator. */
 export const operatorTlsDigest = ({ at }: Deployment): string =>
   spkiDigest(new X509Certificate(readText(at(`${OPERATOR}/tls.pem`))));
 
-/** Writes what is missing or outdated, once a ceremony has made the operator's tokens. */
+/**
+ * Writes the operator's PIN, TLS key and certificate if they are missing or outdated, once a ceremony has made the
+ * operator's tokens.
+ */
 export async function writeOperatorSecrets(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -53,7 +59,7 @@ export async function writeOperatorSecrets(
     )
     .findLast((file) => existsSync(file));
   if (pinFile === undefined) return;
-  // The identity may have been removed, after the PIN was sealed with systemd-creds.
+  // The operator may have deleted the age identity after sealing the PIN with systemd-creds.
   if (existsSync(identityFile(deployment))) {
     const pin = await openCards(readFileSync(pinFile), new Secret(identityOf(deployment)));
     writeAtomically(path(`credentials/${CREDENTIAL}`), `${pin}\n`);
@@ -62,7 +68,7 @@ export async function writeOperatorSecrets(
   const publicKey = makeKeyFile(path('tls-key.pem'));
   if (hadKey && existsSync(path('tls.pem'))) return;
   const key = createPrivateKey(readFileSync(path('tls-key.pem')));
-  // The witness compares only the key, so this certificate has no issuer and no end.
+  // The witness compares only the key, so this certificate is self-signed and never expires.
   const certificate = await writeCertificate(
     {
       kind: 'leaf',

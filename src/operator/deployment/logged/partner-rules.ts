@@ -1,4 +1,4 @@
-/** The rules for a log that the operator runs, and for cosigners that the deployment file names by their keys. */
+/** Validates `logged.log`, and the cosigners that the deployment file names by their keys. */
 import { NOTE_KEY, parseVkey } from '#protocol/notes';
 import { tryVerify } from '#protocol/statements';
 import { isSafeUrl } from '#transparency/witness';
@@ -11,7 +11,7 @@ export function partnerProblems({ logged, sites }: Deployment): Problem[] {
   const atLog = (isWrong: boolean, message: string) =>
     when(log !== undefined && isWrong, ['logged', 'log'], message);
   return [
-    ...atLog(witness !== undefined, 'give either "log" or "witness"'),
+    ...atLog(witness !== undefined, 'set either "log" or "witness"'),
     ...atLog(
       hasTpmCustody,
       '"custody: tpm" needs a witness at another organisation, which approves its changes',

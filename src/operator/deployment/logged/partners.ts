@@ -1,4 +1,7 @@
-/** The witness, its standby and the cosigners of a logged deployment: from their offers, or from the deployment file. */
+/**
+ * Reads the partners of a logged deployment (witness, standby and cosigners) from their offers or the deployment
+ * file.
+ */
 
 import { existsSync } from 'node:fs';
 import { readText } from '#platform/system';
@@ -13,9 +16,9 @@ type LogOffer = Offer & { readonly log: NonNullable<Offer['log']> };
 export type OwnLog = NonNullable<NonNullable<Deployment['logged']>['log']>;
 
 interface Cosigner extends Pick<Offer, 'vkey' | 'url' | 'authority'> {
-  /** Where it shows auditors its checkpoints. */
+  /** The URL at which the cosigner serves its checkpoints to auditors. */
   readonly monitoringUrl: string;
-  /** Whether it runs Holdfast, and so learns of the log from a request. */
+  /** Whether the cosigner runs Holdfast, and so joins the log with the operator's request.json. */
   readonly joins: boolean;
 }
 
@@ -25,7 +28,10 @@ export interface Partners {
   readonly cosigners: readonly Cosigner[];
 }
 
-/** @throws `configuration` unless the file describes a logged deployment */
+/**
+ * Returns the `logged` section of the deployment file.
+ * @throws `configuration` unless it describes a complete logged deployment
+ */
 export function loggedOf({ file, level, logged }: Deployment) {
   if (level !== 'logged' || (logged?.witness ?? logged?.log) === undefined)
     return fail(
@@ -40,7 +46,11 @@ export function loggedOf({ file, level, logged }: Deployment) {
     : { ...logged, cosigners: logged.cosigners };
 }
 
-/** Its keys are permanent. Its address and its certificate follow the file. @throws `missing` */
+/**
+ * Reads the offer of the operator's own log. Its keys are permanent, but its address and certificate follow the
+ * deployment file.
+ * @throws `missing`
+ */
 export function readOwnLog(deployment: Deployment, { url, operatorPort }: OwnLog): LogOffer {
   const paths = ownLogPaths(deployment.at(LOG_KEYS), url);
   if (![paths.offer, paths.request].every(existsSync))
@@ -48,7 +58,7 @@ export function readOwnLog(deployment: Deployment, { url, operatorPort }: OwnLog
       'missing',
       `${deployment.at(LOG_KEYS)} has no keys or no certificate for ${url}. Run: holdfast deploy log`,
     );
-  const { log = fail('configuration', `${paths.offer} is not that of a log`), ...offer } = readOffer(
+  const { log = fail('configuration', `${paths.offer} is not the offer of a log`), ...offer } = readOffer(
     paths.offer,
   );
   const authority = deployment.tls.acme ? acmeAuthority(deployment) : readText(paths.selfSigned);
@@ -68,7 +78,10 @@ function readWitness(deployment: Deployment): LogOffer {
     : { ...offer, log };
 }
 
-/** @throws `configuration` naming the offer that does not fit */
+/**
+ * Reads and checks the offers of all partners.
+ * @throws `configuration` naming the invalid offer
+ */
 export function readPartners(deployment: Deployment): Partners {
   const { at, file } = deployment;
   const logged = loggedOf(deployment);

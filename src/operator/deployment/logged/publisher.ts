@@ -1,6 +1,7 @@
 /**
- * The folder that is brought to the machine that stays online (docs/operate/publishing.md). It has the two tokens for
- * publishing, and public files. It has no token of a node, no spare, and neither the root key nor the release key.
+ * Generates the folder for the publisher, the machine that stays online (docs/operate/publishing.md). The folder
+ * has the two tokens for publishing, and public files. It has no node's token, no spare, and neither the root key
+ * nor the release key.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -21,14 +22,14 @@ import { readPartners } from './partners.ts';
 import { refreshFiles } from './refresh-timer.ts';
 import { signedRoots } from './roots.ts';
 
-/** deploy/publisher/install.sh names these too. */
+/** The publisher's user and folders. deploy/publisher/install.sh has the same names. */
 const USER = 'holdfast-publisher';
 const ETC = `/var/lib/${USER}/etc`;
 const EVIDENCE_DIR = '/var/lib/holdfast-evidence';
 
 const [ENTRIES_TOKEN] = LOGGED_ROLES.publishing;
 
-/** By their absolute paths. Empty until the witness has signed a root. */
+/** Generates the publisher's files, by absolute path, or none until the witness has signed a root. */
 export function publisherFiles(lineage: FleetLineage, release: Release): Files {
   const members = publishedMembers(lineage);
   const [first] = members;
@@ -36,7 +37,8 @@ export function publisherFiles(lineage: FleetLineage, release: Release): Files {
   const { deployment, ceremonies } = first;
   const place = ceremonies.locationOf(ENTRIES_TOKEN);
   const tokens = 'softhsm' in place ? join(place.softhsm, 'tokens') : filesOf(place);
-  // A copy over an earlier folder must not mix these tokens with those that they replace.
+  // The tokens' folder is named after their ceremony, so that copying over an earlier folder does not mix new and
+  // replaced tokens.
   const tokensName = `tokens-${basename(ceremonies.newPublishingKeys?.folder ?? 'first')}`;
   const environment = moduleEnvironment(
     ETC,

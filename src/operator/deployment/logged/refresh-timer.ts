@@ -1,4 +1,4 @@
-/** The timer that runs `holdfast operator refresh`, and its installer for the machine with the deployment's folder. */
+/** Generates the systemd timer that runs `holdfast operator refresh`, and the script that installs it. */
 import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import type { Deployment } from '../deployment.ts';
@@ -6,21 +6,21 @@ import { deployFile, type Files, OPERATOR_CONFIG } from '../layout.ts';
 
 interface RefreshService {
   readonly user: string;
-  /** The path of `holdfast`. */
+  /** The path of the CLI, `holdfast`. */
   readonly command: string;
   readonly config: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly evidenceDir: string | undefined;
-  /** More lines for the section Service. */
+  /** Further lines for the unit's [Service] section. */
   readonly settings?: readonly string[];
 }
 
-/** systemd reads the escapes of JSON, and expands %. */
+/** Quotes a value for a unit file. systemd reads the escapes of JSON, and expands %. */
 const quoted = (text: string): string => JSON.stringify(text).replaceAll('%', '%%');
-/** In arguments it also expands $. */
+/** Quotes an argument of ExecStart, in which systemd also expands $. */
 const argument = (text: string): string => quoted(text.replaceAll('$', '$$$$'));
 
-/** The units, and the script that enables and tries them. */
+/** Generates the service, its timer, and the script that enables and tests them. */
 export function refreshFiles({
   user,
   command,
@@ -43,7 +43,7 @@ export function refreshFiles({
   };
 }
 
-/** For the folder `operator`. The service runs there, as the user who generates it. */
+/** Generates the timer's files for the folder `operator`. The service runs there, as the user who generates them. */
 export function timerFiles({ at, logged }: Deployment, environment: Readonly<Record<string, string>>): Files {
   const { 'install-timer.sh': installer = '', ...units } = refreshFiles({
     user: userInfo().username,

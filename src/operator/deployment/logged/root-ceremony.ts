@@ -1,4 +1,7 @@
-/** The parameters of `holdfast deploy root`: the operator's keys with the first root, or a later root. */
+/**
+ * Builds the ceremony parameters of `holdfast deploy root`: for the operator's keys with the first root, or for a
+ * later root.
+ */
 
 import { equalBytes, fail, fromBase64url, isoSeconds } from '#protocol/base';
 import type { EntryFleet } from '#protocol/fleet';
@@ -25,15 +28,19 @@ import { proposedRoots, signedRoots } from './roots.ts';
 import { standbyWitnessInFile } from './standby-witness.ts';
 import { collectTakeover, replacedRoot } from './takeover.ts';
 
-/** Each root takes a sitting. A key that is lost or stolen is replaced by a new root at any time. */
+/**
+ * How long a root is valid. It is long, because each root takes a ceremony, and a new root can replace a lost or
+ * stolen key at any time.
+ */
 const VALID_MS = 5 * 365 * 86_400_000;
 
 const [ROOT_TOKEN] = LOGGED_ROLES.root;
 const [ENTRIES_TOKEN, OPERATOR_TOKEN] = LOGGED_ROLES.publishing;
 
 /**
- * @param renew whether a root is wanted that differs only in its date
- * @returns the ceremony that is due or unfinished; undefined if the newest root fits the file
+ * Decides which root ceremony is needed.
+ * @param renew whether to sign a new root even if only its date changes
+ * @returns the next or unfinished ceremony; undefined if the newest root matches the deployment file
  */
 export async function rootCeremony(
   context: Context,
@@ -45,7 +52,8 @@ export async function rootCeremony(
   const [last] = proposedRoots(ceremonies);
   const kind = last === undefined ? OPERATOR_KEYS : 'next-root';
   if (ceremonies.unfinished?.plan === kind) {
-    // Only new tokens can be corrected. The partners' files may have changed meanwhile, and do not count.
+    // An unfinished ceremony accepts corrections only for its new tokens. Changes to the partners' offers since it
+    // began are ignored.
     const corrected = kind === OPERATOR_KEYS && deployment.logged && { tokens: newTokensOf(deployment) };
     return { kind, parameters: { ...ceremonies.unfinished.parameters, ...corrected } };
   }
@@ -55,7 +63,8 @@ export async function rootCeremony(
     return { kind, parameters: { ...attended, ...(await firstRootOf(context, nowMs)) } };
   }
   const signed = signedRoots(deployment);
-  // The other side's root key would have to sign that, and the log would lose its history.
+  // Refuse a switch between an own log and a witness: the other side's root key would have to sign it, and the log
+  // would lose its history.
   if (
     signed.some(({ operatorRunsLog = false }) => operatorRunsLog !== (loggedOf(deployment).log !== undefined))
   )
@@ -67,24 +76,27 @@ export async function rootCeremony(
     return { kind, parameters: nextRootParameters(context, replaced, takeoverOf(replaced).text) };
   }
   if (!renew && isCurrent(context, last)) {
-    // For a cosigner that joins the takeover late.
+    // Collect the statements again, for a cosigner that joins the takeover late.
     if (replaced && isTakeoverOf(replaced, last)) await collectTakeover(deployment, replaced, nowMs);
     return undefined;
   }
-  // If the witness has not signed the operator's newest root, this one takes its place.
+  // If the witness has not signed the operator's newest root, the new root replaces it under the same version.
   const dates = { version: signed.length + 1, expires: isoSeconds(nowMs + VALID_MS) };
   const next = serialiseRoot(makeRoot({ ...planFromFile(context, last), ...dates }), []);
   return { kind, parameters: nextRootParameters(context, signed.at(-1) ?? last, next) };
 }
 
-/** As `publish` drafts them for a first entry. */
+/** Drafts the fleets as `publish` would list them in a first entry. */
 function draftedFleets(deployment: Deployment, ceremonies: CeremonyHistory): readonly EntryFleet[] {
   const { namespace, validFrom: nowMs } = ceremonies.entry;
   const fleets = plannedOf(fleetConfig(deployment, ceremonies, []));
   return nextEntry(undefined, { namespace, fleets, validDays: 1, nowMs }).fleets;
 }
 
-/** The deployment file's rules have checked the spread. */
+/**
+ * Refuses a fleet whose attestations the log would reject. Its spread was checked when the deployment file was
+ * read.
+ */
 function requirePublishable({ deployment, ceremonies }: Context): void {
   for (const fleet of draftedFleets(deployment, ceremonies)) {
     const violation = checkAttested(fleet);
@@ -98,7 +110,7 @@ function requirePublisher(deployment: Deployment): void {
     fail('not-allowed', `this fleet is published under the root in ${folder}: sign roots there`);
 }
 
-/** A root demands as much as all running fleets have. */
+/** Returns the strictest rule for spreading nodes over regions and operators that all running fleets meet. */
 function spreadOf(folder: Folder): Spread {
   const isCrowded = ({ deployment: { sites }, state }: Member) =>
     state !== 'retired' && spreadViolation(sites, Math.floor(sites.length / 2) + 1, 'regions-and-operators');
@@ -130,7 +142,8 @@ function partnerKeys(deployment: Deployment, ceremonies: CeremonyHistory) {
 
 function locate(deployment: Deployment, name: string, key: 'root' | 'entries' | 'operator'): NamedToken {
   const found = locateToken(deployment, name, loggedOf(deployment).tokens?.[key] ?? { module: 'softhsm' });
-  // `publish` opens these two in one process, whose module reads one folder.
+  // The two publishing tokens share a folder, because `publish` opens both in one process, whose module reads one
+  // folder.
   return key === 'root' ? found : { name, token: inFolderNamed(found.token, 'publishing') };
 }
 
@@ -140,7 +153,10 @@ const newTokensOf = (deployment: Deployment): FirstRoot['tokens'] => ({
   operator: locate(deployment, OPERATOR_TOKEN, 'operator'),
 });
 
-/** Makes new keys for entries and countersignatures, without the old tokens or their cards. The next root names them. */
+/**
+ * Builds the parameters of a ceremony that makes new keys for entries and countersignatures. It needs neither the
+ * old tokens nor their cards. The next root names the new keys.
+ */
 export async function publishingKeysParameters(context: Context): Promise<object> {
   const { deployment, ceremonies } = context;
   requirePublisher(deployment);
@@ -166,13 +182,16 @@ export async function publishingKeysParameters(context: Context): Promise<object
   };
 }
 
-/** The members of a root for the keys of that ceremony. */
+/** Returns the root's fields for the keys from the last `deploy root --new-keys`, if there was one. */
 function newPublishingKeysOf({ newPublishingKeys }: CeremonyHistory) {
   const [entries, operator] = newPublishingKeys?.verified?.files['keys.vkey']?.split('\n') ?? [];
   return entries && operator ? { release: { threshold: 1, keys: [entries] }, operator } : {};
 }
 
-/** Also before there is a fleet. Its ceremony then finds out whether the root can demand TPM custody. */
+/**
+ * Builds the parameters of the first root. This also works before the fleet exists: the ceremony then decides
+ * whether the root can demand TPM custody.
+ */
 export async function firstRootOf({ deployment, ceremonies }: Context, nowMs: number): Promise<FirstRoot> {
   requirePublisher(deployment);
   return {
@@ -183,7 +202,7 @@ export async function firstRootOf({ deployment, ceremonies }: Context, nowMs: nu
   };
 }
 
-/** The operator's keys, version and date of `last`, with the partners in the file. */
+/** Plans a root with the operator's keys, version and expiry of `last`, and the partners in the deployment file. */
 function planFromFile({ deployment, ceremonies }: Folder, last: Root): RootPlan {
   const { witnessRootKey, ...partners } = partnerKeys(deployment, ceremonies);
   return {
@@ -201,7 +220,10 @@ function planFromFile({ deployment, ceremonies }: Folder, last: Root): RootPlan 
   };
 }
 
-/** Whether the root names exactly the partners in the file. A missing threshold or a cosigner's new address calls nobody to a ceremony. */
+/**
+ * Whether a root names exactly the partners in the deployment file. A missing cosigner threshold or a cosigner's
+ * new URL is ignored, because neither is worth a ceremony.
+ */
 function isCurrent(folder: Folder, last: Root): boolean {
   const kept = { cosignerMajority: last.cosignerThreshold !== undefined, cosignerUrls: last.cosignerUrls };
   return equalBytes(makeRoot({ ...planFromFile(folder, last), ...kept }), last.signedBytes);
@@ -212,7 +234,10 @@ export function isRootOutdated(folder: Folder): boolean {
   return last !== undefined && !isCurrent(folder, last);
 }
 
-/** @param next the text of the root to sign */
+/**
+ * Builds the parameters of the ceremony `next-root`.
+ * @param next the serialised root to sign
+ */
 function nextRootParameters(context: Context, before: Root, next: string): object {
   const { ceremony, ...token } = existing(context, ROOT_TOKEN);
   const attended = attendedByHolders(context, [ROOT_TOKEN]);

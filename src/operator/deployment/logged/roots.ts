@@ -1,6 +1,6 @@
 /**
- * The roots of a logged deployment. The operator signs each in a ceremony, and the witness afterwards. Only
- * those that both have signed are in the folder `roots`.
+ * Reads and fetches the roots of a logged deployment. The operator signs each root in a ceremony, and the witness
+ * signs it afterwards. The folder `roots` has only those that both have signed.
  */
 import { existsSync } from 'node:fs';
 import { writeAtomically } from '#platform/system';
@@ -16,17 +16,17 @@ import { publisherOf } from '../fleet-lineage/links.ts';
 import { LOG_KEYS, REQUEST_FILE, ROOTS } from '../layout.ts';
 import { readPartners } from './partners.ts';
 
-/** Oldest first. While there is none, the deployment is pinned. */
+/** Returns the roots that both sides have signed, oldest first. While there is none, the deployment is pinned. */
 export function signedRoots(deployment: Deployment): readonly Root[] {
   const { at, level } = deployment.level === 'logged' ? publisherOf(deployment) : deployment;
   return level === 'logged' && existsSync(at(`${ROOTS}/1.root.json`)) ? readRoots(at(ROOTS), ROOTS) : [];
 }
 
-/** The roots as the operator signed them, newest first. */
+/** Returns the roots as the operator signed them, newest first. */
 export const proposedRoots = (ceremonies: CeremonyHistory): Root[] =>
   ceremonies.files(ROOT_FILE).map(parseRoot);
 
-/** The root that waits for the witness's signature, if there is one. */
+/** Returns the root that waits for the witness's signature, if there is one. */
 export function pendingRoot(deployment: Deployment, ceremonies: CeremonyHistory): Root | undefined {
   const [newest] = deployment.level === 'logged' ? proposedRoots(ceremonies) : [];
   return newest !== undefined && newest.version > signedRoots(deployment).length ? newest : undefined;
@@ -43,8 +43,8 @@ async function downloadRoot(deployment: Deployment, name: string): Promise<strin
 }
 
 /**
- * Gets the signatures that the witness has added, or adds them if the operator runs the log. A root counts only if a
- * ceremony of this deployment signed the same bytes.
+ * Saves the pending roots with the witness's signature. It downloads them, or signs them if the operator runs the
+ * log. A root is accepted only if a ceremony of this deployment signed the same bytes.
  * @throws `missing` while the witness has not signed; `unreachable`; `alarm` if it serves another root
  */
 export async function fetchSignedRoots(deployment: Deployment, ceremonies: CeremonyHistory): Promise<void> {
@@ -54,7 +54,7 @@ export async function fetchSignedRoots(deployment: Deployment, ceremonies: Cerem
     pending;
     pending = pendingRoot(deployment, ceremonies)
   ) {
-    // It was made for an outside witness that never joined. "holdfast deploy root" replaces it.
+    // This root was made for an outside witness that never joined. "holdfast deploy root" replaces it.
     if (own && !pending.operatorRunsLog) return;
     const before = signedRoots(deployment).at(-1);
     const name = `${(before?.version ?? 0) + 1}.root.json`;
@@ -68,7 +68,8 @@ export async function fetchSignedRoots(deployment: Deployment, ceremonies: Cerem
     if (!isOurs || name !== `${root.version}.root.json`)
       fail('alarm', `the witness serves a ${name} that no ceremony of this deployment signed`);
     if (before !== undefined) verifyNextRoot(before, root);
-    // Without the advance signature, the standby witness would fail only when it is needed.
+    // Check now that the takeover is signed in advance. Otherwise the standby witness would fail only when it is
+    // needed.
     if (standbyWitnessOf(root)) takeoverOf(root);
     writeAtomically(deployment.at(`${ROOTS}/${name}`), root.text, { isPublic: true });
   }

@@ -1,4 +1,4 @@
-/** The standby witness that a deployment file asks for. */
+/** Validates `logged.standby`, and describes the standby witness for a root. */
 import { fail } from '#protocol/base';
 import { hasWitness, rootKeyId, type StandbyWitness } from '#protocol/publishing';
 import { WAIT_SECONDS } from '#protocol/trust';
@@ -7,7 +7,10 @@ import type { Deployment } from '../deployment.ts';
 import { loggedOf, readPartners } from './partners.ts';
 import { signedRoots } from './roots.ts';
 
-/** As the next root names it. @throws `configuration` */
+/**
+ * Returns the standby witness as the next root will name it, if there is one.
+ * @throws `configuration`
+ */
 export function standbyWitnessInFile(
   deployment: Deployment,
   { tpmCustody, nextNumber }: CeremonyHistory,
@@ -23,9 +26,10 @@ export function standbyWitnessInFile(
   const given = loggedOf(deployment).standby;
   const isAboutToSeal = nextNumber === 1 && deployment.sites.some(({ custody }) => custody === 'tpm');
   const fixedPolicy = isAboutToSeal ? deployment.appliance : tpmCustody[0]?.appliance.terms;
-  // With a rule of its own, the log could move to a standby that the hosts never accept.
+  // Under TPM custody the sealed rule must apply. With another rule, the log could move to a standby that the hosts
+  // never accept.
   if (fixedPolicy && (given?.threshold ?? given?.silenceSeconds) !== undefined)
-    refuse('under TPM custody the sealed threshold and waiting time apply, so give only "offer"');
+    refuse('under TPM custody the sealed threshold and waiting time apply, so set only "offer"');
   const majority = Math.floor(cosigners.length / 2) + 1;
   const threshold = (fixedPolicy ? deployment.appliance?.cosignerThreshold : given?.threshold) ?? majority;
   if (threshold > cosigners.length) refuse('the threshold exceeds the number of cosigners');

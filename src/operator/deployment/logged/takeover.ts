@@ -1,7 +1,7 @@
 /**
- * The operator's part when a standby takes the witness's place (docs/operate/witness.md).
+ * Collects and stores the evidence with which a standby replaces the witness (docs/operate/witness.md).
  *
- *   roots/<version>.takeover.json   for the root that is a takeover: the cosigners' statements, and the log
+ *   roots/<version>.takeover.json   the cosigners' statements and the log, for the root of the takeover
  */
 
 import { existsSync } from 'node:fs';
@@ -40,21 +40,21 @@ function savedAfter(deployment: Deployment, before: Root): Takeover | undefined 
   return existsSync(file) ? readTakeover(file) : undefined;
 }
 
-/** The last root whose standby is the witness in the deployment file. */
+/** Returns the last root that names the current witness as its standby, if the witness was one. */
 export function replacedRoot(deployment: Deployment): Root | undefined {
   const { rootKey } = readPartners(deployment).witness.log;
   return signedRoots(deployment).findLast((root) => standbyWitnessOf(root)?.rootKey === rootKey);
 }
 
-/** What the request for this root needs, if it is a takeover. */
+/** Returns the saved evidence for request.json, if this root is a takeover. */
 export function takeoverFor(deployment: Deployment, root: Root): Takeover | undefined {
   const before = signedRoots(deployment).find((candidate) => isTakeoverOf(candidate, root));
   return before && savedAfter(deployment, before);
 }
 
 /**
- * Asks the cosigners, and saves their statements with the log. It may be repeated: those that do not answer keep
- * their earlier statements.
+ * Asks the cosigners to attest the witness's silence, and saves their statements with a copy of the log. It can be
+ * repeated: cosigners that do not answer keep their earlier statements.
  * @param before the witness's last root
  * @throws `not-allowed` while too few attest the silence; `missing` if the log cannot be rebuilt
  */
@@ -81,7 +81,7 @@ export async function collectTakeover(
       { got: statements.length, expected: threshold },
     );
 
-  // The witness may have died after it admitted an entry, and before the operator saw that.
+  // Use the largest checkpoint that anybody has: the witness may have admitted an entry that the operator never saw.
   const state = new OperatorState(deployment.at(`${OPERATOR}/state`));
   const seen = [saved?.checkpoint, state.seen(before.log), ...reports.map(({ checkpoint }) => checkpoint)];
   const [

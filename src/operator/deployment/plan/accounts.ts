@@ -1,4 +1,7 @@
-/** An account's id is made from the tenant, the issuer and a claim. With another of them, its owner finds an empty account. */
+/**
+ * Detects changes that would hide existing accounts. An account's id is derived from the tenant, the issuer and a
+ * claim, so after a change to any of them its owner finds an empty account.
+ */
 import { existsSync } from 'node:fs';
 import { readJson, readText } from '#platform/system';
 import { fail, propertiesOf } from '#protocol/base';
@@ -9,7 +12,7 @@ import { clientProfile, nodeConfig } from '../hosts/configs.ts';
 import { CLIENTS, HOSTS } from '../layout.ts';
 import { readRecord } from './record.ts';
 
-/** For the folder of each host and of the clients: in words, each kind of account that it reaches. */
+/** For each host folder and for the clients' folder, a description of each kind of account that it can reach. */
 type Accounts = Record<string, string[]>;
 
 const listOf = (value: unknown) => (Array.isArray(value) ? value.map(propertiesOf) : []);
@@ -22,13 +25,19 @@ const atNode = (config: unknown): string[] =>
     ),
   );
 
-/** Clients take the issuer from their access token. */
+/**
+ * Describes the accounts that a profile reaches. The issuer is left out, because clients take it from their access
+ * token.
+ */
 function atClients(profile: unknown): string[] {
   const { tenant, accounts } = propertiesOf(profile);
   return [`tenant ${tenant}, subjectClaim ${claimOf(accounts)}`];
 }
 
-/** It looks at the generated configurations, because `node` and `profile` reach the same keys as `login`. */
+/**
+ * Describes the accounts that a deployment reaches. It reads the generated configurations, because `node` and
+ * `profile` can set the same keys as `login`.
+ */
 export const accountsOf = (deployment: Deployment): Accounts => ({
   ...Object.fromEntries(
     deployment.sites.map(({ name }) => [`${HOSTS}/${name}`, atNode(nodeConfig(deployment, name, {}))]),
@@ -36,7 +45,10 @@ export const accountsOf = (deployment: Deployment): Accounts => ({
   [CLIENTS]: atClients(clientProfile(deployment, false)),
 });
 
-/** For a folder of an earlier release, which has no record. */
+/**
+ * Reads the reachable accounts from the existing files, for a folder of an earlier release that has no
+ * generated.json.
+ */
 function accountsInFiles({ deployment: { at, sites }, ceremonies }: Folder): Accounts {
   const read = (folder: string, within: string, file: string, accountsIn: typeof atNode) => {
     const [entry = '', config = ''] = [ENTRY_FILE, file].map((name) => at(`${folder}/${within}/${name}`));
@@ -49,7 +61,7 @@ function accountsInFiles({ deployment: { at, sites }, ceremonies }: Folder): Acc
   ]);
 }
 
-/** @returns why the file would hide accounts that the last generated files reach; undefined if it would not */
+/** Explains why the deployment file would hide accounts that the last generated files reach, or returns undefined. */
 export function hiddenAccounts(folder: Folder): string | undefined {
   const now = accountsOf(folder.deployment);
   const before = readRecord(folder.deployment)?.accounts ?? accountsInFiles(folder);
@@ -61,7 +73,10 @@ export function hiddenAccounts(folder: Folder): string | undefined {
   return undefined;
 }
 
-/** @throws `configuration` */
+/**
+ * Refuses a deployment file that would hide existing accounts.
+ * @throws `configuration`
+ */
 export function requireSameAccounts(folder: Folder): void {
   const why = hiddenAccounts(folder);
   if (why !== undefined)

@@ -1,4 +1,4 @@
-/** Makes the record of generated files, with digests by who reads them. */
+/** Builds the record of generated files, with a separate digest for each process or party that reads them. */
 import { readFileSync, statSync } from 'node:fs';
 import { normalize, relative } from 'node:path';
 import { parse } from 'yaml';
@@ -26,7 +26,10 @@ import { accountsOf } from './accounts.ts';
 import type { GenerationRecord, HostDigests } from './record.ts';
 import { settingsOf } from './settings.ts';
 
-/** Other files name the digest of a release, and a token's files are installed only once. */
+/**
+ * Returns the content by which a file is compared. Archives and folders count as empty: other files name a
+ * release's digest, and a token's files are installed only once.
+ */
 function contentOf(path: string, content: Files[string]): string {
   if (typeof content === 'string') return content;
   return path.endsWith('.tar') || !statSync(content.copyOf).isFile()
@@ -37,7 +40,7 @@ function contentOf(path: string, content: Files[string]): string {
 const digestOfFiles = (files: Files): string =>
   digestOf(Object.entries(files).map(([path, content]) => [path, contentOf(path, content)]));
 
-/** What a runtime compares, besides the files of /etc/holdfast, before it restarts a process. */
+/** For each runtime, the service definitions whose change restarts a process, besides the files of /etc/holdfast. */
 const DEFINITIONS = {
   systemd: (files: Files) => ({
     core: [files['units/holdfast-core.service'], inside('units/holdfast-core.service.d', files)],
@@ -52,25 +55,31 @@ const DEFINITIONS = {
   appliance: (files: Files) => ({ core: digestOfFiles(files) }),
 } satisfies Record<string, (files: Files) => { core: unknown; server?: unknown }>;
 
-/** @param files those of the site's folder */
+/**
+ * Computes one digest for each effect that installing a host folder can have.
+ * @param files the files of the site's folder
+ */
 function hostDigestsOf(
   { deployment: { runtime }, ceremonies }: Folder,
   site: Site,
   { measurement }: Release,
   files: Files,
 ): HostDigests {
-  const { inForce } = ceremonies.tokensOf(site.name);
+  const { active } = ceremonies.tokensOf(site.name);
   const settings = settingsDigests(inside('etc', files));
   const { core, server }: { core: unknown; server?: unknown } = DEFINITIONS[runtime](files);
   return {
-    unlock: digestOf([runtime, site.storePin, inForce, ceremonies.custodyOf(inForce).ceremony]),
+    unlock: digestOf([runtime, site.storePin, active, ceremonies.custodyOf(active).ceremony]),
     core: digestOf([measurement, settings.core, core]),
     server: digestOf([settings.server, server]),
     reload: digestOfFiles(files),
   };
 }
 
-/** What the next entry in the log is made from. A later fleet has its operator.json in the folder of the first. */
+/**
+ * Computes a digest of the inputs of the next log entry. A later fleet has its operator.json in the first fleet's
+ * folder.
+ */
 function logDigest({ deployment }: Folder, files: Files): string {
   const [, config] = Object.entries(files).find(([path]) => path.endsWith(OPERATOR_CONFIG)) ?? [];
   return digestOf([config && JSON.parse(String(config)).fleets, signedRoots(deployment).length]);
@@ -78,7 +87,10 @@ function logDigest({ deployment }: Folder, files: Files): string {
 
 const topFolderOf = (path: string): string => path.split('/')[0] ?? '';
 
-/** @param sites those that run */
+/**
+ * Builds the record of one generation.
+ * @param sites the sites that are not retired
+ */
 export function recordOf(
   folder: Folder,
   sites: readonly Site[],
@@ -113,7 +125,10 @@ export function recordOf(
   };
 }
 
-/** The files that are no longer generated. A folder that gets none at all stays: it may have the last copy of a secret. */
+/**
+ * Lists the files that are no longer generated. A folder that gets no files at all is kept, because it may have the
+ * last copy of a secret.
+ */
 export function stalePaths(before: GenerationRecord | undefined, { paths }: GenerationRecord): string[] {
   const folders = new Set(paths.map(topFolderOf));
   return (before?.paths ?? []).filter(

@@ -1,6 +1,7 @@
 /**
- * What it takes to change each key of the deployment file, like the contexts of PostgreSQL's settings. A row is an
- * upper bound, and docs/reference/deployment-file.md shows it. The steps of a plan follow from the generated files.
+ * Lists what a change to each key of the deployment file requires, like the contexts of PostgreSQL's settings. A
+ * row is an upper bound, which docs/reference/deployment-file.md shows. A plan's actual steps are derived from the
+ * generated files.
  */
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
@@ -10,9 +11,9 @@ export type Effect = 'nothing' | 'reload' | 'server' | 'core' | 'clients' | 'cer
 
 export interface Row {
   readonly effects: readonly Effect[];
-  /** In place of `effects`, where a runtime needs more. */
+  /** Replaces `effects` for runtimes that need more. */
   readonly byRuntime?: Readonly<Partial<Record<Deployment['runtime'], readonly Effect[]>>>;
-  /** What a plan says when the key changes. */
+  /** The warning that a plan shows when the key changes. */
   readonly warning?: string;
 }
 type Rows = Readonly<Record<string, Row>>;
@@ -41,7 +42,7 @@ const SHARED: Rows = {
   'node.public.tlsKeyFile': row('core'),
 };
 
-/** A row also covers the keys inside its own, unless those have a row. */
+/** The effects of each key. A row also covers nested keys that have no row of their own. */
 export const EFFECTS: Rows = {
   ...SHARED,
   name: row('permanent'),
@@ -88,7 +89,7 @@ export const EFFECTS: Rows = {
     sealPin: row('core'),
     custodians: row('ceremony'),
     token: warn(
-      'A node starts only with the token in force. Only "holdfast deploy replace" puts another in force.',
+      'A node starts only with its active token. Only "holdfast deploy replace" activates another.',
       'core',
     ),
     spare: row('ceremony'),
@@ -139,11 +140,16 @@ export const EFFECTS: Rows = {
   profile: row('clients'),
 };
 
-/** @param key such as `sites[].node.public.drainMs` */
+/**
+ * Returns the row of a key, or of its nearest parent that has one.
+ * @param key such as `sites[].node.public.drainMs`
+ */
 export function rowOf(key: string): Row {
   if (Object.hasOwn(EFFECTS, key)) return EFFECTS[key] as Row;
   const dot = key.lastIndexOf('.');
-  return dot < 0 ? fail('alarm', `the key ${key} has no effect in the table`) : rowOf(key.slice(0, dot));
+  return dot < 0
+    ? fail('alarm', `the key ${key} is missing from the table of effects`)
+    : rowOf(key.slice(0, dot));
 }
 
 export function effectsOf(key: string, runtime: Deployment['runtime']): readonly Effect[] {

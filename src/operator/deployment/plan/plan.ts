@@ -8,24 +8,24 @@ import { HOSTS } from '../layout.ts';
 import type { GenerationRecord } from './record.ts';
 import { type Change, changesBetween } from './settings.ts';
 
-/** The strongest first. */
+/** The effects that an installation can have on a host, the strongest first. */
 const HOST_EFFECTS = ['unlock', 'core', 'server', 'reload'] as const;
 export type HostEffect = (typeof HOST_EFFECTS)[number];
 type Part = keyof GenerationRecord['parts'];
 
 export interface HostPlan {
   readonly site: Site;
-  /** Of installing its folder. Undefined if that is not needed. */
+  /** The effect of installing the host's folder. Undefined if no installation is needed. */
   readonly effect: HostEffect | undefined;
   readonly certificate: CertificateNeed;
 }
 
 export interface Plan {
-  /** Without a record of earlier files, everything counts as new. */
+  /** Whether there is no record of earlier files, so that everything counts as new. */
   readonly isFirst: boolean;
   readonly changes: readonly Change[];
   readonly hosts: readonly HostPlan[];
-  /** Those that have changed. */
+  /** The parts other than hosts that have changed, such as the clients' folder. */
   readonly parts: readonly Part[];
   /** Whether the log must permit a release before hosts get it. */
   readonly hasNewRelease: boolean;
@@ -94,7 +94,7 @@ function levelWarnings(before: GenerationRecord, after: GenerationRecord, deploy
       'Outage: devices that pin the root refuse a node that has left the log, until they get the new profile.',
     ];
   const [running = ''] = before.measurements;
-  // For ordinary hosts, `publish` keeps it permitted.
+  // Only appliances need this warning. For ordinary hosts, `publish` keeps the running release permitted.
   return after.measurements.includes(running) || deployment.runtime !== 'appliance'
     ? []
     : [
@@ -102,7 +102,10 @@ function levelWarnings(before: GenerationRecord, after: GenerationRecord, deploy
       ];
 }
 
-/** Says how long nodes are down. @returns nothing if none restarts */
+/**
+ * Describes which nodes will be down, and for how long.
+ * @returns an empty list if none restarts
+ */
 function downtimeOf({ isFirst, hosts }: Plan): string[] {
   const named = (...effects: (HostEffect | undefined)[]): string =>
     hosts.flatMap(({ site, effect }) => (effects.includes(effect) ? site.name : [])).join(', ');

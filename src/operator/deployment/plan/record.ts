@@ -1,4 +1,4 @@
-/** What a deployment's files were last generated from, and digests of what was generated. It holds no secret. */
+/** Reads and writes the record of the last generation: its settings, and digests of its files. It holds no secret. */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { jsonText } from '#protocol/base';
@@ -6,12 +6,12 @@ import * as v from '#protocol/schema';
 import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 
-/** It is beside the transcripts, so that it also guards a deployment file that somebody has typed again. */
+/** The record lies beside the transcripts, so that it also protects against mistakes in a retyped deployment file. */
 const RECORD_FILE = `${CEREMONIES}/generated.json`;
 
 const text = v.string();
 const hostDigests = v.object({ unlock: text, core: text, server: text, reload: text });
-/** Each changes when an installation has that effect. With `unlock`, even a stored PIN is of no use. */
+/** One digest for each effect of an installation. If `unlock` changes, custodians are needed even with a stored PIN. */
 export type HostDigests = v.Output<typeof hostDigests>;
 
 const recordSchema = v.object({
@@ -19,7 +19,7 @@ const recordSchema = v.object({
   accounts: v.record(text, v.array(text)),
   measurements: v.array(text),
   hosts: v.record(text, hostDigests),
-  /** Of what others get. */
+  /** The digests of everything that is generated for others than the nodes' hosts. */
   parts: v.object({
     clients: text,
     snapshotJob: text,
@@ -28,12 +28,12 @@ const recordSchema = v.object({
     publisher: v.optional(text),
     logHost: v.optional(text),
   }),
-  /** The generated files of hosts, clients and the snapshot job. */
+  /** The paths of the generated files of hosts, clients and the snapshot job. */
   paths: v.array(text),
 });
 export type GenerationRecord = v.Output<typeof recordSchema>;
 
-/** @returns undefined before the first files, and for those of release 0.6 or earlier */
+/** Reads the record. It is undefined before the first generation, and for files of release 0.6 or earlier. */
 export function readRecord({ at }: Deployment): GenerationRecord | undefined {
   return existsSync(at(RECORD_FILE)) ? readConfiguration(at(RECORD_FILE), recordSchema).value : undefined;
 }

@@ -1,4 +1,4 @@
-/** The deployment file as a flat list of keys and values, and how two such lists differ. */
+/** Flattens the deployment file into a list of keys and values, and compares two such lists. */
 import { readFileSync, statSync } from 'node:fs';
 import { isObject } from '#platform/system';
 import { hash } from '#protocol/statements';
@@ -7,7 +7,7 @@ import { namedFiles } from '../file/named-files.ts';
 import type { Release } from '../release/release.ts';
 import { type Effect, effectsOf, rowOf } from './effects.ts';
 
-/** By keys such as `sites[node-1].url`. Values are JSON. */
+/** JSON values by keys such as `sites[node-1].url`. */
 type Settings = Readonly<Record<string, string>>;
 
 export interface Change {
@@ -24,9 +24,12 @@ function flatten(key: string, value: unknown): [string, string][] {
   return Object.entries(value).flatMap(([name, inner]) => flatten(`${key}.${name}`, inner));
 }
 
-/** A key that names a file also has the digest of its content, which can change under the same name. */
+/**
+ * Flattens the deployment file. A key that names a file also gets the file's digest, because the content can change
+ * under the same name.
+ */
 export function settingsOf(deployment: Deployment, release: Release): Settings {
-  // The path of the fleet before may change, and readFleetLineage refuses another fleet.
+  // `succeeds` is left out: the predecessor's path may change, and readFleetLineage refuses another fleet.
   const { sites, succeeds: _, ...keys } = deployment.parsed;
   const settings = Object.fromEntries([
     ...Object.entries(keys).flatMap(([key, value]) => flatten(key, value)),

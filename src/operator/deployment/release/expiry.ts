@@ -1,12 +1,15 @@
-/** Which releases can let announcements expire (`login.coolingOff.expirySeconds`). */
+/** Checks that the release supports the expiry of announced changes (`login.coolingOff.expirySeconds`). */
 import { fail } from '#protocol/base';
 import type { Deployment } from '../deployment.ts';
 import type { Release } from './release.ts';
 
-/** Earlier nodes refuse a configuration with the key. */
+/** Whether a release supports the expiry. Nodes before 0.8 refuse a configuration with that key. */
 export const takesExpiry = ({ version }: Pick<Release, 'version'>): boolean => !/^0\.[1-7]\./.test(version);
 
-/** @throws `configuration` */
+/**
+ * Refuses the expiry for a release that does not support it.
+ * @throws `configuration`
+ */
 export function requireReleaseForExpiry({ login }: Deployment, release: Pick<Release, 'version'>): void {
   if (login.coolingOff?.expirySeconds !== undefined && !takesExpiry(release))
     fail(

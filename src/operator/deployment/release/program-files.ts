@@ -1,9 +1,12 @@
-/** The release for a machine that runs the command `holdfast`, but no node. */
+/** Provides the files that install the CLI on a machine that runs no node, such as the publisher. */
 import type { Deployment } from '../deployment.ts';
 import { deployFile, type Files } from '../layout.ts';
 import type { Release } from './release.ts';
 
-/** An appliance's release is an image, and one before 0.8 cannot do the job. The installer then asks for an archive. */
+/**
+ * Returns the installer, and the release archive if it is usable. An appliance's release is an image, and a release
+ * before 0.8 lacks the needed features. The installer then asks for an archive.
+ */
 export function programFiles({ runtime }: Deployment, release: Release): { files: Files; sha256: string } {
   const isUsable = runtime !== 'appliance' && !/^0\.[1-7]\./.test(release.version);
   return {

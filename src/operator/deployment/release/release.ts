@@ -1,4 +1,4 @@
-/** The release that a deployment file names, and its signature. */
+/** Reads the release that a deployment file names, and finds its signature. */
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, statSync } from 'node:fs';
 import { readImage } from '#appliance/image';
@@ -23,11 +23,14 @@ export interface Release {
   readonly version: string;
   readonly platform: string;
   readonly measurement: string;
-  /** Of the whole archive. An appliance's image has none. */
+  /** The digest of the archive. It is empty for an appliance's image. */
   readonly sha256: string;
 }
 
-/** @throws `configuration` if there is no such file; `release-refused` if it is damaged */
+/**
+ * Reads the deployment's release archive or appliance image.
+ * @throws `configuration` if there is no such file; `release-refused` if it is damaged
+ */
 export async function readRelease({ at, release, runtime, file: named }: Deployment): Promise<Release> {
   const file = at(release);
   if (runtime === 'appliance') return { ...readImage(file), file, sha256: '' };
@@ -36,7 +39,10 @@ export async function readRelease({ at, release, runtime, file: named }: Deploym
   return readReleaseArchive(file);
 }
 
-/** @throws `release-refused` if it is damaged */
+/**
+ * Reads a release archive, and checks it against its manifest.
+ * @throws `release-refused` if it is damaged
+ */
 export async function readReleaseArchive(file: string): Promise<Release> {
   const hash = createHash('sha256');
   const stream = createReadStream(file).on('data', (chunk) => hash.update(chunk));
@@ -52,19 +58,24 @@ export const releaseKeyOf = (ceremonies: CeremonyHistory): string => ceremonies.
 const isSignedBy = (note: string, key: string): boolean =>
   tryVerify(() => openNote(note, [parseReleaseKey(key)])) !== undefined;
 
-/** @returns the signature from a ceremony, or from `holdfast release sign`; undefined if there is none */
+/**
+ * Returns the release's signed note, from a ceremony or from `holdfast release sign`, or undefined if there is
+ * none.
+ */
 export function noteOf(release: Release, ceremonies: CeremonyHistory): string | undefined {
   const beside = `${release.file}.note`;
   const notes = [...ceremonies.files(NOTE_FILE), ...(existsSync(beside) ? [readText(beside)] : [])];
   const own = notes.filter((note) => note.startsWith(noteText(release, release.measurement)));
   const [newest = '', ...replaced] = ceremonies.releaseKeys;
-  // Hosts in TPM custody keep the sealed key while a new one waits, and the other hosts have the new one.
+  // Collect signatures of both keys: hosts in TPM custody keep the sealed key while a new one waits, and other hosts
+  // have the new one.
   const trusted = [ceremonies.policy?.releaseKey ?? newest, newest];
   const byTrusted = trusted.flatMap((key) => own.find((text) => isSignedBy(text, key)) ?? []);
   const signatures = new Set(byTrusted.flatMap((text) => text.match(/^— .*\n/gm) ?? []));
   if (signatures.size > 0) return `${noteText(release, release.measurement)}\n${[...signatures].join('')}`;
   const note = own.find((text) => !replaced.some((key) => isSignedBy(text, key)));
-  // A key that the policy has replaced since may have signed the running image. The hosts check the next one.
+  // Skip the verification after a policy change, because a replaced key may have signed the running image. The hosts
+  // check the next image.
   if (note !== undefined && ceremonies.records.policy === undefined)
     openNote(note, [parseReleaseKey(newest)]);
   return note;

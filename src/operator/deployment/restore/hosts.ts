@@ -10,13 +10,13 @@ import { installStep } from './next-steps.ts';
 import type { PlannedSite } from './plan.ts';
 
 interface Hosts {
-  /** The listeners of the sites that are as planned. */
+  /** The listeners of the sites that run as planned. */
   readonly nodes: SnapshotNode[];
-  /** What is wrong with the others, and what to do. */
+  /** For each other site, what is wrong and what to do. */
   readonly obstacles: string[];
 }
 
-/** Listeners may be tunnels, so only its answer says which site one belongs to. */
+/** Compares each site with the restore's plan. Listeners may be tunnels, so each is matched to a site by its answer. */
 export async function inspectHosts(
   { deployment, ceremonies }: Context,
   snapshot: Id,
@@ -29,8 +29,9 @@ export async function inspectHosts(
     if (state === undefined) return 'does not answer at its metrics listener';
     if (!state.sealingKey || !equalBytes(state.sealingKey, sealingKey)) return `does not run on ${token}`;
     if (!isPinned(deployment)) return undefined;
-    if (state.snapshot !== snapshot) return 'lacks the approval';
-    // Nodes name only the snapshot. With different approvals of it they would wait for different peers.
+    if (state.snapshot !== snapshot) return 'lacks the approval of this restore';
+    // Nodes report only the snapshot, so after a changed approval check their entry too. With different approvals they
+    // would wait for different peers.
     if (!hasChangedApproval(deployment)) return undefined;
     const isCurrent =
       (await runningEntry(deployment, name)) === nodeEntryOf({ deployment, ceremonies }).digest;

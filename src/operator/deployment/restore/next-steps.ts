@@ -1,4 +1,4 @@
-/** The steps of a restore that people take. `deploy restore` and `doctor` both name them. */
+/** Provides the instructions for the manual steps of a restore, which `deploy restore` and `doctor` both print. */
 import { existsSync } from 'node:fs';
 import type { Deployment } from '../deployment.ts';
 import { type Folder, shortId } from '../fleet-lineage/lineage.ts';

@@ -1,6 +1,6 @@
 /**
- * Plans a restore from the transcripts, before any spare runs. So the hosts get their tokens and the approval in one
- * installation, and the ceremony's machine needs no network.
+ * Plans a restore from the transcripts, before any spare runs. The hosts thus get their tokens and the approval in
+ * one installation, and the ceremony's machine needs no network.
  */
 import { equalBytes, fail } from '#protocol/base';
 import type { EntryNode } from '#protocol/fleet';
@@ -18,15 +18,15 @@ export interface Losses {
   readonly without: readonly string[];
 }
 
-/** The token on which a site must run for the restore. */
+/** A site, with the token on which it must run for the restore. */
 export interface PlannedSite extends RunningToken {
   readonly token: string;
   readonly needsTakeover: boolean;
 }
 
 /**
- * The snapshot decides which token a dead site runs on. So a repetition finds that one in force, and never moves on to
- * the next spare.
+ * Chooses the token for each site of a restore. The snapshot decides which token a dead site runs on, so a repeated
+ * command finds that token active, and never moves on to the next spare.
  * @throws `not-allowed` if no restore is needed or possible, and as `planRestoreBy`
  */
 export function planFromCeremonies(
@@ -70,14 +70,14 @@ function planSite(
     name,
     node: node.id,
     sealingKey,
-    // Only its node knows whether it has resynchronised since.
+    // A token that took over after the snapshot counts as new. Only its node knows whether it has resynchronised since.
     isNewSuccessor: (ceremonies.lastTakeoverOf(name)?.endedMs ?? 0) > takenMs,
     token: ceremonies.nameOf(name, incarnation),
     needsTakeover: incarnation > replaced,
   };
 }
 
-/** Sites whose spares open with the same cards share a ceremony. */
+/** Groups the sites whose spares open with the same cards, so that each group shares one ceremony. */
 export function groupByCards(ceremonies: CeremonyHistory, sites: readonly PlannedSite[]): string[][] {
   const groups = Map.groupBy(sites, ({ token }) => {
     const { role, threshold, shares } = ceremonies.custodyOf(token);

@@ -1,4 +1,4 @@
-/** The deployment's latest restore, from which `doctor` and `deploy replace` know that one is under way. */
+/** Stores the progress of the latest restore, from which `doctor` and `deploy replace` know that one is under way. */
 import { existsSync } from 'node:fs';
 import { readConfiguration, writeAtomically } from '#platform/system';
 import { fail, jsonText } from '#protocol/base';
@@ -7,18 +7,21 @@ import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 import { approvalState, revertApprovals } from '../snapshots/snapshots.ts';
 
-/** Not in restores.json, which release 0.5 reads strictly, and only pinned fleets have. */
+/**
+ * The progress has a file of its own, because release 0.5 reads restores.json strictly, and only pinned fleets have
+ * that.
+ */
 const PROGRESS_FILE = `${CEREMONIES}/restore-progress.json`;
 
 const progressSchema = v.object({
-  /** `sent`: the log may have the approval, or a node the snapshot. */
+  /** `sent` means that the log may have the approval, or that a node may have the snapshot. */
   state: v.picklist(['planned', 'sent', 'finished', 'abandoned']),
   snapshot: v.string(),
-  /** What the operator types to go on. */
+  /** The command line with which the operator continues the restore. */
   command: v.string(),
-  /** The sites that take part, the token that each must run on, and whether that imports the snapshot. */
+  /** The sites that take part, each with the token that it must run on, and whether it imports the snapshot. */
   sites: v.array(v.object({ name: v.string(), token: v.string(), imports: v.boolean() })),
-  /** The approvals of a pinned fleet before this restore. */
+  /** The state of a pinned fleet's approvals before this restore. */
   before: v.object({ inForce: v.int(0), isReadmitting: v.boolean() }),
   /** The digests of the snapshots whose restore has ended. */
   finished: v.array(v.string()),
@@ -53,14 +56,17 @@ export function saveProgress(
   if (restore.state === 'finished') finished.add(restore.snapshot);
   save(deployment, {
     ...restore,
-    // Planning it again takes nothing back that was sent.
+    // Planning an unfinished restore again must not reset its state from `sent`.
     state: restore.state === 'planned' && begun ? begun.state : restore.state,
     before: begun?.before ?? approvalState(deployment),
     finished: [...finished],
   });
 }
 
-/** It can be repeated. @throws `not-allowed` unless the restore of this snapshot is only planned */
+/**
+ * Abandons a planned restore, and reverts its approvals. It is safe to repeat.
+ * @throws `not-allowed` unless the restore of this snapshot is only planned
+ */
 export function abandonRestore(deployment: Deployment, snapshot: string): void {
   const progress = latestRestore(deployment);
   if (progress?.snapshot !== snapshot || progress.state === 'finished')

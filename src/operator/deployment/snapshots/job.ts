@@ -1,4 +1,4 @@
-/** The folder that is brought to the machine that takes the daily snapshot (docs/operate/restore.md). */
+/** Generates the folder for the machine that takes the daily snapshot (docs/operate/restore.md). */
 import { basename, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { readText } from '#platform/system';
@@ -14,7 +14,7 @@ import { hasSecretPerNode, hasSnapshotJob, missingSecretFiles, secretFileOf } fr
 
 const source = (name: string): string => readText(join(PROJECT, 'deploy/snapshot-job', name));
 
-/** Nothing in it changes with a spare, a replacement, a readmission or a node's certificate. */
+/** Generates the job's files. They do not change with a spare, a replacement, a readmission or a node's certificate. */
 export function snapshotJobFiles(
   deployment: Deployment,
   ceremonies: CeremonyHistory,
@@ -28,7 +28,7 @@ export function snapshotJobFiles(
   const folder = snapshots.to.startsWith('s3:') ? '' : join(snapshots.to, id);
   return {
     ...etc,
-    // The schema allows no quote in a folder.
+    // No escaping is needed, because the schema allows no quote in a folder's name.
     'install.env': `fleet='${id}'\nfolder='${folder}'\nsha256='${release.sha256}'\n`,
     ...(runtime === 'compose' ? composeFiles(deployment, id, folder) : systemdFiles(deployment, release)),
   };
@@ -60,7 +60,7 @@ function systemdFiles({ runtime }: Deployment, release: Release): Files {
   const names = ['install.sh', 'holdfast-snapshot.service', 'holdfast-snapshot.timer'];
   return {
     ...Object.fromEntries(names.map((name) => [name, source(name)])),
-    // An appliance's release is an image. install.sh then asks for an archive.
+    // Appliances get no archive, because their release is an image. install.sh then asks for one.
     ...(runtime === 'systemd' && { 'release.tar': { copyOf: release.file } }),
   };
 }

@@ -1,4 +1,4 @@
-/** What the operator must keep copies of, so that another machine can take over, and what in them is secret. */
+/** Tells the operator which files to back up, so that another machine can take over, and which of them are secret. */
 import { existsSync, globSync, readFileSync, statSync } from 'node:fs';
 import { relative } from 'node:path';
 import { namedFiles } from '../file/named-files.ts';
@@ -25,12 +25,12 @@ function isPrivateKey(file: string): boolean {
   try {
     return readFileSync(file, 'latin1').includes('PRIVATE KEY');
   } catch {
-    // Somebody has taken care that this user cannot read it.
+    // A file that this user may not read is treated as a secret.
     return true;
   }
 }
 
-/** Whether some ceremony has left a token's own files in its folder, from where they also reach the hosts. */
+/** Whether a ceremony has left SoftHSM tokens in its folder, from where they are also copied to the host folders. */
 const hasSoftHsm = ({ ceremonies }: Folder): boolean =>
   globSync('*/*/softhsm2.conf', { cwd: ceremonies.folder }).length > 0;
 
@@ -52,7 +52,7 @@ function secretsOf(folder: Folder): string[] {
   return [...new Set([...named.map(({ path }) => path), ...own.map(at)])].filter(existsSync).sort();
 }
 
-/** @returns steps for the operator, with paths from the working directory */
+/** Returns the backup advice for the operator, with paths relative to the working directory. */
 export function copySteps(folder: Folder): string[] {
   const { deployment } = folder;
   const shown = (path: string): string => shownPath(deployment, path);

@@ -1,4 +1,7 @@
-/** The secrets that the snapshot job, `doctor` and a restore show to the nodes (docs/operate/restore.md). */
+/**
+ * Manages the secrets with which the snapshot job, `doctor` and a restore authenticate to nodes
+ * (docs/operate/restore.md).
+ */
 import { existsSync, mkdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { readSecret, writeAtomically } from '#platform/system';
@@ -9,18 +12,24 @@ import type { Deployment, Site } from '../deployment.ts';
 import { SNAPSHOT_SECRET, SNAPSHOT_SECRETS } from '../layout.ts';
 import type { Release } from '../release/release.ts';
 
-/** Earlier nodes refuse a configuration with the digest. */
+/** Whether a release supports snapshots. Nodes before 0.5 refuse a configuration with the secret's digest. */
 export const hasSnapshots = ({ version }: Release): boolean => !/^0\.[1-4]\./.test(version);
 
-/** Earlier nodes refuse `public.operatorRoutes`, and their release lacks the job's command. */
+/**
+ * Whether a release supports the daily job. Before 0.6, nodes refuse `public.operatorRoutes`, and the job's command
+ * is missing.
+ */
 export const hasSnapshotJob = ({ version }: Release): boolean => !/^0\.[1-5]\./.test(version);
 
-/** The job of earlier releases shows one secret to all nodes. */
+/** Whether a release supports a secret for each node. Before 0.7, the job sends one secret to all nodes. */
 export const takesSecretPerNode = ({ version }: Release): boolean => !/^0\.[1-6]\./.test(version);
 
 export const hasSecretPerNode = ({ snapshots }: Deployment): boolean => snapshots.secrets === 'per-node';
 
-/** The file or the folder, beside the deployment file. */
+/**
+ * Returns the name of the shared secret's file, or of the folder with each node's secret, beside the deployment
+ * file.
+ */
 export const snapshotSecretsOf = (deployment: Deployment): string =>
   hasSecretPerNode(deployment) ? SNAPSHOT_SECRETS : SNAPSHOT_SECRET;
 
@@ -30,15 +39,19 @@ export const secretFileOf = (deployment: Deployment, { name }: Site): string =>
 export const missingSecretFiles = (deployment: Deployment): string[] =>
   deployment.sites.map((site) => secretFileOf(deployment, site)).filter((file) => !existsSync(file));
 
-/** @throws `configuration` */
+/**
+ * Refuses `snapshots.secrets: per-node` for a release whose job does not support it.
+ * @throws `configuration`
+ */
 export function requireReleaseForSecrets(deployment: Deployment, release: Release): void {
   if (hasSecretPerNode(deployment) && hasSnapshotJob(release) && !takesSecretPerNode(release))
     fail('configuration', `snapshots.secrets: "per-node" needs release 0.7, not ${release.version}`);
 }
 
 /**
- * A node's own secret is not derived from the shared one, which every node has seen.
- * @returns whether any is new
+ * Creates the missing snapshot secrets. A node's own secret is random, and not derived from the shared one, which
+ * every node has seen.
+ * @returns whether any secret is new
  */
 export function makeSnapshotSecrets(deployment: Deployment, release: Release): boolean {
   requireReleaseForSecrets(deployment, release);
@@ -50,16 +63,19 @@ export function makeSnapshotSecrets(deployment: Deployment, release: Release): b
   return missing.size > 0;
 }
 
-/** Writing the files makes a missing secret of one node, but not the shared one, which an installed job may still have. */
+/**
+ * Whether the shared secret is missing. Generating files recreates a node's own secret, but not the shared one,
+ * which an installed job may still use.
+ */
 export const lacksSharedSecret = (deployment: Deployment, release: Release): boolean =>
   hasSnapshotJob(release) && !hasSecretPerNode(deployment) && missingSecretFiles(deployment).length > 0;
 
-/** The deployment, with the digest of this site's secret among the nodes' settings. */
+/** Returns the deployment with the digest of this site's secret added to the node settings. */
 export function withSnapshotSecret(deployment: Deployment, site: Site, release: Release): Deployment {
   const file = secretFileOf(deployment, site);
   if (!hasSnapshots(release) || !existsSync(file)) return deployment;
   const digest = { snapshotSecretDigest: hash(utf8(readSecret(file, 'the snapshot secret'))) };
-  // A digest for all nodes in the deployment file would undo a secret for each.
+  // With a secret for each node, its digest overrides one in the deployment file, which would apply to all nodes.
   const node: Deployment['node'] = hasSecretPerNode(deployment)
     ? { ...deployment.node, ...digest }
     : { ...digest, ...deployment.node };

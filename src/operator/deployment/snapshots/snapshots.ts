@@ -1,4 +1,4 @@
-/** What a deployment keeps for snapshots and restores, and the files of its hosts that follow from that. */
+/** Stores which spares open the latest snapshot, and the approved restores and readmissions of a pinned fleet. */
 import { existsSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import { readConfiguration, writeAtomically } from '#platform/system';
@@ -19,16 +19,19 @@ import type { Deployment } from '../deployment.ts';
 import { CEREMONIES } from '../layout.ts';
 import { signedRoots } from '../logged/roots.ts';
 
-/** The sealing keys of the spares that open the latest snapshot. */
+/** The file with the sealing keys of the spares that open the latest snapshot. */
 const SNAPSHOT_SPARES = `${CEREMONIES}/snapshot-spares.json`;
 
-/** A snapshot without records, as of spares that were readmitted empty, takes the place of no earlier one. */
+/**
+ * Records which spares open a new snapshot. A snapshot without records, such as one of spares that were readmitted
+ * empty, is ignored, because it replaces no earlier one.
+ */
 export function recordSnapshot({ at }: Deployment, { parts, recipients }: FleetSnapshot): void {
   if (parts.every(({ records }) => records === 0)) return;
   writeAtomically(at(SNAPSHOT_SPARES), jsonText(recipients.map(({ to }) => toHex(to))), { isPublic: true });
 }
 
-/** Whether the latest snapshot is for the node's present spare, and so does not need its token in force. */
+/** Whether the node's current spare opens the latest snapshot, so that a restore does not need its active token. */
 export function hasSnapshotFor({ at }: Deployment, ceremonies: CeremonyHistory, node: string): boolean {
   const spare = ceremonies.successionOf(node)?.incarnations[ceremonies.tokensOf(node).replaced + 1];
   if (spare === undefined || !existsSync(at(SNAPSHOT_SPARES))) return false;
@@ -37,12 +40,18 @@ export function hasSnapshotFor({ at }: Deployment, ceremonies: CeremonyHistory, 
 
 export const isPinned = (deployment: Deployment): boolean => signedRoots(deployment).length === 0;
 
-/** Of a pinned fleet. It is beside the transcripts, of which the operator keeps copies. */
+/**
+ * The file with a pinned fleet's approvals. It lies beside the transcripts, so that the operator's copies include
+ * it.
+ */
 const RESTORES = `${CEREMONIES}/restores.json`;
 const restoresSchema = v.strictObject({
   plans: v.array(readmissionPlan),
   isReadmitting: v.boolean(),
-  /** How many plans count, if the later ones are abandoned. Those stay, because a token may have used their numbers. */
+  /**
+   * The number of active plans, if the later ones were abandoned. Those stay in the list, because a token may have
+   * used their numbers.
+   */
   inForce: v.optional(v.int(0)),
 });
 type Restores = v.Output<typeof restoresSchema>;
@@ -57,22 +66,28 @@ function saveRestores({ at }: Deployment, restores: Restores): void {
   writeAtomically(at(RESTORES), jsonText(restores), { isPublic: true });
 }
 
-/** The number of the last of these plans; 0 for none. */
+/** Returns the entry number of the last of these plans, or 0 if there is none. */
 const numberOf = (first: FleetEntry, plans: readonly ReadmissionPlan[]): number =>
   Math.max(...plans.reduce(pinnedEntryFor, first).fleets.map(({ readmitted }) => readmitted?.entry ?? 0));
 
-/** Repeating the last plan changes nothing, because each new approval cuts the guesses again. */
+/**
+ * Whether a plan repeats the last one. It is then not approved again, because each new approval reduces the users'
+ * remaining guesses.
+ */
 function isRepeated(
   { plans, inForce }: Restores,
   first: FleetEntry,
   { above = 0, ...plan }: ReadmissionPlan,
 ): boolean {
   const { above: _, ...last } = { ...plans.at(-1) };
-  // By now the nodes may report the number of that very plan.
+  // `above` may have risen, because by now the nodes may report the number of that same plan.
   return inForce === undefined && isDeepStrictEqual(last, plan) && above <= numberOf(first, plans);
 }
 
-/** @param first the entry of the fleet's ceremony */
+/**
+ * Approves a restore of a pinned fleet, unless it repeats the last one.
+ * @param first the entry from the fleet's ceremony
+ */
 export function approvePinnedRestore(deployment: Deployment, first: FleetEntry, plan: RestorePlan): void {
   const restores = readRestores(deployment);
   if (!isRepeated(restores, first, plan))
@@ -86,7 +101,7 @@ export function approvePinnedReadmission(
 ): void {
   const restores = readRestores(deployment);
   if (restores.isReadmitting && isRepeated(restores, first, plan)) return;
-  // An abandoned restore must not come into force with this plan.
+  // Drop abandoned restores from the list, so that this plan does not activate them.
   const { plans, inForce } = restores;
   saveRestores(deployment, {
     plans: [...plans.slice(0, inForce), raisedAbove(plan, numberOf(first, plans))],
@@ -120,7 +135,7 @@ export function endPinnedReadmission(deployment: Deployment): void {
   saveRestores(deployment, { ...readRestores(deployment), isReadmitting: false });
 }
 
-/** The entry for the nodes of a pinned fleet. Clients keep that of the ceremony. */
+/** Builds the entry for the nodes of a pinned fleet, with its approvals. Clients keep the ceremony's entry. */
 export function pinnedEntryOf(deployment: Deployment, ceremonies: CeremonyHistory): FleetEntry {
   const { plans, inForce = plans.length, isReadmitting } = readRestores(deployment);
   const entry = plans.slice(0, inForce).reduce(pinnedEntryFor, ceremonies.entry);

@@ -1,4 +1,4 @@
-/** Remembers which spares have passed a drill, and with which cards. */
+/** Records which spares have passed a drill, and with which cards. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readText, writeAtomically } from '#platform/system';
@@ -8,12 +8,12 @@ const fileOf = ({ folder }: CeremonyHistory, spare: string): string => join(fold
 const cardsOf = (ceremonies: CeremonyHistory, spare: string): string =>
   `${ceremonies.custodyOf(spare).ceremony}\n`;
 
-/** A drill that fails cancels the one before. */
+/** Saves the result of a drill. A failed drill erases the earlier pass. */
 export function saveDrill(ceremonies: CeremonyHistory, spare: string, hasPassed: boolean): void {
   writeAtomically(fileOf(ceremonies, spare), hasPassed ? cardsOf(ceremonies, spare) : '', { isPublic: true });
 }
 
-/** A drill with earlier cards does not show that today's cards open the spare. */
+/** Whether the spare has passed a drill with its current cards. A drill with earlier cards does not count. */
 export function hasPassedDrill(ceremonies: CeremonyHistory, spare: string): boolean {
   const file = fileOf(ceremonies, spare);
   return existsSync(file) && readText(file) === cardsOf(ceremonies, spare);

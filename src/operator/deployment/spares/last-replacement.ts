@@ -16,7 +16,7 @@ interface Sources {
   readonly copies?: string | undefined;
 }
 
-/** @returns undefined if the replacement is known to be finished */
+/** Returns why the last replacement may be unfinished, or undefined if it is known to be finished. */
 export async function whyMaybeUnfinished(
   succession: Succession,
   { metrics, copies }: Sources,
@@ -32,14 +32,17 @@ export async function whyMaybeUnfinished(
   return site.lacking === 0 ? undefined : `its new spare lacks ${site.lacking} shares`;
 }
 
-/** The ceremony checks later that the file is whole, and that the copies open. */
+/**
+ * Whether every share in an exported file has a copy for the spare. The ceremony checks later that the file is
+ * intact, and that the copies open.
+ */
 async function hasAllForSpare(path: string, { incarnations }: Succession): Promise<boolean> {
   const spareKey = incarnations.at(-1)?.sealingKey ?? new Uint8Array();
   const file = await open(path);
   try {
     let shares = 0;
     for await (const line of file.readLines()) {
-      // The first and the last line are no shares.
+      // Skip the header and the trailer.
       if (/^\{"(format|shares)"/.test(line)) continue;
       const { copies } = decodeText(drillShare, line, `a share in ${path}`);
       if (!copies.some(({ to }) => equalBytes(to, spareKey))) return false;

@@ -9,7 +9,10 @@ import { hasSnapshots } from '../snapshots/secrets.ts';
 import { hasSnapshotFor } from '../snapshots/snapshots.ts';
 import { whyMaybeUnfinished } from './last-replacement.ts';
 
-/** Later than this, the command is about another failure, and must work on a machine that reaches no node. */
+/**
+ * How long a takeover counts as recent. After that, `deploy replace` is about another failure, and must work on a
+ * machine that reaches no node.
+ */
 const RECENT_MS = 30 * DAY_MS;
 
 interface Evidence {
@@ -17,7 +20,7 @@ interface Evidence {
   readonly copies?: string;
 }
 
-/** Whether the site's token has taken over lately, and no snapshot is known for its own spare. */
+/** Whether the site's token has taken over recently, and no snapshot is known that its own spare opens. */
 export function isRecentSuccessor(
   { deployment, ceremonies }: Pick<Context, 'deployment' | 'ceremonies'>,
   node: string,
@@ -26,28 +29,34 @@ export function isRecentSuccessor(
   return endedMs > Date.now() - RECENT_MS && !hasSnapshotFor(deployment, ceremonies, node);
 }
 
-/** @throws `not-allowed` */
+/**
+ * Refuses to replace a token that a snapshot or an unfinished replacement may still need.
+ * @throws `not-allowed`
+ */
 export async function requireReplaceable(context: Context, node: string, evidence: Evidence): Promise<void> {
   const { ceremonies } = context;
   // An unfinished ceremony passed this check when it began, and no other can begin before its end.
   if (ceremonies.unfinished !== undefined || ceremonies.tokensOf(node).spare === undefined) return;
   const why = whySnapshotNeedsIt(context, node) ?? (await whySharesNeedIt(context, node, evidence));
   if (why !== undefined)
-    fail('not-allowed', `${why}. To replace the successor without this check, give --again`);
+    fail('not-allowed', `${why}. To replace the successor without this check, pass --again`);
 }
 
-/** Counts of shares prove nothing here: before an import the stores are empty, and so no spare lacks a share. */
+/**
+ * Explains why a restore may still need the active token, if it may. Counts of shares prove nothing here: before an
+ * import the stores are empty, so no spare lacks a share.
+ */
 function whySnapshotNeedsIt(context: Context, node: string): string | undefined {
   const { deployment, ceremonies, release } = context;
-  const { inForce } = ceremonies.tokensOf(node);
+  const { active } = ceremonies.tokensOf(node);
   const restore = latestRestore(deployment);
-  const isNamed = restore?.sites.some(({ token, imports }) => imports && token === inForce);
+  const isNamed = restore?.sites.some(({ token, imports }) => imports && token === active);
   if (isNamed && unfinishedRestore(deployment))
-    return `an unfinished restore needs ${inForce}: go on with "${restore?.command}"`;
+    return `an unfinished restore needs ${active}: go on with "${restore?.command}"`;
   if (!hasSnapshots(release) || !isRecentSuccessor(context, node)) return undefined;
   const recent = deployment.sites.filter(({ name }) => isRecentSuccessor(context, name));
   return isNamed || 2 * recent.length > deployment.sites.length
-    ? `${inForce} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first: this folder does not know the snapshots of the daily job`
+    ? `${active} has replaced the token of ${node} already, and its spare opens no earlier snapshot. If most tokens are lost, go on with "holdfast deploy restore". Otherwise run "holdfast deploy snapshot" first: this folder does not know the snapshots of the daily job`
     : undefined;
 }
 
@@ -57,17 +66,17 @@ async function whySharesNeedIt(
   { metrics, copies }: Evidence,
 ): Promise<string | undefined> {
   const { deployment, ceremonies } = context;
-  const { inForce } = ceremonies.tokensOf(node);
+  const { active } = ceremonies.tokensOf(node);
   const succession = ceremonies.successionOf(node);
   const isInARow = ceremonies.lastTakeoverOf(node) === ceremonies.all.at(-1)?.verified;
-  // A spare in TPM custody waits in the log for a week, under an entry that the successor has signed.
-  const hasWaited = ceremonies.policy !== undefined && ceremonies.tpmCustodyOf(inForce) !== undefined;
+  // A spare in TPM custody has already waited in the log for a week, under an entry that the successor has signed.
+  const hasWaited = ceremonies.policy !== undefined && ceremonies.tpmCustodyOf(active) !== undefined;
   const needsEvidence = isInARow || (!hasWaited && isRecentSuccessor(context, node));
   if (succession === undefined || !needsEvidence) return undefined;
   const listeners = metrics ? [metrics] : deployment.sites.map((site) => `http://${site.metrics}`);
   const why = await whyMaybeUnfinished(succession, { metrics: listeners, copies });
   return (
     why &&
-    `${inForce} has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current`
+    `${active} has replaced the token of ${node}, and that may be unfinished: ${why}. "holdfast deploy generate" writes its files again. Wait until "holdfast operator shares" calls the spare current`
   );
 }

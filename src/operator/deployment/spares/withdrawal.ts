@@ -1,4 +1,4 @@
-/** `holdfast deploy spare --replace`: what it checks first, and the parameters of its ceremony. */
+/** Provides the checks and the ceremony parameters of `holdfast deploy spare --replace`. */
 import { fail } from '#protocol/base';
 import { fleetById } from '#protocol/fleet';
 import { WITHDRAWALS_MAX } from '#protocol/statements';
@@ -6,15 +6,18 @@ import { requireVoters } from '../../clients/withdrawal.ts';
 import { counterRoom } from '../ceremonies/first-ceremony.ts';
 import type { CeremonyHistory } from '../ceremonies/history.ts';
 import {
+  activeToken,
   attendedByHolders,
   type Context,
-  inForce,
   newSpare,
   siteNamed,
 } from '../ceremonies/later-ceremonies.ts';
 import { readAuthority } from '../layout.ts';
 
-/** @throws `not-allowed` unless the site can withdraw the spare of this name */
+/**
+ * Checks that `name` is the site's spare, and that the site may withdraw another one.
+ * @throws `not-allowed`
+ */
 export function requireWithdrawable(ceremonies: CeremonyHistory, node: string, name: string): void {
   const { spare } = ceremonies.tokensOf(node);
   if (spare === undefined) fail('not-allowed', `${node} has no spare: leave out --replace`);
@@ -23,13 +26,16 @@ export function requireWithdrawable(ceremonies: CeremonyHistory, node: string, n
     fail('not-allowed', `${node} has withdrawn its ${WITHDRAWALS_MAX} spares: move to a new fleet`);
 }
 
-/** The parameter `withdrawal`. @throws as `requireVoters` */
+/**
+ * Builds the ceremony parameter `withdrawal`, after checking that enough nodes can vote on it.
+ * @throws as `requireVoters`
+ */
 export async function withdrawalOf({ deployment, ceremonies }: Context, node: string): Promise<object> {
   const { caFile } = deployment.tls;
   const authority = caFile && readAuthority(deployment.at(caFile), 'tls.caFile');
   const { fleet, node: site } =
-    ceremonies.successionOf(node) ?? fail('alarm', 'a withdrawal without a spare');
-  // An unfinished ceremony may have its votes already.
+    ceremonies.successionOf(node) ?? fail('alarm', `${node} has no spare to withdraw`);
+  // Skip the check for an unfinished ceremony, which may have its votes already.
   if (ceremonies.unfinished === undefined)
     await requireVoters(
       { ...fleetById(ceremonies.entry, fleet.id, { allowSimulated: true }), authority },
@@ -40,7 +46,7 @@ export async function withdrawalOf({ deployment, ceremonies }: Context, node: st
 
 export async function replaceSpareParameters(context: Context, node: string): Promise<object> {
   const { deployment, ceremonies } = context;
-  const certifier = inForce(context, node);
+  const certifier = activeToken(context, node);
   if (ceremonies.tpmCustodyOf(certifier.name))
     fail('not-allowed', `the host of ${node} does not answer, or runs release 0.4, which withdraws no spare`);
   const spare = newSpare(context, siteNamed(context, node));

@@ -62,13 +62,13 @@ export class Site {
       ...(this.#succession !== undefined && { succession: this.#succession }),
       ...(module !== undefined && { module }),
     };
-    const inForce = tokenName(name, Math.max(0, this.spares - 1));
+    const active = tokenName(name, Math.max(0, this.spares - 1));
     const tokens = new DevelopmentWorkspace(this.#fleet.folder);
     const folders = [name, ...[0, 1].map((i) => tokenName(name, this.spares + i))];
     tokens.useModulesOf(folders.map((folder) => ({ ...this.#node, name: folder })));
     const workspace = Object.assign(new Folder(this.folder), {
       initialise: (token: string) => tokens.initialise(token),
-      token: (token: string) => (token === inForce ? tokens.token(name, token) : tokens.token(token)),
+      token: (token: string) => (token === active ? tokens.token(name, token) : tokens.token(token)),
     });
     const transcript = new Transcript(workspace.path(FLEET_FILES.transcript), systemClock);
     const options = { sequential: true, report: (step: Progress) => step.status !== 'begun' && report(step) };

@@ -1,6 +1,6 @@
 /**
- * A deployment of appliances, from its ceremony to an upgrade, with the commands of docs/operate/appliance.md. The
- * agents and their TPMs are real, and the machines are not (software-host.ts).
+ * Tests a deployment of appliances, from its ceremony to an upgrade, with the commands of
+ * docs/operate/appliance.md. The agents and their TPMs are real, and the machines are simulated (software-host.ts).
  */
 import { execFile, execFileSync } from 'node:child_process';
 import { generateKeyPairSync, randomBytes, X509Certificate } from 'node:crypto';
@@ -87,7 +87,7 @@ const hold = (name: string, parameters: unknown) =>
 const operator = (verb: string, node: string, ...more: string[]) =>
   holdfast('appliance', verb, node, '--hosts', at('hosts'), '--key', at('operator.key'), ...more);
 
-/** @returns all that the command printed */
+/** Runs `holdfast custodian give` with a custodian's card, and returns all that the CLI printed. */
 const give = (node: string, custodian: string) =>
   new Promise<string>((resolve) => {
     const args = [MAIN, 'custodian', 'give', '--node', node, '--card-fd', '0'];
@@ -96,7 +96,7 @@ const give = (node: string, custodian: string) =>
   });
 const custodianChecks = () => checkForCustodian(findHost(at('hosts'), 'node-1'));
 
-/** What `verify --live` finds of node-1, if the entry permits this image. */
+/** Returns what `verify --live` reports for node-1, if the entry permits the image `published`. */
 async function audit(published = first, fetchText = fetchFromAgent) {
   const { node, fleet } = findHost(at('hosts'), 'node-1').settings;
   const measurements = [{ digest: published.measurement, rebuild: '' }];
@@ -131,8 +131,8 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-describe('enrolment', () => {
-  test('is in the transcript and the entry', async () => {
+describe('enrolling a host', () => {
+  test('records the host in the transcript and in the fleet entry', async () => {
     const { entry } = (await load()).ceremonies;
     expect(entry.ignorable).toEqual(['fleets.nodes.host']);
     expect(entry.fleets[0]?.nodes.map(({ host }) => [host?.url, host?.simulated])).toEqual(
@@ -144,7 +144,7 @@ describe('enrolment', () => {
   });
 
   test.for(INTEROPERABLE)(
-    'leaves an entry that clients of release $version accept',
+    'produces an entry that clients of release $version accept',
     ({ commit, version }, { skip }) => {
       skip(!isCommit(commit), 'this clone lacks that release');
       const program = `import { readFileSync } from 'node:fs';
@@ -156,14 +156,14 @@ describe('enrolment', () => {
     },
   );
 
-  test('needs a whole chain to a named vendor', async () => {
+  test('requires a complete certificate chain to a listed TPM vendor', async () => {
     const { certificate } = await enrol(stranger.url);
     expect(isEndorsed(certificate, vendorCertificatesIn(at('other-maker')))).toBe(true);
     expect(isEndorsed(certificate, vendorCertificatesIn(at('maker')))).toBe(false);
     expect(isEndorsed(certificate, readFileSync(at('other-maker/issuer.pem'), 'utf8'))).toBe(false);
   });
 
-  test('takes the certificate from a file, if the TPM has none', async () => {
+  test('takes the endorsement certificate from a file if the TPM has none', async () => {
     const known = await enrol(stranger.url);
     await stranger.boot(first);
     stranger.tpm.certificates = async () => ({ certificate: '' });
@@ -172,15 +172,15 @@ describe('enrolment', () => {
     expect(await enrol(stranger.url, pem)).toEqual(known);
   });
 
-  test("fails for a TPM that shows another one's certificate", async () => {
+  test('fails if the TPM presents the certificate of another TPM', async () => {
     await stranger.boot(first);
     stranger.tpm.certificates = () => one.tpm.certificates();
     await expect(enrol(stranger.url)).rejects.toThrow(/tpm2 failed/);
   });
 });
 
-describe('a node', () => {
-  test('takes settings only from its operator', async () => {
+describe('an appliance', () => {
+  test('accepts settings only from its operator', async () => {
     writeFileSync(
       at('thief.key'),
       generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }),
@@ -202,7 +202,7 @@ describe('a node', () => {
     expect(await audit()).toMatch(/^unknown: .*has not opened/);
   });
 
-  test('takes no share without the ticket', async () => {
+  test("refuses a PIN share that comes without the custodians' ticket", async () => {
     const share = callAgent({ url: one.url }, '/v1/share', v.unknown(), { text: '' });
     await expect(share).rejects.toEqual(refused('not-allowed', 'ticket'));
   });
@@ -219,7 +219,7 @@ describe('a node', () => {
     expect((await operator('logs', 'node-1')).out).not.toContain(pin);
   });
 
-  test('forgets it if its site has switched sealing off', async () => {
+  test('forgets its PIN at a restart if its site has switched sealing off', async () => {
     await operator('install', 'node-2');
     for (const name of ['Fay east', 'Gus east'])
       expect(await give('node-2', name)).toContain('will forget the PIN');
@@ -229,7 +229,7 @@ describe('a node', () => {
     expect(two.pin).toBeUndefined();
   });
 
-  test('takes a certificate without a restart, and other settings without custodians', async () => {
+  test('installs a new certificate without a restart, and other settings without custodians', async () => {
     one.asked = [];
     writeFileSync(at('hosts/node-1/tls.pem'), 'renewed');
     await operator('install', 'node-1');
@@ -240,14 +240,14 @@ describe('a node', () => {
     expect([one.asked.at(-1), one.pin]).toEqual(['start', pin]);
   });
 
-  test('answers a crowd with few quotes', async () => {
+  test('answers many concurrent requests with fewer TPM quotes than requests', async () => {
     const asked = await Promise.all(Array.from({ length: 40 }, () => fetchQuote(one.url)));
     for (const { quote, nonce } of asked) expect(quote.statement).toContain(nonce);
     expect(new Set(asked.map(({ quote }) => quote.attest)).size).toBeLessThan(asked.length);
   });
 });
 
-describe('settings', () => {
+describe("an appliance's settings", () => {
   const files = () => findHost(at('hosts'), 'node-1').settings.files;
   const withConfig = (change: (config: ReturnType<typeof JSON.parse>) => unknown) => {
     const config = JSON.parse(files()['node.json']!);
@@ -255,7 +255,7 @@ describe('settings', () => {
     return { ...files(), 'node.json': JSON.stringify(config) };
   };
 
-  test('choose no code, and no folder', () => {
+  test('cannot choose the PKCS#11 module or the data folders', () => {
     const hostile = withConfig((config) => {
       Object.assign(config.token, { module: '/var/lib/evil.so', initString: 'evil', profile: 'evil' });
       Object.assign(config, {
@@ -269,7 +269,7 @@ describe('settings', () => {
   });
 
   test.each(['/proc/self/mem', '../../var/lib/holdfast/pin', '..'])(
-    'name no file such as %s',
+    'are refused if they name a file by a path such as %s',
     (passwordFile) => {
       const hostile = withConfig((config) =>
         Object.assign(config, { database: { host: 'h', name: 'n', user: 'u', passwordFile } }),
@@ -296,7 +296,7 @@ describe('settings', () => {
       'choice about sealing',
       () => ({ ...files(), 'appliance.json': files()['appliance.json']!.replace('true', 'false') }),
     ],
-  ])('with another %s get neither the sealed PIN nor a share', async (_, hostile) => {
+  ])('get neither the sealed PIN nor a share if their %s was changed', async (_, hostile) => {
     writeFileSync(join(one.disk, 'settings'), JSON.stringify(hostile()));
     await one.boot(first);
     expect(one.pin).toBeUndefined();
@@ -305,19 +305,19 @@ describe('settings', () => {
   });
 });
 
-describe('no PIN, no share, and a word from verify', () => {
+describe('a tampered host gets no PIN and no share, and verify reports it', () => {
   test.each([
     ['a changed kernel image', changed, undefined, 'another image'],
     ['another command line', first, 12, 'another image'],
     ['a boot driver', first, 2, 'other firmware'],
-  ])('for %s', async (_, image, pcr, words) => {
+  ])('when it boots with %s', async (_, image, pcr, words) => {
     await one.boot(image, pcr);
     expect(one.pin).toBeUndefined();
     await expect(custodianChecks()).rejects.toEqual(refused('not-allowed', words));
     expect(await audit()).toMatch(new RegExp(`^bad: .*${words}`));
   });
 
-  test('for the disk in another machine', async () => {
+  test('when its disk is moved to another machine', async () => {
     const twin = new SoftwareHost(stranger.folder, Number(new URL(one.url).port));
     for (const host of [one, stranger]) await host.powerOff();
     expect(await audit()).toMatch(/^unknown: .*only the node itself says so/);
@@ -332,7 +332,7 @@ describe('no PIN, no share, and a word from verify', () => {
     }
   });
 
-  test('for a replayed quote, and for one that is relayed from another node', async () => {
+  test('when its quote is replayed, or relayed from another node', async () => {
     await one.boot(first);
     const old = JSON.stringify((await fetchQuote(one.url)).quote);
     expect(await audit(first, async () => old)).toMatch(/^bad: .*replay/);
@@ -341,7 +341,7 @@ describe('no PIN, no share, and a word from verify', () => {
     );
   });
 
-  test('for a man in the middle who passes the right quote on', async () => {
+  test('when a man in the middle has relayed the genuine quote', async () => {
     const { send } = await custodianChecks();
     await one.powerOff();
     const pem = await new Promise<string>((resolve) =>
@@ -366,7 +366,7 @@ describe('an upgrade', () => {
     return out + err;
   };
 
-  test('needs the signature of that image', async () => {
+  test('is refused unless the image is newer and signed', async () => {
     await one.boot(first);
     await one.node('open', 'ready');
     expect(await upgrade('image-1')).toContain('not newer');
@@ -379,7 +379,7 @@ describe('an upgrade', () => {
     expect(one.asked.join()).not.toContain('stage');
   });
 
-  test('that does not get ready leaves the PIN to the old image, and then to it alone', async () => {
+  test('that never gets ready falls back to the old image, and the new image loses the PIN', async () => {
     expect(await upgrade('image-2')).toContain('restarts');
     expect(one.asked.slice(-2)).toEqual(['stage 2', 'restart']);
     await one.boot(second);
@@ -396,7 +396,7 @@ describe('an upgrade', () => {
     cpSync(at('before'), one.disk, { recursive: true });
   });
 
-  test('that gets ready shuts the old image out, with any copy of the disk', async () => {
+  test('that gets ready locks the old image out, even with an earlier copy of the disk', async () => {
     await one.boot(first);
     await upgrade('image-2');
     cpSync(one.disk, at('before'), { recursive: true });

@@ -1,6 +1,6 @@
 /**
- * The commands of docs/operate/tpm-custody.md when they are cut short, run twice at once, or only check. The sites are on
- * SoftHSM, so no host is needed. first-root.test.ts has the hosts.
+ * Tests the commands of docs/operate/tpm-custody.md when they are interrupted, run twice at once, or run with
+ * --check. The sites are on SoftHSM, so no host is needed. ceremonies/first-root.test.ts tests with hosts.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
@@ -50,7 +50,7 @@ const file = save(folder, content);
 const PARTNERS = { witness: ['--log'], third: [], standby: ['--standby', at('witness/offer.json')] };
 
 const deploy = (...words: string[]) => holdfast('deploy', ...words, '--file', file);
-/** In a process of its own, because each has its own SoftHSM. */
+/** Runs `holdfast witness` in a process of its own, because each witness has its own SoftHSM. */
 const witness = (name: string, ...words: string[]) =>
   ran('env', [
     '-u',
@@ -76,7 +76,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('init continues with the keys of a run that was cut short, and then changes nothing', async () => {
+test('init reuses the keys of an interrupted run, and changes nothing once it has finished', async () => {
   mkdirSync(at('new'));
   const flags = ['--custody', 'tpm', '--authority', '--operator-key', at('new/ada.key')];
   const init = async () =>
@@ -96,7 +96,7 @@ test('init continues with the keys of a run that was cut short, and then changes
   expect(read('new/holdfast.yaml')).toContain('filled in');
 });
 
-test('--check begins no ceremony, refuses a wrong key, and names one that is not used', async () => {
+test('--check begins no ceremony, refuses a wrong signing key, and warns of an unused one', async () => {
   await holdfast('ceremony', 'key', '--out', at('other.key'));
   const check = (key: string) => deploy('ceremony', '--root', '--check', '--key', key);
   expect((await check(`Ada=${at('other.key')}`)).err).toContain('name another key for Ada');
@@ -116,31 +116,31 @@ test("the observer sees every partner's key before vouching for them", async () 
     for (const key of log ? [vkey, log.vkey, log.rootKey] : [vkey])
       expect(prompter.shown.at(-1)).toContain(key);
   }
-  // A cut after the last signature then loses nothing.
+  // The snapshot secrets exist already, so an interruption after the last signature loses nothing.
   expect(existsSync(at('snapshot-secrets/node-1.secret'))).toBe(true);
 });
 
-test('a ceremony that has begun is not called checked, and continues only with the same partners', async () => {
+test('a ceremony that has begun skips --check, and resumes only with the same partners', async () => {
   expect((await deploy('ceremony', '--root', '--check')).out).toContain('were not checked');
   save(folder, { ...content, logged: { ...content.logged, standby: undefined } });
   await expect(holdFirstCeremony(file, prompter)).rejects.toThrow('began with another command or file');
   save(folder, content);
 });
 
-test('no card is handed out in a later sitting before the observer has looked for cameras', async () => {
+test('a resumed ceremony hands out no card until the observer has checked for cameras', async () => {
   prompter.excused = { by: { role: 'observer', name: 'Bea' }, text: 'the next day' };
   prompter.refuse = /no camera sees/;
   await expect(holdFirstCeremony(file, prompter)).rejects.toThrow('custody/handover: Bea');
   expect(prompter.cardsOf.size).toBe(0);
 });
 
-test('the sitting ends with the root that "deploy root" would sign, with its standby', async () => {
+test('the first ceremony signs the same root as "deploy root" would, including the standby', async () => {
   await holdFirstCeremony(file, prompter);
   expect(await rootCeremony(await load({ file }), false, Date.now())).toBeUndefined();
   expect((await witness('standby', 'join', at('request.json'))).err).toContain('names this standby');
 });
 
-test("one command at a time writes the operator's keys and files", async () => {
+test("a second command cannot write the operator's keys and files while the lock is held", async () => {
   const context = await load({ file });
   await withLockFile(`${file}.lock`, async () => {
     await expect(writeFiles(context)).rejects.toMatchObject({ code: 'overloaded' });
@@ -148,7 +148,7 @@ test("one command at a time writes the operator's keys and files", async () => {
   });
 });
 
-test("one command at a time makes a witness's tokens, or signs its next root", async () => {
+test("a second command cannot make a witness's tokens or sign its root while the lock is held", async () => {
   const joined = () => witness('witness', 'join', at('request.json'), '--yes');
   await withLockFile(at('witness/witness.json.lock'), async () => {
     for (const { err } of [await offer('witness', '--log'), await joined()])
@@ -158,7 +158,7 @@ test("one command at a time makes a witness's tokens, or signs its next root", a
   expect(await joined()).toMatchObject({ code: 0 });
 });
 
-test('a partner joins only with consent, and only a root that names it', async () => {
+test('a cosigner joins only after confirmation, and only if the root names it', async () => {
   const before = read('third/witness.json');
   expect((await witness('third', 'join', at('request.json'))).err).toContain('no terminal to confirm at');
   expect(read('third/witness.json')).toBe(before);
@@ -168,7 +168,7 @@ test('a partner joins only with consent, and only a root that names it', async (
   );
 });
 
-test('the operator takes from the witness only a root that its own ceremony has signed', async () => {
+test('the operator accepts a root from the witness only if its own ceremony has signed it', async () => {
   await witness('local', 'init', '--url', 'https://127.0.0.1', '--softhsm', '--self-signed');
   const [key, cert] = [read('local/tls-key.pem'), read('local/tls.pem')];
   let served = (await standbyRoot()).text;
@@ -194,18 +194,21 @@ test.for([
   ['node-2', '{"shares":0}', 'was exported for node-2'],
   ['node-1', '{"shares":1}', 'not whole'],
   ['node-1', '{"shares":0}', 'The checks have passed'],
-])('before a replacement, copies of %s that end with %s give "%s"', async ([site, end, words]) => {
-  const header = JSON.stringify({ format: DRILL_FORMAT, node: '0'.repeat(64), site });
-  writeFileSync(at('copies.jsonl'), `${header}\n${end}\n`);
-  const token = `node-1=${at('ceremonies/1-deployment/node-1')}`;
-  const { out, err } = await deploy(
-    'replace',
-    'node-1',
-    '--check',
-    '--copies',
-    at('copies.jsonl'),
-    '--softhsm',
-    token,
-  );
-  expect(out + err).toContain(words);
-});
+])(
+  '"deploy replace --check" with copies exported for %s that end with %s prints "%s"',
+  async ([site, end, words]) => {
+    const header = JSON.stringify({ format: DRILL_FORMAT, node: '0'.repeat(64), site });
+    writeFileSync(at('copies.jsonl'), `${header}\n${end}\n`);
+    const token = `node-1=${at('ceremonies/1-deployment/node-1')}`;
+    const { out, err } = await deploy(
+      'replace',
+      'node-1',
+      '--check',
+      '--copies',
+      at('copies.jsonl'),
+      '--softhsm',
+      token,
+    );
+    expect(out + err).toContain(words);
+  },
+);

@@ -1,4 +1,4 @@
-/** What `deploy up` brings to hosts, and what `deploy upgrade` says of spares. */
+/** Tests which settings `deploy up` installs on hosts, and how `deploy upgrade` treats spares. */
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
@@ -15,7 +15,10 @@ const folder = mkdtempSync(join(tmpdir(), 'holdfast-rollout-'));
 const at = (path: string): string => join(folder, path);
 afterAll(() => rmSync(folder, { recursive: true }));
 
-/** @param answer without it, the port is closed again */
+/**
+ * Starts a fake agent, and returns its URL.
+ * @param answer handles each connection. Without it, the port is closed again.
+ */
 async function agent(answer?: (socket: Socket) => void): Promise<string> {
   const server = createServer((socket) => answer?.(socket.on('error', () => undefined)));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -25,7 +28,7 @@ async function agent(answer?: (socket: Socket) => void): Promise<string> {
   return `https://127.0.0.1:${port}`;
 }
 
-test('spares that are off are to be switched on', async () => {
+test('an upgrade asks the operator to switch on the spares that do not answer', async () => {
   const spares = new Map([
     ['one', await agent()],
     ['two', await agent()],
@@ -37,7 +40,7 @@ test('spares that are off are to be switched on', async () => {
 test.for<[string, (socket: Socket) => void]>([
   ['speaks no TLS', (socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
   ['drops the connection', (socket) => socket.resetAndDestroy()],
-])('a spare that %s is named with its error, and not offered for --without', async ([, answer]) => {
+])('a spare that %s is reported with its error, without the advice to pass --without', async ([, answer]) => {
   const spares = new Map([
     ['off', await agent()],
     ['odd', await agent(answer)],
@@ -45,7 +48,7 @@ test.for<[string, (socket: Socket) => void]>([
   await expect(sparesObstacle(spares)).rejects.toThrow(/^odd: no appliance answers at (?!.*--without)/);
 });
 
-test('an upgrade continues with its own serial number, never goes back, and leaves out only spares', () => {
+test('an upgrade accepts the current or a higher serial number, and only spares in --without', () => {
   const imagesUrl = 'https://example.org/images';
   const context = {
     deployment: { level: 'logged', logged: { imagesUrl, witness: 'a.json', cosigners: ['b.json'] } },
@@ -59,7 +62,7 @@ test('an upgrade continues with its own serial number, never goes back, and leav
   expect(() => check(4, 'a')).toThrow('a is none of the spares');
 });
 
-test('later runs know a spare that was left out, until it is replaced or upgraded', () => {
+test('a spare that missed an upgrade is remembered until it is replaced or upgraded', () => {
   const leftOut = (...spares: string[]) => new CustodyRecords(at).leftOutAmong(spares);
   expect(leftOut('a-spare-1')).toEqual([]);
   new CustodyRecords(at).saveLeftOut(['a-spare-1']);
@@ -69,7 +72,7 @@ test('later runs know a spare that was left out, until it is replaced or upgrade
   expect(leftOut('a-spare-1')).toEqual([]);
 });
 
-test("a host gets the operator's settings as they are now, beside the generated ones", () => {
+test("a host folder gets the operator's current settings files, and keeps the generated ones", () => {
   const read = (name: string) => readFileSync(at(`hosts/node-1/etc/${name}`), 'utf8');
   writeAtomically(at('hosts/node-1/etc/node.json'), 'generated');
   for (const password of ['first', 'second']) {

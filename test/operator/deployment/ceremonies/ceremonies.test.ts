@@ -1,5 +1,5 @@
 /**
- * A deployment whose sites have their own custodians: its ceremonies, its cards and the files that follow.
+ * Tests the ceremonies, cards and generated files of a deployment whose sites have their own custodians.
  * test/docs/production-guide.test.ts runs such a fleet.
  * @needs kubectl
  */
@@ -101,7 +101,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('an interrupted sitting continues with the cards, and ends with a signed release and a spare', async () => {
+test('an interrupted first ceremony resumes with the cards, and ends with a signed release and a spare', async () => {
   const verified = await holdfast('release', 'verify', at('release.tar'), '--key', at('release-keys'));
   expect(verified.out).toContain('good: release 1.0.0');
   const { ceremonies } = await load();
@@ -113,7 +113,7 @@ test('an interrupted sitting continues with the cards, and ends with a signed re
   expect(globSync('sheets/*', { cwd: folder })).toHaveLength(12);
 });
 
-test("a card opens its holder's shares of its own site only, and a host has only those of its token", async () => {
+test('a card opens only the shares of its own site, and a host has only the shares of its active token', async () => {
   const card = prompter.cardsOf.get('Fay north')!;
   const open = (token: string, where: string) =>
     openShares(card, [{ ceremony: 'vault.example', token }], [at(where)]);
@@ -147,7 +147,7 @@ test('a new release reaches the hosts only after the custodians signed it', asyn
   expect(read('hosts/node-2/manifest.note')).toContain('1.1.0');
 });
 
-test('a custodian is replaced, on the spare too, and the node then asks for the new cards', async () => {
+test('replacing a custodian revokes the old card for both the active token and the spare', async () => {
   const old = prompter.cardsOf.get('Fay west')!;
   const left = (changes = {}) =>
     load(changes).then(({ deployment, ceremonies }) => formerCustodians(deployment, ceremonies));
@@ -175,7 +175,7 @@ test('a custodian is replaced, on the spare too, and the node then asks for the 
   expect(globSync('sheets/{fay,ida}-west.txt', { cwd: folder })).toEqual(['sheets/ida-west.txt']);
 });
 
-test('a new release key signs without the old one, whose signatures then count no more', async () => {
+test('a new release key is made without the old token, and the old signatures are then refused', async () => {
   const old = read('release-keys');
   rmSync(at('ceremonies/1-deployment/code-1/tokens'), { recursive: true });
   await hold('5-release-signing', newKeyParameters(await load()));
@@ -190,7 +190,7 @@ test('a new release key signs without the old one, whose signatures then count n
   await build('1.1.0');
 });
 
-test('what the fleet entry has for good cannot change, and damaged shares are noticed', async () => {
+test("generating files fails if the fleet's name has changed, or a share file is damaged", async () => {
   await expect(generated({ name: 'other.example' })).rejects.toThrow(
     /name: the fleet was made with "vault.example"/,
   );
@@ -201,14 +201,14 @@ test('what the fleet entry has for good cannot change, and damaged shares are no
   writeFileSync(at(shares), before);
 });
 
-test("an authority's private key is not handed out", async () => {
+test('a tls.caFile that contains a private key is refused', async () => {
   writeFileSync(at('both.pem'), '-----BEGIN PRIVATE KEY-----');
   await expect(generated({ tls: { caFile: 'both.pem' } })).rejects.toThrow(
     /tls.caFile: .* has a private key/,
   );
 });
 
-test('an authority whose key the file names certifies each node once, and another key is refused', async () => {
+test('with tls.caKeyFile, a node gets a certificate only when one is due, and a wrong key is refused', async () => {
   expect(await holdfast('init', '--file', at('other.yaml'), '--authority')).toMatchObject({ code: 0 });
   expect((await holdfast('init', '--file', at('third.yaml'), '--authority')).err).toContain('ca.pem exists');
   const certified = async (caKeyFile: string) => {
@@ -247,7 +247,7 @@ test('a token that is missing or not blank stops a ceremony before it begins', a
   ).rejects.toThrow(/the token code-1: it is initialised, and must be blank/);
 });
 
-test("the manual's module gets its files, device, group and variables under systemd and Compose", async () => {
+test("the manual's sample module gets its files, device, group and variables under systemd and Compose", async () => {
   const { modules } = parse(codeBlocks('docs/operate/hsm.md', 'yaml')[0]!);
   const sites = file.sites.map((site: object, slot: number) => ({
     ...site,
@@ -270,7 +270,7 @@ test("the manual's module gets its files, device, group and variables under syst
   });
 });
 
-test('compose publishes the ports of the site, and keeps the token from the server', async () => {
+test("the Compose file publishes the site's ports, and mounts the token only into the core", async () => {
   await generated({ runtime: 'compose', image: 'registry.example/holdfast:1' });
   const { core, server } = parse(read('hosts/node-1/compose.yaml')).services;
   expect(server.ports).toEqual(['443:8443', '8444:8444', '127.0.0.1:9464:9464']);

@@ -1,5 +1,5 @@
 /**
- * The laws of the check before a ceremony, on generated combinations of the limits that HSMs have:
+ * Tests the invariants of the check before a ceremony, on generated combinations of HSM limitations:
  *
  * 1. If it passes, the ceremony finishes, with exactly the exceptions and the counters that it announced.
  * 2. Otherwise it names every limit that stands in the way.
@@ -25,7 +25,7 @@ const HARMLESS: Rules[][] = [
   [{}, { PUBLIC_PUBLIC_KEY: 'CKR_TEMPLATE_INCONSISTENT' }, { IGNORES_APPLICATION: '1' }],
 ];
 
-/** Limits of different groups do not hide each other. */
+/** Limitations that fail the check, in groups. Those of different groups do not hide each other. */
 const FATAL: [Rules, RegExp][][] = [
   [
     [{ LACKS: 'EDDSA_KEY_GEN,EDDSA,' }, /code-1: it has no Ed25519/],
@@ -35,7 +35,7 @@ const FATAL: [Rules, RegExp][][] = [
   [[{ UNWRAP: 'CKR_ACTION_PROHIBITED' }, /node-1: .*C_UnwrapKey answers CKR_ACTION_PROHIBITED for a share/]],
   [[{ ID_BYTES: '32' }, /node-1-spare-1: .*for the mark that names the spare/]],
 ];
-/** The check reaches these only on a token that has none of the others. */
+/** Limitations that the check finds only on a token that has none of those above. */
 const LATE: [Rules, RegExp][] = [
   [{ UNWRAP_SECRET: 'CKR_ACTION_PROHIBITED' }, /node-1: the token cannot copy shares/],
   [{ PARTITION_BYTES: '3000' }, /node-1: .*C_GenerateKeyPair answers .* for the \w+ key/],
@@ -66,25 +66,28 @@ async function checked({ kind, accounts, limits }: Device, more: Rules[] = []) {
   return { world, ...found };
 }
 
-test.for(sample(devices, 2))('the ceremony finishes as the check announced: %j', async (device) => {
-  const { world, verdict, text } = await checked(device);
-  expect(verdict, text).toBe('passed');
-  const { exceptions } = await world.hold();
+test.for(sample(devices, 2))(
+  'after a passed check, the ceremony finishes with the announced exceptions and counters: %j',
+  async (device) => {
+    const { world, verdict, text } = await checked(device);
+    expect(verdict, text).toBe('passed');
+    const { exceptions } = await world.hold();
 
-  const announced = [...text.matchAll(/the token (\S+): somebody must record .*?: (.*)/g)];
-  const recorded = exceptions.map(({ about, must }) => `${about.split('/')[0]} ${must}`);
-  // Only changing a PIN shows whether the HSM can do that.
-  expect(new Set(recorded.filter((one) => !one.includes('the PIN was replaced')))).toEqual(
-    new Set(announced.map(([, token, must]) => `${token} ${must}`)),
-  );
-  const counters = /node-1: (the counters .*)/.exec(text)?.[1];
-  expect(world.prompter.shown.find((line) => line.startsWith('Result'))).toBe(`Result: ${counters}.`);
-});
+    const announced = [...text.matchAll(/the token (\S+): somebody must record .*?: (.*)/g)];
+    const recorded = exceptions.map(({ about, must }) => `${about.split('/')[0]} ${must}`);
+    // The check cannot announce this exception, because only changing a PIN shows whether the HSM can do that.
+    expect(new Set(recorded.filter((one) => !one.includes('the PIN was replaced')))).toEqual(
+      new Set(announced.map(([, token, must]) => `${token} ${must}`)),
+    );
+    const counters = /node-1: (the counters .*)/.exec(text)?.[1];
+    expect(world.prompter.shown.find((line) => line.startsWith('Result'))).toBe(`Result: ${counters}.`);
+  },
+);
 
 test.for([
   ...sample(fc.tuple(devices, obstacles), 2),
   ...sample(devices, LATE.length).map((device, i) => [device, [LATE[i % LATE.length]!]] as const),
-])('the check fails, and names every obstacle: %j %j', async ([device, fatal]) => {
+])('the check fails on an unsuitable HSM, and names every limitation: %j %j', async ([device, fatal]) => {
   const { verdict, errors } = await checked(
     device,
     fatal.map(([rules]) => rules),

@@ -1,4 +1,7 @@
-/** The check before a ceremony, on the mistakes of a first day. check-invariants.test.ts has the limits of HSMs. */
+/**
+ * Tests the check before a ceremony on typical set-up mistakes. check-invariants.test.ts covers the limitations of
+ * HSMs.
+ */
 import { cpSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { NODE_KEYS } from '../../../../src/hsm/pkcs11/keys/roles.ts';
@@ -19,7 +22,7 @@ async function withNodeOn(kind: keyof typeof HSMS, rules: Rules = {}) {
 }
 const NEW_KEY = ['--pin', FIRST_PIN, '--keypairgen', '--key-type', 'EC:prime256v1', '--usage-sign'];
 
-test('a wrong PIN is tried on request, once, between good logins', async () => {
+test('on request, the check tries one wrong PIN, between two successful logins', async () => {
   const { world } = await withNodeOn('luna');
   expect(await world.check(true)).toMatchObject({
     verdict: 'passed',
@@ -28,7 +31,7 @@ test('a wrong PIN is tried on request, once, between good logins', async () => {
   expect(world.audit().join()).toMatch(/^(C_Login ok,)+C_Login refused(,C_Login ok)+$/);
 });
 
-test('a PIN file with a wrong PIN costs one try', async () => {
+test('a PIN file with a wrong PIN costs only one login attempt', async () => {
   const { world } = await withNodeOn('luna');
   writeFileSync(world.at('hsm/node-1.pin'), 'another-pin');
   expect((await world.check(true)).errors).toEqual([
@@ -37,7 +40,7 @@ test('a PIN file with a wrong PIN costs one try', async () => {
   expect(world.audit()).toEqual(['C_Login refused']);
 });
 
-test('a token that takes any PIN fails', async () => {
+test('the check fails for a token that accepts any PIN', async () => {
   const { world, module } = await withNodeOn('nShield', { PRELOADED_PIN: `"${FIRST_PIN}"` });
   expect((await world.check(true)).errors).toEqual([expect.stringContaining('it takes a wrong PIN')]);
   module.environment.NFAST_NFKM_TOKENSFILE = world.at('preloaded');
@@ -46,7 +49,7 @@ test('a token that takes any PIN fails', async () => {
   expect((await world.check()).errors).toEqual([expect.stringContaining('module protection')]);
 });
 
-test("a Luna's expired first PIN fails, with the remedy", async () => {
+test('the check fails for a Luna whose first PIN has expired, and says how to change it', async () => {
   const { world, tool } = await withNodeOn('luna');
   tool('--login-type', 'so', '--so-pin', 'officer-pin', '--init-pin', '--new-pin', FIRST_PIN);
   expect((await world.check()).errors).toEqual([
@@ -54,7 +57,7 @@ test("a Luna's expired first PIN fails, with the remedy", async () => {
   ]);
 });
 
-test('a blank token is incomplete, and the ceremony copes with a short PIN that expires', async () => {
+test('the check of a blank token is incomplete, and the ceremony copes with a short PIN that expires', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'luna', { INIT_TOKEN: 'CKR_OK', PIN_MAX: '16' });
   world.file.signing = { module: 'hsm', slot: 0 };
@@ -67,7 +70,7 @@ test('a blank token is incomplete, and the ceremony copes with a short PIN that 
   expect((await world.hold()).exceptions).toEqual([]);
 });
 
-test('without Ed25519 nobody is asked anything, and another token for the release key is enough', async () => {
+test('a signing token without Ed25519 stops the ceremony before any question, and another token fixes that', async () => {
   const { world } = await withNodeOn('lunaFips');
   world.file.signing = world.addToken('hsm', 'code-1');
   await expect(world.hold()).rejects.toThrow(/code-1: it has no Ed25519.*Only "signing" and "logged.tokens"/);
@@ -76,7 +79,7 @@ test('without Ed25519 nobody is asked anything, and another token for the releas
   expect((await world.hold()).entry?.fleets[0]?.nodes.some(({ token }) => !token.simulated)).toBe(true);
 });
 
-test('mistakes in the file are all named at once', async () => {
+test('the check reports all mistakes in the deployment file at once', async () => {
   const { world, module } = await withNodeOn('luna');
   const { sites } = world.file;
   sites[1].token = { ...sites[0].token, label: 'node-1' };
@@ -96,7 +99,7 @@ test('mistakes in the file are all named at once', async () => {
     expect(errors.join('\n')).toContain(words);
 });
 
-test('what interrupted checks have left is removed, and never becomes a key of the fleet', async () => {
+test('the check removes the keys that an interrupted check has left on a token', async () => {
   const { world, module, tool } = await withNodeOn('luna');
   const options = { environment: module.environment, pin: async () => ({ pin: FIRST_PIN }) };
   const trial = new RemoteToken({ module: module.path, label: 'node-1', isTrial: true }, options);
@@ -108,7 +111,7 @@ test('what interrupted checks have left is removed, and never becomes a key of t
   expect(world.objects()).toEqual([]);
 });
 
-test("it leaves a vendor's key and somebody else's alone", async () => {
+test('the check leaves keys alone that a vendor or another application has made', async () => {
   const { world, tool } = await withNodeOn('luna');
   for (const [label, verdict] of [
     ['holdfast-identity', 'incomplete'],
@@ -121,14 +124,14 @@ test("it leaves a vendor's key and somebody else's alone", async () => {
   }
 });
 
-test('a second check keeps away from a token that is being checked', async () => {
+test('a second check does not log in to a token that is being checked', async () => {
   const { world } = await withNodeOn('luna');
   const { errors } = await withLockFile(world.at('hsm/node-1.pin.lock'), () => world.check());
   expect(errors).toEqual([expect.stringContaining('another command')]);
   expect(world.audit()).toEqual([]);
 });
 
-test("a token's folder must exist, and hold no other token", async () => {
+test("the check fails if a token's folder is missing, or holds another token too", async () => {
   const { world, module } = await withNodeOn('nShieldClient');
   module.tokenFiles = { variable: 'NFAST_KMLOCAL', folder: 'kmdata' };
   module.environment.CKNFAST_LOADSHARING = '1';
@@ -146,7 +149,7 @@ test.for([
   [{ PIN_MIN: '65' }, 'a card holds 64'],
   [{ MODEL: '"LunaVirtual"' }, 'may refuse to change its PIN'],
 ] as const)(
-  'with %j it passes only if the PIN is kept, and announces that exception',
+  'on an HSM with %j, the check passes only with keepPin, and announces that exception',
   async ([rules, words]) => {
     const { world } = await withNodeOn('luna', rules);
     expect(await world.check()).toMatchObject({
@@ -161,7 +164,7 @@ test.for([
   },
 );
 
-test('a PIN that is to be kept must fit on a card, and no two tokens share its file through a link', async () => {
+test('the check fails if two tokens share a PIN file through a link, or a kept PIN does not fit on a card', async () => {
   const { world, tool } = await withNodeOn('luna');
   world.addToken('hsm', 'code-1');
   symlinkSync(world.at('hsm/node-1.pin'), world.at('link'));
@@ -175,7 +178,7 @@ test('a PIN that is to be kept must fit on a card, and no two tokens share its f
   expect((await world.check()).errors).toEqual([expect.stringContaining('does not fit on a card')]);
 });
 
-test('a slot whose token has another label gets no PIN, and one clear error', async () => {
+test('the check sends no PIN to a slot whose token has another label, and reports one error', async () => {
   const { world } = await withNodeOn('luna');
   const slot = Number(/^Slot (\d+)/m.exec(world.tool('hsm', 'softhsm2-util', '--show-slots'))?.[1]);
   Object.assign(world.file.sites[0].token, { slot, label: 'other' });
@@ -183,7 +186,7 @@ test('a slot whose token has another label gets no PIN, and one clear error', as
   expect(world.audit()).toEqual([]);
 });
 
-test('no wrong PIN is tried on a token that a good login has not reset', async () => {
+test('the check tries no wrong PIN on a token whose count of failed logins was not reset', async () => {
   const { world } = await withNodeOn('luna', { HAS_FLAGS: 'CKF_USER_PIN_COUNT_LOW' });
   expect((await world.check(true)).verdict).toBe('incomplete');
   expect(world.audit()).not.toContain('C_Login refused');

@@ -1,4 +1,7 @@
-/** Ceremonies that fail although their check found nothing, and are finished with other settings for their tokens. */
+/**
+ * Tests corrections: a ceremony fails although its check passed, and is finished with other settings for its
+ * tokens.
+ */
 import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { kindOf } from '../../../../src/operator/ceremony/plans/kinds.ts';
@@ -24,7 +27,7 @@ async function refusingItsPin() {
   return { world, module };
 }
 
-/** Writes the transcript again as people with all keys could. */
+/** Rewrites and re-signs the transcript, as somebody with all signing keys could. */
 async function rewritten(world: OnDoubles, change: (lines: ReturnType<typeof JSON.parse>[]) => void) {
   const { lines } = parseTranscript(world.read(TRANSCRIPT));
   change(lines);
@@ -38,7 +41,7 @@ async function rewritten(world: OnDoubles, change: (lines: ReturnType<typeof JSO
   return world.read('forged');
 }
 
-test('a correction that is cut short at any question changes nothing, and the whole one makes no card', async () => {
+test('a correction that is interrupted at any question changes nothing, and a finished one needs no new cards', async () => {
   const { world, module } = await refusingItsPin();
   const handOver = vi.spyOn(world.prompter, 'handOver');
   const before = [world.read(TRANSCRIPT), world.read(SHARES)];
@@ -58,7 +61,7 @@ test('a correction that is cut short at any question changes nothing, and the wh
       expect([world.read(TRANSCRIPT), world.read(SHARES)]).toEqual(before);
     }
 
-  // As after a cut between the signatures and the new share file, and then one in the middle of a line.
+  // Simulate an interruption between the signatures and the new share file, and then one in the middle of a line.
   vi.spyOn(world.prompter, 'requestException').mockResolvedValueOnce(undefined);
   await expect(world.hold()).rejects.toThrow('nobody gave a reason');
   writeFileSync(world.at(SHARES), before[1]!);
@@ -73,7 +76,7 @@ test('a correction that is cut short at any question changes nothing, and the wh
   );
 });
 
-test("a blank token that took only the officer's PIN keeps that one, through two corrections", async () => {
+test("a blank token that accepted only the security officer's PIN keeps it through two corrections", async () => {
   const world = await OnDoubles.create();
   const module = world.addHsm('hsm', 'luna', { ...UNSTATED, INIT_TOKEN: 'CKR_OK' });
   world.file.signing = { module: 'hsm', slot: 0 };
@@ -85,7 +88,7 @@ test("a blank token that took only the officer's PIN keeps that one, through two
   expect(world.audit()).not.toContain('C_Login refused');
 });
 
-test('a token without keys can be replaced, and the verifier holds a correction to the same rules', async () => {
+test('a correction can replace a token without keys, and the verifier refuses forged corrections', async () => {
   const world = await OnDoubles.create();
   world.addHsm('first', 'luna', { INIT_TOKEN: 'CKR_OK', LACKS: 'EDDSA_KEY_GEN,' });
   world.file.signing = { module: 'first', slot: 0 };
@@ -134,7 +137,7 @@ test('a token without keys can be replaced, and the verifier holds a correction 
   }
 });
 
-test('once a token has keys, only the way to reach it can change', async () => {
+test('once a token has keys, a correction can change only how it is reached', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'nShield');
   world.addHsm('other', 'luna');
@@ -208,7 +211,7 @@ test('the operator alone can neither correct a ceremony, nor get its new PINs', 
   expect(existsSync(world.at('hsm/node-1.pin'))).toBe(true);
 });
 
-test("the officer's PIN goes to no other HSM than the one that was inspected", async () => {
+test("a correction sends the security officer's PIN only to the HSM that was inspected", async () => {
   const world = await OnDoubles.create();
   const rules = { ...UNSTATED, INIT_TOKEN: 'CKR_OK' };
   world.addHsm('hsm', 'luna', rules);
@@ -220,7 +223,7 @@ test("the officer's PIN goes to no other HSM than the one that was inspected", a
   expect(world.audit()).toEqual(before);
 });
 
-test('a later ceremony takes a correction for its new token alone, and the room that the fleet began with', async () => {
+test('a later ceremony can correct only its new token, which gets the default pages if the fleet began with pages', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'luna');
   world.file.sites[0].token = world.addToken('hsm', 'node-1');

@@ -1,5 +1,6 @@
 /**
- * The first ceremony with the root in it, and the checks before it. test/docs/tpm-short-path.test.ts goes on from there.
+ * Tests a first ceremony that also signs the first root, and the checks before it. test/docs/tpm-short-path.test.ts
+ * covers the later steps.
  * @needs appliance
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -102,7 +103,7 @@ function expectAllChecksOf(single: Plan<never>, { steps }: Plan<never>): void {
   }
 }
 
-test('one sitting has every check of the two that it joins', LONG, async () => {
+test('the combined ceremony has every check of the separate fleet and root ceremonies', LONG, async () => {
   const site = fc.record(
     {
       custody: fc.constantFrom('tpm', 'cards'),
@@ -132,15 +133,19 @@ test.for([
     'the TPM has measured the image',
     { release: smallImage(at('other'), 1, '!').folder, sites: Array(3).fill({ custody: 'cards' }) },
   ],
-] as const)('is refused before the first question: %s', LONG, async ([words, changes]) => {
-  await expect(
-    perform(await loadWith(changes), 'deployment', await parametersWith(changes), { prompter }),
-  ).rejects.toThrow(words);
-  expect(prompter.asked).toEqual([]);
-});
+] as const)(
+  'a faulty host set-up is refused before the first question: %s',
+  LONG,
+  async ([words, changes]) => {
+    await expect(
+      perform(await loadWith(changes), 'deployment', await parametersWith(changes), { prompter }),
+    ).rejects.toThrow(words);
+    expect(prompter.asked).toEqual([]);
+  },
+);
 
 test(
-  'a "no" to a list touches no token, and the resumed ceremony signs the root that "deploy root" would',
+  'declining the checklist touches no token, and the resumed ceremony signs the same root as "deploy root"',
   LONG,
   async () => {
     const hold = async () => perform(await loadWith(), 'deployment', await parametersWith(), { prompter });
@@ -161,7 +166,7 @@ test(
   },
 );
 
-test('a spare that its site would refuse is refused before it is made', LONG, async () => {
+test('a spare that runs another image than its site is refused before its token is made', LONG, async () => {
   await hosts[3]!.boot(smallImage(at('image-2'), 2));
   const wanted = spareParameters(await loadWith({ release: 'image-2', sites: [withSpare] }), 'node-1');
   await expect(requireTokens(kindOf('prepare-spare'), wanted, folder)).rejects.toThrow(

@@ -1,10 +1,10 @@
-/** Ceremonies on an HSM that changes while they last, and on one that can hold only the release key. */
+/** Tests ceremonies on an HSM that changes between attempts, and on one that can hold only the release key. */
 import { expect, test } from 'vitest';
 import { OnDoubles } from '../on-doubles.ts';
 
 const BLANK = { INIT_TOKEN: 'CKR_OK', FIRST_PIN_EXPIRES: '0', SERIAL: '"1001"' };
 
-test('a token is initialised only if it has the inspected serial number, whatever its model is by then', async () => {
+test('a token is initialised only if it has the inspected serial number, even if its model has changed', async () => {
   const world = await OnDoubles.create();
   world.file.signing = { module: 'hsm', slot: 0 };
   world.addHsm('hsm', 'luna', { ...BLANK, INIT_TOKEN: 'CKR_DEVICE_REMOVED' });
@@ -19,7 +19,7 @@ test('a token is initialised only if it has the inspected serial number, whateve
   expect((await world.hold()).corrections).toEqual([]);
 });
 
-test('a YubiHSM 2 takes the release key, and is refused for a node', async () => {
+test('a YubiHSM 2 is accepted for the release key, but refused for a node', async () => {
   const world = await OnDoubles.create();
   world.addHsm('hsm', 'yubiHsm');
   const { token } = world.file.sites[0];

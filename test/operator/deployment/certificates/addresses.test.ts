@@ -1,4 +1,4 @@
-/** What a new address lets the operator ask, and the core sign. */
+/** Tests a site's change of address: its new certificate request, and what a core agrees to sign. */
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ function requestBy(seed: number, hosts: string[]): Promise<string> {
   return writeRequest(p256.getPublicKey(key), hosts, async (bytes) => p256.sign(bytes, key));
 }
 
-test("only the node's own request is kept, and a name that it drops is never asked again", async () => {
+test("a renewed request must have the node's key and names, and a dropped name is no longer contacted", async () => {
   const home = mkdtempSync(join(tmpdir(), 'holdfast-addresses-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const first = await requestBy(1, ['old.example']);
@@ -31,7 +31,7 @@ test("only the node's own request is kept, and a name that it drops is never ask
     deployment: { at: (path: string) => join(home, path) },
     ceremonies: {
       entry: { fleets: [{ nodes: [{ ...site, url: 'https://old.example' }] }] },
-      tokensOf: () => ({ inForce: site.name }),
+      tokensOf: () => ({ active: site.name }),
       files: () => [first],
     },
   } as unknown as Folder;
@@ -47,14 +47,14 @@ test("only the node's own request is kept, and a name that it drops is never ask
 });
 
 test.each(['', '*.example', 'two words', 'a\0b', 'a'.repeat(254)])(
-  'a core requests only host names (%#)',
+  'a core refuses a certificate request for an invalid host name (%#)',
   (host) => {
     expect(() => v.parse(certificateRequest.request, { hosts: ['a.example'] })).not.toThrow();
     expect(() => v.parse(certificateRequest.request, { hosts: [host] })).toThrow();
   },
 );
 
-test("only a log's first entry changes the url of a replaced node, and nothing else about it", () => {
+test("only a log's first entry may change a replaced node's URL, and it may change nothing else", () => {
   const world = new World();
   const before = world.entry();
   const fleet = fleetsOf(before)[0]!;

@@ -1,4 +1,4 @@
-/** A certificate is renewed before anything warns of its end, however short its life. */
+/** Tests that a certificate is renewed before `doctor` warns of its expiry, however short its lifetime. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ const file = join(folder, 'tls.pem');
 const isDue = () => spawnSync('sh', [SCRIPT, file]).status === 0;
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test('a missing or damaged certificate is due', () => {
+test('a missing or damaged certificate is due for renewal', () => {
   expect(isDue()).toBe(true);
   writeFileSync(file, '');
   expect(isDue()).toBe(true);
@@ -30,16 +30,19 @@ test.each([
   [90 * 24, 167, false, 'ok'],
   [90 * 24, 169, true, 'ok'],
   [90 * 24, 61 * 24, true, 'warning'],
-])('of %i hours, after %i: due is %s, and doctor says %s', async (lifeHours, ageHours, due, level) => {
-  const notBefore = new Date(Date.now() - ageHours * HOUR_MS);
-  const notAfter = new Date(notBefore.getTime() + lifeHours * HOUR_MS);
-  const signingAlgorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-  const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ['sign', 'verify']);
-  const wanted = { name: 'CN=node', notBefore, notAfter, signingAlgorithm, keys };
-  writeFileSync(file, (await loadX509().X509CertificateGenerator.createSelfSigned(wanted)).toString('pem'));
-  utimesSync(file, notBefore, notBefore);
-  expect(isDue()).toBe(due);
-  const report = new Report();
-  certificateDuty(report, 'node-1', { atMs: notAfter.getTime(), lifeMs: lifeHours * HOUR_MS });
-  expect(report.duties).toMatchObject([{ level }]);
-});
+])(
+  'a certificate that is valid for %i hours is checked after %i: renewal is due (%s), and doctor says %s',
+  async (lifeHours, ageHours, due, level) => {
+    const notBefore = new Date(Date.now() - ageHours * HOUR_MS);
+    const notAfter = new Date(notBefore.getTime() + lifeHours * HOUR_MS);
+    const signingAlgorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+    const keys = await crypto.subtle.generateKey(signingAlgorithm, false, ['sign', 'verify']);
+    const wanted = { name: 'CN=node', notBefore, notAfter, signingAlgorithm, keys };
+    writeFileSync(file, (await loadX509().X509CertificateGenerator.createSelfSigned(wanted)).toString('pem'));
+    utimesSync(file, notBefore, notBefore);
+    expect(isDue()).toBe(due);
+    const report = new Report();
+    certificateDuty(report, 'node-1', { atMs: notAfter.getTime(), lifeMs: lifeHours * HOUR_MS });
+    expect(report.duties).toMatchObject([{ level }]);
+  },
+);

@@ -1,4 +1,7 @@
-/** One organisation changes custody site by site. The long run of the production guide does so with running nodes. */
+/**
+ * Tests a change of custody site by site, in one organisation. The long run of the production guide does it with
+ * running nodes.
+ */
 import { createWriteStream, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +25,7 @@ const NODES = ['node-1', 'node-2', 'node-3'];
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-custody-'));
 const ceremoniesFolder = join(folder, 'ceremonies');
 
-/** Custodians keep all their cards, and bring them one at a time. */
+/** Plays custodians who keep all their old cards, and try them one at a time. */
 class Keepers extends ScriptedPrompter {
   readonly #kept: string[] = [];
 
@@ -37,7 +40,7 @@ class Keepers extends ScriptedPrompter {
     ___: unknown,
     accept: (text: string) => Promise<void>,
   ) {
-    // A card of another role or time is refused.
+    // Ignore refusals, which are expected for an outdated card or one of another role.
     for (const card of this.#kept) await accept(card).catch(() => undefined);
   }
 }
@@ -59,7 +62,7 @@ function hold(kind: string, parameters: unknown): Promise<void> {
   return runCeremony({ kind, folder: own, parameters, prompter, shares: [ceremoniesFolder] });
 }
 
-/** @returns Carl's newest card */
+/** Changes the custody of one site or of all, and returns Carl's newest card. */
 async function change(site?: string): Promise<string> {
   await hold('change-custody', custodyParameters(load(), 'nodes', { site }));
   return prompter.cardsOf.get('Carl') ?? '';
@@ -89,7 +92,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('later sites take the cards of the first, until a site that has them is changed again', async () => {
+test("sites that change custody later reuse the first site's cards, and changing a site again makes new ones", async () => {
   expect(() => custodyParameters(load(), 'release', { site: 'node-1' })).toThrow(/for the role nodes/);
   file.people.custodians = ['Carl', 'Dora', 'Fay'];
   const second = await change('node-2');
@@ -102,6 +105,6 @@ test('later sites take the cards of the first, until a site that has them is cha
   expect([await openedBy(third), behind()]).toEqual([['node-1'], ['node-2', 'node-3']]);
 });
 
-test('all sites change at once, although each has other cards', async () => {
+test('one ceremony changes the custody of all sites, even if each has different cards', async () => {
   expect([await openedBy(await change()), behind()]).toEqual([NODES, []]);
 });

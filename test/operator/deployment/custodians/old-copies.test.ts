@@ -1,4 +1,7 @@
-/** A change of custody names each copy that keeps the old PIN, and such a copy goes only if the site can do without it. */
+/**
+ * Tests that a change of custody lists the token copies with the old PIN, and that `deploy delete-copy` removes one
+ * only if it is safe.
+ */
 import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -26,37 +29,44 @@ const tokens = () => paper.contents('**/token.object');
 beforeAll(async () => {
   paper = await PaperDeployment.create();
   cpSync(paper.at('ceremonies/1-deployment/node-1'), join(paper.root, 'host'), { recursive: true });
-  // The drill with the first cards must not count afterwards.
+  // Record a drill with the first cards, which must not count after the change of custody.
   saveDrill(ceremonies(), SPARE, true);
 }, LONG.timeout);
 afterAll(() => paper?.remove());
 
-test('every copy that keeps the old PIN is named, also by the next command', LONG, async () => {
-  const before = tokens();
-  const context = await load({ file: paper.file, softhsm: new Map([['node-1', join(paper.root, 'host')]]) });
-  const screen = await printedBy(() =>
-    hold(context, 'change-custody', custodyParameters(context, 'node-1'), { prompter: paper.prompter }),
-  );
-  const old = Object.entries(tokens()).filter(
-    ([path, digest]) => path.includes('node-1') && before[path] === digest,
-  );
-  expect(old).toHaveLength(2);
-  for (const text of [screen, await paper.generate()]) {
-    const named =
-      /old cards still open the copies of node-1 in (.*)\. Drill/.exec(text)?.[1]?.split(', ') ?? [];
-    for (const [path] of old)
-      expect(
-        named.some((folder) => paper.at(path).startsWith(`${join(process.cwd(), folder)}/`)),
-        path,
-      ).toBe(true);
-  }
-  expect(copiesElsewhere(ceremonies(), ['node-1', SPARE])).toContain(
-    `node-1, ${SPARE} in every earlier copy`,
-  );
-});
+test(
+  'a change of custody lists every token copy that keeps the old PIN, and so does the next command',
+  LONG,
+  async () => {
+    const before = tokens();
+    const context = await load({
+      file: paper.file,
+      softhsm: new Map([['node-1', join(paper.root, 'host')]]),
+    });
+    const screen = await printedBy(() =>
+      hold(context, 'change-custody', custodyParameters(context, 'node-1'), { prompter: paper.prompter }),
+    );
+    const old = Object.entries(tokens()).filter(
+      ([path, digest]) => path.includes('node-1') && before[path] === digest,
+    );
+    expect(old).toHaveLength(2);
+    for (const text of [screen, await paper.generate()]) {
+      const named =
+        /old cards still open the copies of node-1 in (.*)\. Drill/.exec(text)?.[1]?.split(', ') ?? [];
+      for (const [path] of old)
+        expect(
+          named.some((folder) => paper.at(path).startsWith(`${join(process.cwd(), folder)}/`)),
+          path,
+        ).toBe(true);
+    }
+    expect(copiesElsewhere(ceremonies(), ['node-1', SPARE])).toContain(
+      `node-1, ${SPARE} in every earlier copy`,
+    );
+  },
+);
 
 test(
-  "nothing is deleted without a spare, without its drill by today's cards, or without consent",
+  'delete-copy deletes nothing without a spare, a drill with the current cards, and confirmation',
   LONG,
   async () => {
     const before = tokens();
@@ -76,7 +86,7 @@ test(
 );
 
 test(
-  'nothing is deleted if the answer is no, or if a ceremony begins while the question is open',
+  'delete-copy deletes nothing if the answer is no, or if a ceremony begins while it waits for the answer',
   LONG,
   async () => {
     const before = tokens();
@@ -100,9 +110,9 @@ test(
   },
 );
 
-test('a drill that finds the spare dead cancels the one before', LONG, async () => {
+test('a drill that finds the spare dead erases the earlier pass', LONG, async () => {
   saveDrill(ceremonies(), SPARE, true);
-  // No node runs that could take a snapshot.
+  // Fake the snapshot, because no node runs that could take one.
   vi.spyOn(snapshotFile, 'scanSnapshot').mockResolvedValueOnce({
     entryFleet: ceremonies().entry.fleets[0],
     recipients: [{ to: ceremonies().successionOf('node-1')?.incarnations[1]?.sealingKey }],
@@ -119,11 +129,15 @@ test('a drill that finds the spare dead cancels the one before', LONG, async () 
   expect(err).toContain('has passed no drill');
 });
 
-test("only the node's copies go, and no later command brings them back", LONG, async () => {
-  const kept = Object.entries(tokens()).filter(([path]) => !path.includes('/node-1/'));
-  expect(await deleteCopy('node-1', '--yes')).toMatchObject({ code: 0 });
-  expect(await paper.generate()).not.toContain('old cards still open');
-  expect(tokens()).toEqual(Object.fromEntries(kept));
-  expect(existsSync(paper.at('hosts/node-1/softhsm'))).toBe(false);
-  expect((await deleteCopy('node-1')).out).toContain('has no copy');
-});
+test(
+  'delete-copy removes only the copies of the active token, and generating files does not restore them',
+  LONG,
+  async () => {
+    const kept = Object.entries(tokens()).filter(([path]) => !path.includes('/node-1/'));
+    expect(await deleteCopy('node-1', '--yes')).toMatchObject({ code: 0 });
+    expect(await paper.generate()).not.toContain('old cards still open');
+    expect(tokens()).toEqual(Object.fromEntries(kept));
+    expect(existsSync(paper.at('hosts/node-1/softhsm'))).toBe(false);
+    expect((await deleteCopy('node-1')).out).toContain('has no copy');
+  },
+);

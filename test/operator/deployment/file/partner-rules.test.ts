@@ -1,4 +1,7 @@
-/** Mistakes in a log of the operator's own, or in a cosigner that is named by its key, are refused when the file is read. */
+/**
+ * Tests that reading a deployment file refuses mistakes in `logged.log`, and in cosigners that are named by their
+ * keys.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,18 +31,18 @@ test.each([
   [{ log, cosigners: [{ ...one, url: 'http://one.example' }] }, /cosigners.0.url: expected an https URL/],
   [{ log, cosigners: [{ name: one.name, key: one.key }] }, /cosigners.0.*url/],
   [{ witness: 'offer.json', standby: { offer: 'standby.json' }, cosigners: [one] }, /sends an offer/],
-])('%j is refused', (logged, message) => {
+])('the "logged" section %j is refused', (logged, message) => {
   expect(() => read(logged)).toThrow(message);
 });
 
-test('TPM custody keeps its outside witness', () => {
+test('TPM custody is refused with a log that the operator runs', () => {
   const sites = example().sites.map((site: object) => ({ ...site, custody: 'tpm', spare: undefined }));
   expect(() => read({ log }, { sites, runtime: 'appliance', appliance: { vendors: 'vendors.pem' } })).toThrow(
     /needs a witness at another organisation/,
   );
 });
 
-test('a root needs the cosigners and the keys of the log, and the error names the next step', () => {
+test("reading the partners fails without cosigners or the log's keys, and the error names the next step", () => {
   expect(() => readPartners(read({ log }))).toThrow('logged.cosigners: name the witnesses');
   expect(() => readPartners(read({ log, cosigners: [one] }))).toThrow('Run: holdfast deploy log');
 });

@@ -1,4 +1,4 @@
-/** Typical mistakes in a deployment file are named, with their line, when it is read. */
+/** Tests that reading a deployment file reports typical mistakes, each with its line. */
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ test('the template is short, and every value to fill in is named with its line',
   );
 });
 
-test("the template has today's names of keys", () => {
+test('the template uses the current names of renamed keys', () => {
   const text = template({ sites: 3, runtime: 'appliance', custody: 'tpm' });
   expect(text).toContain('appliance: { vendors: ');
   expect(text).toContain('  cosigners: [');
@@ -83,7 +83,7 @@ test.each([
   ['login.issuer', 'http://login.example', /login: node.json would be invalid.*https/],
   ['node', { timnig: {} }, /node: node.json would be invalid.*"timnig"/],
   ['profile', { webclient: 'x' }, /profile: profile.json would be invalid.*"webclient"/],
-])('mistake %#, in %s, is named', (path, value, message) => {
+])('a mistake in the deployment file is reported with its key and cause (%#: %s)', (path, value, message) => {
   expect(() => read(changed(path, value))).toThrow(message);
 });
 
@@ -97,11 +97,11 @@ test.each([
   ['name: a\nname: b\n', /:2: Map keys must be unique/],
   ['name: &a [*a]\n', /holdfast.yaml: /],
   ['', /the file: .*expected object/],
-])('the text %j is refused', (text, message) => {
+])('the invalid YAML %j is refused', (text, message) => {
   expect(() => read(text)).toThrow(message);
 });
 
-test('keys that are passed through join the generated ones', () => {
+test('keys under "node" and "login.node" are merged into the generated configurations', () => {
   const file = changed('node', { tenants: [{ eventsUrl: 'https://events.example' }] });
   changed('login.node', { subjectClaim: 'uid', clients: null }, file);
   const deployment = read(changed('sites.0.node', { tokenSessions: 4 }, file));
@@ -114,7 +114,7 @@ test('keys that are passed through join the generated ones', () => {
   ]);
 });
 
-test('the tenant of a new deployment demands a wait of a day', () => {
+test('a new deployment requires a waiting time of at least a day', () => {
   const { minWaitSeconds } = parse(template({ sites: 3 })).login;
   const config = nodeConfig(read(changed('login.minWaitSeconds', minWaitSeconds)), 'node-1', {});
   expect(config).toMatchObject({ tenants: [{ coolingOff: { minSeconds: 86_400 } }] });

@@ -1,4 +1,4 @@
-/** No edit or order of commands undoes a succession. The ceremonies are real, and no node runs. */
+/** Tests that no edit or order of commands undoes a fleet's succession. The ceremonies are real, and no node runs. */
 
 import { once } from 'node:events';
 import { cpSync, createWriteStream, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -73,11 +73,14 @@ test.each([
   [{ succeeds: 'holdfast.yaml' }, 'a folder of its own'],
   [{ succeeds: '../gone/holdfast.yaml' }, 'there is no'],
   [{ succeeds: '../new/holdfast.yaml' }, 'run "holdfast deploy succeed"'],
-])('a second file that does not fit is refused (%#)', async (keys, cause) => {
-  await expect(loaded('other', keys)).rejects.toThrow(cause);
-});
+])(
+  "a successor's deployment file is refused if it conflicts with the first fleet (%#)",
+  async (keys, cause) => {
+    await expect(loaded('other', keys)).rejects.toThrow(cause);
+  },
+);
 
-test('a copied folder, and a token of the first fleet, are refused', async () => {
+test("a successor is refused if it copies the first fleet's folder, or reuses one of its tokens", async () => {
   cpSync(at('old'), at('copy'), { recursive: true });
   await expect(loaded('copy')).rejects.toThrow('a folder without ceremonies');
   const keys = { modules: { hsm: { path: '/hsm.so' } }, signing: { module: 'hsm', label: 'old-1' } };
@@ -86,7 +89,7 @@ test('a copied folder, and a token of the first fleet, are refused', async () =>
   expect(() => requireCompatible(lineage)).toThrow('the label or serial number of old-1');
 });
 
-test('new nodes know both fleets first, then the old nodes, and only then clients', async () => {
+test('the new nodes learn of both fleets first, then the old nodes, and only then the clients', async () => {
   const { deployment, ceremonies } = await loaded('new');
   const old = await loaded('old');
   const listed = async () => {
@@ -104,7 +107,7 @@ test('new nodes know both fleets first, then the old nodes, and only then client
   await expect(retire({ file: old.deployment.file, abandon: 'unknown' })).rejects.toThrow('is not ready');
 });
 
-test("whatever is edited or lost, no command drops a fleet or changes a node's entry", async () => {
+test("no edit or lost link makes a command drop a fleet or change a node's entry", async () => {
   await generate('new');
   const link = at(`old/${SUCCESSOR_FILE}`);
   const linked = readFileSync(link);
@@ -133,7 +136,7 @@ test("whatever is edited or lost, no command drops a fleet or changes a node's e
   }
 });
 
-/** Gives each site a metrics listener. @returns what these report, for the test to change */
+/** Starts a fake metrics listener for each site, and returns the values that they report, for the test to change. */
 async function serveCounts(name: string) {
   const reported = {
     moved: 0,
@@ -194,7 +197,7 @@ test('a retirement is refused while the old snapshots may have the last copy of 
 });
 
 test.each([true, false])(
-  'no token is destroyed before a later snapshot, or while the nodes are only out of reach (seen stopped: %s)',
+  'a retirement waits for a later snapshot of the successor, and for proof that the nodes stopped (seen stopped: %s)',
   async (isSeen) => {
     const { deployment } = await loaded('old');
     vi.mocked(isReady).mockImplementation(async (_, name) => name.startsWith('new'));
@@ -213,7 +216,7 @@ test.each([true, false])(
     const options = { file: deployment.file, lost: ['old-0', 'old-1', 'old-2'], prompter };
     await expect(retire(options)).rejects.toThrow('from after the old nodes stopped');
     expect(keptIfInterrupted[0]).toMatchObject({ left: 0, unreachable: ['old-0', 'old-1', 'old-2'] });
-    // Nodes sign whole seconds.
+    // Round down, because nodes sign whole seconds.
     successor.snapshotMs = 1000 * Math.floor(Date.now() / 1000);
     vi.mocked(isStopped).mockResolvedValue(true);
     const again = retire({ ...options, check: true });
@@ -244,7 +247,7 @@ test('only a refused connection shows that a node has stopped', async () => {
   expect(await ask()).toBe(true);
 });
 
-test('a retirement that cannot open its tokens begins again without them', async () => {
+test('an unfinished retirement can begin again without the tokens that were lost meanwhile', async () => {
   const lost = ['old-0', 'old-1', 'old-2'];
   const count = { left: 'unknown', stopped: '2027-01-01T00:00:00Z' } as const;
   const context = {

@@ -1,4 +1,7 @@
-/** No order of answers, failures and late keys lets a fleet be destroyed with more keys than its operator gave up. */
+/**
+ * Tests that a fleet is never destroyed with more keys than its operator gave up, in any order of answers and
+ * failures.
+ */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
@@ -13,7 +16,7 @@ const listed = new World().entry().fleets[0]!;
 const { nodes, fleet } = listed;
 const FAULTS = ['silent', 'stranger', 'starting', 'importing', 'lost', 'full', 'alone'] as const;
 
-test('a count needs a quorum and every node that is not excused, and is the highest of theirs', () => {
+test('counting keys needs a quorum and every node that is not excused, and returns the highest count', () => {
   const fault = fc.oneof({ arbitrary: fc.constant(undefined), weight: 3 }, fc.constantFrom(...FAULTS));
   const site = fc.record({ left: fc.nat(5), fault, isExcused: fc.boolean() });
   const law = fc.property(fc.array(site, { minLength: nodes.length, maxLength: nodes.length }), (sites) => {
@@ -34,7 +37,7 @@ test('a count needs a quorum and every node that is not excused, and is the high
         isPending: fault === 'importing',
         counts: { ...counts, lostRecords: fault === 'lost' ? 1 : 0, isPartlyHealed: fault === 'full' },
       };
-      // Two tunnels may lead to one node.
+      // Each answer comes twice, because two tunnels may lead to one node.
       return fault === 'silent' ? [] : [answer, answer];
     });
     const excused = nodes.filter((_, i) => sites[i]!.isExcused).map(({ name }) => name);
@@ -47,7 +50,7 @@ test('a count needs a quorum and every node that is not excused, and is the high
   fc.assert(law, { numRuns: 1000 });
 });
 
-test('a key that arrives before the nodes stop, or a serving fleet that stops counting, ends the retirement', async () => {
+test('a retirement aborts if too many keys arrive before the nodes stop, or a serving fleet cannot be counted', async () => {
   const rounds = fc.array(fc.option(fc.nat(3), { freq: 2 }), { maxLength: 8 });
   const law = fc.asyncProperty(rounds, fc.nat(3), async (counts, abandon) => {
     const waiting = [...counts];
@@ -65,7 +68,7 @@ test('a key that arrives before the nodes stop, or a serving fleet that stops co
   await fc.assert(law, { numRuns: 500 });
 });
 
-test('a count that misses a node holds only if that node is excused', () => {
+test('a count is accepted despite an unreachable node only if that node is excused', () => {
   const { id: missed, name } = nodes[0]!;
   const counts = {
     nodes: 3,
@@ -77,6 +80,6 @@ test('a count that misses a node holds only if that node is excused', () => {
     unreachable: [missed],
   };
   const answers = nodes.map(({ id }) => ({ node: id, votes: true, isPending: false, counts }));
-  expect(() => remainingOf(listed, answers, [])).toThrow('does not hear all others');
+  expect(() => remainingOf(listed, answers, [])).toThrow('cannot reach all other nodes');
   expect(remainingOf(listed, answers, [name]).left).toBe(0);
 });

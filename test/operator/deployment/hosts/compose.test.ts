@@ -1,4 +1,4 @@
-/** The services that `deploy` writes for Docker Compose. test/docs/compose-fleet.test.ts runs them. */
+/** Tests the services that `deploy` generates for Docker Compose. test/docs/compose-fleet.test.ts runs them. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,12 +19,12 @@ function servicesOf(version: string) {
   return parse(String(composeFiles(deployment, node)['compose.yaml'])).services;
 }
 
-describe.each(['core', 'server'])('the %s', (part) => {
-  test('has time to stop', () => {
+describe.each(['core', 'server'])('the Compose service "%s"', (part) => {
+  test('gets 60 seconds to stop', () => {
     expect(servicesOf('0.6.0')[part].stop_grace_period).toBe('60s');
   });
 
-  test('gets no later setting with an image of 0.5, because that would restart it', () => {
+  test('gets no newer settings with an image of release 0.5, because they would restart it', () => {
     const later = ['labels', 'stop_grace_period'];
     expect(Object.keys(servicesOf('0.5.0')[part]).filter((key) => later.includes(key))).toEqual([]);
   });

@@ -1,4 +1,4 @@
-/** What of the host a container gets for its HSM's module. */
+/** Tests which host path is mounted into a container for the HSM's PKCS#11 module. */
 import { expect, test } from 'vitest';
 import { mountOf } from '../../../../src/operator/deployment/hosts/containers.ts';
 
@@ -6,11 +6,14 @@ const LIBRARIES = ['', '/usr', '/usr/local'].flatMap((prefix) =>
   ['lib', 'lib64', 'lib/x86_64-linux-gnu', 'lib/aarch64-linux-gnu'].map((name) => `${prefix}/${name}`),
 );
 
-test.each(['', '/opt', '/usr', ...LIBRARIES])("the host's %s/ never hides the image's own", (folder) => {
-  expect(mountOf(`${folder}/p11.so`)).toBe(`${folder}/p11.so`);
-});
+test.each(['', '/opt', '/usr', ...LIBRARIES])(
+  'a module in the system folder %s/ is mounted as a single file',
+  (folder) => {
+    expect(mountOf(`${folder}/p11.so`)).toBe(`${folder}/p11.so`);
+  },
+);
 
 test.each(['/usr/safenet/lunaclient/lib', '/opt/nfast/toolkits/pkcs11', '/usr/lib/vendor'])(
-  'a module comes with its folder %s',
+  "a module in the vendor's folder %s is mounted with that folder",
   (folder) => expect(mountOf(`${folder}/p11.so`)).toBe(folder),
 );

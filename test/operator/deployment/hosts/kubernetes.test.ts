@@ -1,5 +1,6 @@
 /**
- * What kustomize builds from the manual's settings for Kubernetes. test/docs/kubernetes.test.ts runs pods.
+ * Tests what kustomize builds from the manual's settings for Kubernetes. test/docs/kubernetes.test.ts runs the
+ * pods.
  * @needs kubectl
  */
 import { execFileSync } from 'node:child_process';
@@ -25,7 +26,7 @@ const withModule = (settings: object) => ({
   sites: [{ token: { module: 'hsm' } }],
 });
 
-/** @returns the objects of the first site, by kind */
+/** Builds the first site's kustomization, and returns its objects by kind. */
 function build(settings: readonly object[], version = '0.6.0') {
   const folder = mkdtempSync(join(tmpdir(), 'holdfast-kustomize-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -58,15 +59,15 @@ function byKind(folder: string) {
 
 test.each([
   ['needs "kubernetes.acmeSolver"', [ACME]],
-  ['a pod knows no group hsm', [MOUNT, withModule({ groups: ['hsm'] })]],
+  ['a pod cannot resolve the group name hsm', [MOUNT, withModule({ groups: ['hsm'] })]],
   ['device plugin', [MOUNT, withModule({ devices: ['/dev/hsm'] })]],
   ['small letters', [{ kubernetes: { namespace: 'My_Vault' } }]],
-])('a mistake is named: %s', (message, settings) => {
+])('an invalid Kubernetes setting is refused with its cause: %s', (message, settings) => {
   expect(() => build(settings)).toThrow(message);
 });
 
-describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
-  test('needs no operator by default, and has no right in the cluster', () => {
+describe.runIf(existsSync(KUBECTL))("a site's kustomization", () => {
+  test('by default needs no Kubernetes operator, and grants no RBAC rights', () => {
     const kinds = Object.keys(build([]));
     expect(kinds.join()).not.toMatch(/Monitor|Prometheus|Issuer|Role|Account/);
   });
@@ -82,15 +83,18 @@ describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
   test.each([
     ['never', 0],
     ['disk', 1],
-  ])('has the guard and the budget that init chooses, with storePin: %s', (storePin, evictions) => {
-    const { kubernetes } = parse(template({ sites: 3, runtime: 'kubernetes' }));
-    const objects = build([{ kubernetes, storePin }]);
-    expect(objects).toHaveProperty('ValidatingAdmissionPolicyBinding');
-    expect(objects.Namespace.metadata.labels).toHaveProperty('holdfast/node');
-    expect(objects.PodDisruptionBudget.spec.maxUnavailable).toBe(evictions);
-  });
+  ])(
+    'has the site guard and the disruption budget of the init template, with storePin: %s',
+    (storePin, evictions) => {
+      const { kubernetes } = parse(template({ sites: 3, runtime: 'kubernetes' }));
+      const objects = build([{ kubernetes, storePin }]);
+      expect(objects).toHaveProperty('ValidatingAdmissionPolicyBinding');
+      expect(objects.Namespace.metadata.labels).toHaveProperty('holdfast/node');
+      expect(objects.PodDisruptionBudget.spec.maxUnavailable).toBe(evictions);
+    },
+  );
 
-  test('gives no right to the PIN of a site of the same name in another namespace', () => {
+  test('grants no access to the PIN of a site with the same name in another namespace', () => {
     const [first, second] = ['first', 'second'].map((namespace) => {
       const { ClusterRole, ConfigMap } = build([{ storePin: 'disk', kubernetes: { namespace } }]);
       const { kubernetesSecret } = JSON.parse(ConfigMap.data['node.json']).pinStore;
@@ -105,7 +109,7 @@ describe.runIf(existsSync(KUBECTL))("a host's folder", () => {
     expect(StatefulSet.spec).toEqual(byKind(join(ROOT, 'deploy/kubernetes/base')).StatefulSet.spec);
   });
 
-  test('takes all settings together, and gives the server nothing of the core', () => {
+  test("combines all settings, and mounts none of the core's volumes into the server", () => {
     const own = { storePin: 'disk', sites: [{ kubernetes: { namespace: 'vault' } }] };
     const objects = build([MOUNT, PROMETHEUS, SOLVER, ACME, withModule({ groups: ['1500'] }), own]);
     const pod = objects.StatefulSet.spec.template.spec;

@@ -1,4 +1,4 @@
-/** Which changes restart a container's core, and which only its server. */
+/** Tests which changes restart a container's core, and which only its server. */
 import { expect, test } from 'vitest';
 import { merged } from '../../../../src/operator/deployment/hosts/configs.ts';
 import { settingsDigests } from '../../../../src/operator/deployment/hosts/restarts.ts';

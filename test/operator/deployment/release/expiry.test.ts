@@ -1,4 +1,4 @@
-/** The expiry of announcements reaches the nodes of a new fleet, and changes nothing in an existing one. */
+/** Tests that announced changes expire in a new fleet, and that an existing fleet's configuration stays the same. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,13 +28,13 @@ test('the nodes of a new deployment let announcements expire after 30 days', () 
   expect(rules.coolingOff).toMatchObject({ minSeconds: 86_400, expirySeconds: 30 * 86_400 });
 });
 
-test('a file without the key generates the configuration that it did before', () => {
+test('a deployment file without expirySeconds generates the same configuration as before', () => {
   expect(tenantsOf({})[0]).not.toHaveProperty('coolingOff');
   expect(JSON.stringify(tenantsOf({ minWaitSeconds }))).toContain('"coolingOff":{"minSeconds":86400}}');
   expect(JSON.stringify(v.parse(tenants, tenantsOf({})))).not.toContain('expirySeconds');
 });
 
-test("the digest in an appliance's quote covers the key", () => {
+test("the settings digest in an appliance's quote covers expirySeconds", () => {
   const [before, after] = [{}, { coolingOff }].map((keys) =>
     loginSettingsOf(v.parse(tenants, tenantsOf(keys)), {}),
   );

@@ -1,6 +1,6 @@
 /**
- * Three people, of whom the operator and the observer hold cards too, sign patches as docs/operate/releases.md says.
- * The tests build on each other.
+ * Tests the signing of patch releases as in docs/operate/releases.md, by three people of whom the operator and the
+ * observer also hold cards. The tests build on each other.
  */
 import {
   createWriteStream,
@@ -68,7 +68,7 @@ beforeAll(async () => {
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-test('the operator and the observer hold cards only if the file says so, and the transcript records it', async () => {
+test('the operator and the observer may hold cards only with signersHoldCards, which the transcript records', async () => {
   expect(() => readDeployment(save(operator.home, file))).toThrow(/Ada is also .*signersHoldCards/);
   file.people.signersHoldCards = true;
   const twice = { ...file, people: { ...file.people, custodians: ['Ada', 'Ada', 'Carl'] } };
@@ -81,7 +81,7 @@ test('the operator and the observer hold cards only if the file says so, and the
   ]);
 });
 
-test('in a room, a patch takes 12 questions, and none goes to the custodian who stays at home', async () => {
+test('signing a patch in person takes 12 questions, and none goes to the absent custodian', async () => {
   await build('1.0.1', 'release.tar');
   room.questions = 0;
   expect(await operator.type('holdfast deploy sign', room.person)).not.toContain('Carl (custodian)');
@@ -92,7 +92,7 @@ test('in a room, a patch takes 12 questions, and none goes to the custodian who 
   );
 });
 
-test("without a meeting, nothing but the observer's own build of this code lets it begin", async () => {
+test('remote signing begins only if every observer has attested a build of the same code', async () => {
   await build('1.0.2', 'release.tar');
   await build('1.0.1', observersBuild);
   const refusal = async () => (await operator.try(REMOTE)).screen;
@@ -112,7 +112,7 @@ test("without a meeting, nothing but the observer's own build of this code lets 
   expect(existsSync(at('ceremonies/3-remote-signing'))).toBe(false);
 });
 
-test('custodians log in, and the transcript says who gave cards, also after an interruption', async () => {
+test('remote signing records which custodians gave their cards, also after an interruption', async () => {
   const signing = operator.type(REMOTE, room.person);
   await untilWaiting();
   for (const name of ['Carl', 'Bea']) await give(name);
@@ -138,7 +138,7 @@ test('custodians log in, and the transcript says who gave cards, also after an i
   expect(verifyTranscript(read(transcript)).exceptions.at(-1)?.text).toContain('Ada, Carl gave their cards');
 });
 
-test('after the switch each host has the digest of a new secret of its own, whatever the file says', async () => {
+test('switching to per-node secrets gives each host its own digest, even if the file sets a shared one', async () => {
   const digests = () =>
     NODES.map((node) => JSON.parse(read(`hosts/${node}/etc/node.json`)).snapshotSecretDigest);
   const shared = hash(utf8(read('snapshot.secret').trim()));
@@ -155,7 +155,7 @@ test('after the switch each host has the digest of a new secret of its own, what
   expect((await operator.try('holdfast doctor')).screen).not.toContain('secrets: per-node');
 });
 
-test("no command sends a node's secret to an address that may be another's", async () => {
+test("no command sends a node's secret to an address that may belong to another node", async () => {
   file.sites[2].metrics = '127.0.0.3:9464';
   const deployment = readDeployment(save(operator.home, file));
   const ask = (...metrics: string[]) => listenersAt(deployment, metrics);

@@ -1,6 +1,6 @@
 /**
- * No order of commands, repeated or cut short, discards a spare that the snapshot needs. The ceremonies are real, and
- * no node runs. test/docs/restore-runbook.test.ts goes on from there.
+ * Tests that no order of repeated or interrupted commands discards a spare that the snapshot needs. The ceremonies
+ * are real, and no node runs. test/docs/restore-runbook.test.ts covers the later steps.
  */
 
 import { once } from 'node:events';
@@ -57,7 +57,7 @@ const installedTokens = (): string[] =>
   NODES.map((node) => JSON.parse(onHost(node, 'node.json')).token.label);
 const approvalAt = (node: string) => parseEntry(onHost(node, 'fleet-entry.json').trim()).fleets[0]?.restored;
 
-/** What planning reads of a snapshot for the present spares. */
+/** Fakes a snapshot that the current spares open, with only the fields that planning reads. */
 async function snapshotOfSpares(): Promise<ScannedSnapshot> {
   const { ceremonies } = await load({ file });
   const entryFleet = ceremonies.entry.fleets[0]!;
@@ -145,7 +145,7 @@ test('a restore that is needless or impossible, or only checked, changes nothing
   expect(await adviceOn('quorum')).toContain('deploy restore SNAPSHOT --dead');
 });
 
-test('a site that acts first has its final folder, and sites with the same cards share a ceremony', async () => {
+test('a site that takes over first already gets its final folder, and sites with the same cards share a ceremony', async () => {
   prompter.refuse = CLOSING;
   await expect(restore({ site: 'node-3' })).rejects.toThrow();
   expect(await adviceOn('quorum')).toContain('the command that began the ceremony');
@@ -161,7 +161,7 @@ test('a site that acts first has its final folder, and sites with the same cards
   expect((await load({ file })).ceremonies.all).toHaveLength(3);
 });
 
-test('a successor is kept until a snapshot needs it no more, a month has passed, or --again is given', async () => {
+test('replacing a successor is refused until a newer snapshot exists, a month has passed, or --again is passed', async () => {
   await replace('node-1');
   save(vault, { ...content, sites: content.sites.map((site: object) => ({ ...site, spare: undefined })) });
   await replace('node-2');
@@ -187,7 +187,7 @@ test('a successor is kept until a snapshot needs it no more, a month has passed,
   await expect(restore()).rejects.toThrow(/node-1 has no spare that opens this snapshot/);
 });
 
-test('a restore can be abandoned until it is sent, and no number of an approval is used twice', async () => {
+test('a restore can be abandoned until it is sent, and no approval number is used twice', async () => {
   const twoSites = { dead: ['node-1', 'node-2'] };
   const entry = onHost('node-3', 'fleet-entry.json');
   await restore(twoSites);
@@ -231,7 +231,7 @@ const step = fc.record({
 const allowRefusal = (error: Error & { code: string }): void =>
   expect(['not-allowed', 'not-confirmed'], error.stack).toContain(error.code);
 
-test('after any commands, the restore still has every spare of the snapshot', {
+test('after any sequence of commands, a restore still has every spare that opens the snapshot', {
   timeout: 1_500_000,
 }, async () => {
   const law = fc.asyncProperty(fc.array(step, { minLength: 5, maxLength: 7 }), async (steps) => {
@@ -257,7 +257,7 @@ test('after any commands, the restore still has every spare of the snapshot', {
   await fc.assert(law, { numRuns: runs(1, 25), endOnFailure: true });
 });
 
-/** Answers as the metrics listener of a node whose token has recorded this readmission. */
+/** Starts a fake metrics listener for a node whose token has recorded this readmission. */
 async function listenerOf(name: string, entry: number, isNewSuccessor = false): Promise<string> {
   const node = snapshot.entryFleet.nodes.find((listed) => listed.name === name)?.id;
   const state = { node, votes: false, isNewSuccessor, isPending: false, othersAbsent: 0 };
@@ -269,7 +269,7 @@ async function listenerOf(name: string, entry: number, isNewSuccessor = false): 
   return `${name}=http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test('a readmission, and then a restore, get numbers above those that nodes know', async () => {
+test('a readmission and a later restore each get a number above those that the nodes report', async () => {
   const listed = () => parseEntry(onHost('node-1', 'fleet-entry.json').trim()).fleets[0]!;
   const metrics = [await listenerOf('node-1', 4), await listenerOf('node-2', 2 ** 31)];
   await expect(readmit({ file, metrics })).rejects.toThrow('node-3 does not answer');
